@@ -53,6 +53,7 @@ public final class CrashPointStore: SQLDatabase {
 
     private let database: any SQLDatabase
     private let faults: [Int: Fault]
+    private let observer: @Sendable (Int) -> Void
     private let state = Mutex(State())
 
     /// That of the database.
@@ -67,7 +68,17 @@ public final class CrashPointStore: SQLDatabase {
     /// - Parameters:
     ///   - database: the database underneath; nothing else may use it.
     ///   - points: at most one for each transaction.
-    public init(_ database: any SQLDatabase, failingAt points: [CrashPoint]) {
+    public convenience init(_ database: any SQLDatabase, failingAt points: [CrashPoint]) {
+        self.init(database, failingAt: points) { _ in }
+    }
+
+    /// - Parameter observer: is told the number of each writing transaction that begins.
+    package init(
+        _ database: any SQLDatabase,
+        failingAt points: [CrashPoint],
+        observer: @escaping @Sendable (Int) -> Void
+    ) {
+        self.observer = observer
         self.database = database
         faults = Dictionary(points.map { ($0.transaction, $0.fault) }) { first, _ in first }
     }
@@ -83,6 +94,7 @@ public final class CrashPointStore: SQLDatabase {
             state.transactionCount += 1
             return state.transactionCount
         }
+        observer(number)
         guard let fault = faults[number] else {
             try await commitLate()
             return try await database.transaction(access, by: deadline, body)

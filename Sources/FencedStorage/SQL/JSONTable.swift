@@ -5,6 +5,7 @@ package struct JSONTable {
     /// What stands behind FROM.
     package let source: SQL
     private let name: SQL
+    private let columns: [String]
     private let dialect: SQLDialect
 
     /// The value of a column.
@@ -13,6 +14,9 @@ package struct JSONTable {
             ? "json_extract(\(sql: name).value, \(sql: path(column)))" : "\(sql: name).\(identifier: column)"
     }
 
+    /// The values of all columns, in their order.
+    package var allColumns: SQL { columns.dropFirst().reduce(self[columns[0]]) { $0 + ", " + self[$1] } }
+
     private func path(_ column: String) -> SQL { SQL(stringLiteral: "'$.\(column)'") }
 
     /// - Parameters:
@@ -20,7 +24,7 @@ package struct JSONTable {
     ///   - name: what the rows are called in the statement.
     ///   - columns: the names of the members of each object, with their types.
     package init(_ json: SQL, as name: SQL, _ columns: KeyValuePairs<String, SQL>, for dialect: SQLDialect) {
-        (self.name, self.dialect) = (name, dialect)
+        (self.name, self.columns, self.dialect) = (name, columns.map(\.key), dialect)
         if dialect == .sqlite {
             source = "json_each(\(sql: json)) AS \(sql: name)"
         } else {

@@ -4,6 +4,7 @@
 
     import CSQLite
     import Redlock
+    import Synchronization
 
     extension SQLiteDatabase {
         /// A new database in memory for a simulated world: its transactions run where they are asked for, without another thread, and
@@ -17,15 +18,17 @@
         }
     }
 
-    /// A connection that is used by one thread alone.
-    private struct SQLiteInPlace: SQLiteConnections {
-        let session: SQLiteSession
+    /// A connection without a thread of its own.
+    private final class SQLiteInPlace: SQLiteConnections {
+        private let session: Mutex<SQLiteSession>
+
+        init(session: SQLiteSession) { self.session = Mutex(session) }
 
         func transaction<Value: Sendable>(
             _ access: SQLAccess,
             _ body: @escaping @Sendable (any SQLRunner) throws -> Value
         ) async throws -> Value {
-            try session.transaction(access, unless: AtomicFlag(), body)
+            try session.withLock { try $0.transaction(access, unless: AtomicFlag(), body) }
         }
     }
 
