@@ -34,6 +34,9 @@ let package = Package(
         .library(name: "SessionManagement", targets: ["SessionManagement"]),
         .library(name: "InventoryManagement", targets: ["InventoryManagement"]),
         .library(name: "ResourceAllocation", targets: ["ResourceAllocation"]),
+        .library(name: "MicroservicesCoordination", targets: ["MicroservicesCoordination"]),
+        .library(name: "SagaHTTP", targets: ["SagaHTTP"]),
+        .library(name: "SagaTesting", targets: ["SagaTesting"]),
         .library(name: "HummingbirdSessionManagement", targets: ["HummingbirdSessionManagement"]),
         .library(name: "RedlockTesting", targets: ["RedlockTesting"]),
         .library(name: "LocalRedis", targets: ["LocalRedis"]),
@@ -53,6 +56,7 @@ let package = Package(
             enabledTraits: ["SQLite"]
         ),
         .trait(name: "Hummingbird", description: "Refuses stale requests in services made with Hummingbird"),
+        .trait(name: "AsyncHTTPClient", description: "Calls the participants of sagas over HTTP"),
         .trait(name: "PostgreSQL", description: "Guards the data in PostgreSQL databases, through libpq"),
     ],
     dependencies: [
@@ -70,6 +74,7 @@ let package = Package(
         .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift", .upToNextMinor(from: "0.2.0")),
         .package(url: "https://github.com/apple/swift-http-types", from: "1.3.0"),
         .package(url: "https://github.com/hummingbird-project/hummingbird", from: "2.20.0", traits: []),
+        .package(url: "https://github.com/swift-server/async-http-client", from: "1.30.0"),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.6.0"),
     ],
     targets: [
@@ -224,6 +229,52 @@ let package = Package(
             swiftSettings: optimisedSettings
         ),
 
+        // Sagas over the databases of several services; their calls over HTTP; and what tries them at every crash point.
+        .target(
+            name: "MicroservicesCoordination",
+            dependencies: [
+                "FencedStorage",
+                "Hiredis",
+                "LockCore",
+                "RedisTransport",
+                "Redlock",
+                .product(name: "Logging", package: "swift-log"),
+                .product(name: "Metrics", package: "swift-metrics"),
+                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
+                .product(name: "Tracing", package: "swift-distributed-tracing"),
+            ],
+            swiftSettings: optimisedSettings
+        ),
+        .target(
+            name: "SagaHTTP",
+            dependencies: [
+                "MicroservicesCoordination",
+                "Redlock",
+                .product(
+                    name: "AsyncHTTPClient",
+                    package: "async-http-client",
+                    condition: .when(traits: ["AsyncHTTPClient"])
+                ),
+                .product(name: "HTTPTypes", package: "swift-http-types", condition: .when(traits: ["Hummingbird"])),
+                .product(name: "Hummingbird", package: "hummingbird", condition: .when(traits: ["Hummingbird"])),
+                .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOHTTP1", package: "swift-nio"),
+                .product(name: "Tracing", package: "swift-distributed-tracing"),
+            ],
+            swiftSettings: strictSettings
+        ),
+        .target(
+            name: "SagaTesting",
+            dependencies: [
+                "FencedStorage",
+                "MicroservicesCoordination",
+                "Redlock",
+                "RedlockTesting",
+                .product(name: "Logging", package: "swift-log"),
+            ],
+            swiftSettings: strictSettings
+        ),
+
         // Processes: what posix_spawn cannot do, and private redis-server processes on top of it.
         .target(name: "CSpawn"),
         .target(name: "LocalRedis", dependencies: ["CSpawn"], swiftSettings: strictSettings),
@@ -275,6 +326,7 @@ let package = Package(
                 "InventoryManagement",
                 "LeaderElection",
                 "LocalRedis",
+                "MicroservicesCoordination",
                 "RedisTransport",
                 "Redlock",
                 "ResourceAllocation",
@@ -283,6 +335,19 @@ let package = Package(
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Configuration", package: "swift-configuration"),
                 .product(name: "Logging", package: "swift-log"),
+            ],
+            swiftSettings: strictSettings
+        ),
+
+        // The services and coordinators that make demo kills.
+        .executableTarget(
+            name: "SagaDemo",
+            dependencies: [
+                "FencedStorage",
+                "MicroservicesCoordination",
+                "Redlock",
+                .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOPosix", package: "swift-nio"),
             ],
             swiftSettings: strictSettings
         ),
@@ -296,10 +361,12 @@ let package = Package(
                 "InventoryManagement",
                 "LeaderElection",
                 "LockCore",
+                "MicroservicesCoordination",
                 "Redlock",
                 "RedlockSimulation",
                 "RedlockTesting",
                 "ResourceAllocation",
+                "SagaTesting",
                 "SessionManagement",
                 "TaskScheduling",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
@@ -322,6 +389,7 @@ let package = Package(
                 .target(name: "FencedStorage", condition: .when(traits: ["Hummingbird", "PostgreSQL"])),
                 .target(name: "HummingbirdSessionManagement", condition: .when(traits: ["Hummingbird"])),
                 .target(name: "InventoryManagement", condition: .when(traits: ["PostgreSQL"])),
+                .target(name: "MicroservicesCoordination", condition: .when(traits: ["PostgreSQL"])),
                 .target(name: "ResourceAllocation", condition: .when(traits: ["PostgreSQL"])),
                 .target(name: "SessionManagement", condition: .when(traits: ["Hummingbird"])),
                 .target(name: "TaskScheduling", condition: .when(traits: ["PostgreSQL"])),
@@ -483,6 +551,24 @@ let package = Package(
             swiftSettings: strictSettings
         ),
         .executableTarget(
+            name: "SagaNode",
+            dependencies: [
+                "FencedStorage", "LockCore", "MicroservicesCoordination", "Redlock", "SagaHTTP", "SagaTesting",
+                .product(
+                    name: "AsyncHTTPClient",
+                    package: "async-http-client",
+                    condition: .when(traits: ["AsyncHTTPClient"])
+                ),
+                .product(name: "Hummingbird", package: "hummingbird", condition: .when(traits: ["Hummingbird"])),
+                .product(name: "Logging", package: "swift-log"),
+                .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
+                .product(name: "UnixSignals", package: "swift-service-lifecycle"),
+            ],
+            path: "Tests/SagaNode",
+            swiftSettings: strictSettings
+        ),
+        .executableTarget(
             name: "FencedWriter",
             dependencies: [
                 "FencedStorage",
@@ -555,6 +641,18 @@ let package = Package(
             swiftSettings: strictSettings
         ),
         .testTarget(
+            name: "MicroservicesCoordinationTests",
+            dependencies: [
+                "FencedStorage", "LocalRedis", "LockCore", "MicroservicesCoordination", "Redlock", "RedlockTesting",
+                "SagaHTTP", "SagaNode", "SagaTesting", "ServiceSupport", "TestSupport", "TrialSupport",
+                .product(name: "GRDB", package: "GRDB.swift", condition: .when(traits: ["GRDB"])),
+                .product(name: "HTTPTypes", package: "swift-http-types", condition: .when(traits: ["Hummingbird"])),
+                .product(name: "Hummingbird", package: "hummingbird", condition: .when(traits: ["Hummingbird"])),
+                .product(name: "Logging", package: "swift-log"),
+            ],
+            swiftSettings: strictSettings
+        ),
+        .testTarget(
             name: "TaskSchedulingTests",
             dependencies: [
                 "FencedStorage", "LocalRedis", "Redlock", "RedlockTesting", "ScheduleWorker", "TaskScheduling",
@@ -568,7 +666,8 @@ let package = Package(
         .testTarget(
             name: "RedlockCLITests",
             dependencies: [
-                "FencedStorage", "InventoryManagement", "LocalRedis", "RedisTransport", "Redlock", "RedlockCLI",
+                "FencedStorage", "InventoryManagement", "LocalRedis", "MicroservicesCoordination", "RedisTransport",
+                "Redlock", "RedlockCLI",
                 "RedlockTesting", "ResourceAllocation", "SessionManagement", "TaskScheduling", "TestSupport",
             ],
             swiftSettings: strictSettings
@@ -591,8 +690,8 @@ let package = Package(
             name: "ExampleTests",
             dependencies: [
                 "FencedStorage", "HummingbirdSessionManagement", "InventoryManagement", "LeaderElection", "LocalRedis",
-                "RedisTransport", "Redlock",
-                "RedlockTesting", "ResourceAllocation", "ServiceSupport", "SessionManagement", "TaskScheduling",
+                "MicroservicesCoordination", "RedisTransport", "Redlock", "RedlockTesting", "ResourceAllocation",
+                "SagaHTTP", "SagaTesting", "ServiceSupport", "SessionManagement", "TaskScheduling",
                 "TestSupport",
                 .product(name: "GRDB", package: "GRDB.swift", condition: .when(traits: ["GRDB"])),
                 .product(name: "HTTPTypes", package: "swift-http-types", condition: .when(traits: ["Hummingbird"])),
@@ -609,13 +708,17 @@ let package = Package(
                 "FencedStorage",
                 "InventoryManagement",
                 "LocalRedis",
+                "MicroservicesCoordination",
                 "Redlock",
                 "RedlockCLI",
                 "RedlockTesting",
                 "ResourceAllocation",
+                "SagaHTTP",
+                "ServiceSupport",
                 "SessionManagement",
                 "TaskScheduling",
                 "TestSupport",
+                .product(name: "Hummingbird", package: "hummingbird", condition: .when(traits: ["Hummingbird"])),
                 .product(name: "InMemoryTracing", package: "swift-distributed-tracing"),
                 .product(name: "MetricsTestKit", package: "swift-metrics"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),

@@ -181,6 +181,27 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case unavailableUnitsGiven
     /// A claim that waits keeps its place, though its process has died.
     case deadWaiterKept
+
+    // MARK: Sagas
+
+    /// A participant carries out every call that it gets.
+    case noBarrier
+    /// A participant obeys a coordinator whose successor has been there.
+    case barrierIgnoresToken
+    /// The log takes the writes of a coordinator whose successor is admitted.
+    case logIgnoresToken
+    /// Only the stages whose answers are in the log are compensated.
+    case noStageBeyond
+    /// A repeat is told that all is well, without the first answer.
+    case answerNotStored
+    /// A refusal leaves nothing behind, so that a copy of the call may succeed.
+    case refusalNotStored
+    /// Compensations are called before the log has the decision.
+    case decisionNotLoggedFirst
+    /// A barrier forgets old sagas, and takes their calls for new.
+    case purgeWithoutEpoch
+    /// A coordinator finds its place in a saga by running the steps from the beginning, and not by the log.
+    case replayByCode
 }
 
 #if REDLOCK_PLANTED_BUGS

@@ -93,6 +93,14 @@ package final class PostgreSQLServer: Sendable {
         return text.flatMap { Int32($0.trimmingCharacters(in: .whitespacesAndNewlines)) }
     }
 
+    /// Makes a further database, and answers its connection string.
+    package func newDatabase(_ name: String) throws -> String {
+        guard Self.shell("'\(try Self.folderOfPrograms())/createdb' -h 127.0.0.1 -p \(port) -U redlock \(name)") else {
+            throw Failure(description: "the database \(name) was not made: \(log)")
+        }
+        return "\(url) dbname=\(name)"
+    }
+
     /// Ends the server as a crash does, and returns when it is there again with all that was committed.
     package func crash() async throws {
         guard let processID else { throw Failure(description: "the server was never started") }

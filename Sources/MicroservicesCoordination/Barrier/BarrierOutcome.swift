@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Redlock
+
+/// What a barrier answers to a call that has succeeded.
+public struct BarrierOutcome: Hashable, Sendable, Codable {
+    /// What became of the call.
+    @nonexhaustive public enum Kind: String, Hashable, Sendable, Codable {
+        /// It was carried out now.
+        case performed
+        /// It was carried out before; the answer is the first one.
+        case duplicate
+        /// There was nothing to undo, and the action cannot pass any more.
+        case emptyCompensation
+    }
+
+    /// What became of the call.
+    public let kind: Kind
+    /// What the code of the step has answered.
+    public let answer: SagaAnswer
+
+    package init(_ kind: Kind, _ answer: SagaAnswer = .empty) {
+        (self.kind, self.answer) = (kind, answer)
+    }
+}
+
+extension SagaError {
+    static func blockedByCompensation(_ call: SagaCall) -> SagaError {
+        SagaError(.blockedByCompensation, "\(call.step) of \(call.saga) came after its compensation, and has no effect")
+    }
+
+    static func staleCoordinator(of shard: String, _ token: FencingToken, highest: FencingToken) -> SagaError {
+        SagaError(
+            .staleCoordinator,
+            "the token \(token) of \(shard) is stale: a coordinator with \(highest) has been here"
+        )
+    }
+}
+
+extension SagaFailure {
+    /// What a barrier keeps when an inquiry comes before the action.
+    static let notArrivedReason = "it had not arrived when the coordinator asked"
+}

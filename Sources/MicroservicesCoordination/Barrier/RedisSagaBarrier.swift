@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import FencedStorage
+import Hiredis
+import Redlock
+
+/// A ``SagaBarrier`` for effects in one Redis server: one script decides about the call, has the effect, and keeps the answer.
+///
+/// It is as durable as that server. Redis undoes nothing: a script checks first, and writes last.
+public final class RedisSagaBarrier: Sendable {
+    private let server: RedisDataServer
+    /// Tokens by shard, records by step, the steps in the order of their sagas, and the epoch.
+    private let ownKeys: [String]
+
+    /// The barrier of a server.
+    ///
+    /// - Parameters:
+    ///   - url: where the server with the data is: `redis://`, `rediss://` or `redis+unix://`.
+    ///   - keyPrefix: what the four keys of the barrier begin with.
+    /// - Throws: ``SagaError`` with `storeUnavailable`, also if the server may evict these keys.
+    public init(_ url: String, keyPrefix: String = "saga-barrier:") async throws {
+        ownKeys = ["tokens", "steps", "order", "epoch"].map { keyPrefix + $0 }
+        server = try await SagaError.translating {
+            let server = try RedisDataServer(
+                url,
+                for: "the barrier of sagas",
+                configuration: .init(name: "redlock-saga-barrier")
+            )
+            try await server.examine()
+            return server
+        }
+    }
+
+    /// Runs a script, unless the call is a repeat or comes too late.
+    ///
+    /// - Parameters:
+    ///   - call: what the coordinator has sent.
+    ///   - script: Lua, as for `EVAL`; what it returns is the answer, as JSON. Before its first write, it may end with
+    ///     `return abort('why')` or `return retry('why')`, which are the cases of ``SagaFailure``.
+    ///     Return IDs as texts: Redis rounds a number in JSON to 14 digits, and writes an empty list as `{}`.
+    ///   - keys: its `KEYS`.
+    ///   - arguments: its `ARGV`.
+    /// - Returns: what to send back to the coordinator.
+    /// - Throws: ``SagaFailure``; ``SagaError``. After an error in the script, all calls of the step get `partialEffect`.
+    public func run(_ call: SagaCall, script: String, keys: [String] = [], arguments: [String] = []) async throws
+        -> BarrierOutcome
+    {
+        try call.validate()
+        let ownArguments = [
+            "\(call.saga)/\(call.step)", call.operation.rawValue, call.shard, "\(call.fencingToken)",
+            "\(call.saga.time.milliseconds)",
+        ]
+        let (verdict, text) = try await SagaError.translating {
+            let parts = try await server.run(Self.guarded(script), keys: ownKeys + keys, ownArguments + arguments)
+                .parts(count: 2)
+            return (try parts[0].text ?? "", try parts[1].text ?? "")
+        }
+        if let kind = BarrierOutcome.Kind(rawValue: verdict) { return try BarrierOutcome(kind, SagaAnswer(json: text)) }
+        switch verdict {
+        case "refused": throw SagaFailure.abort(reason: text)
+        case "postponed": throw SagaFailure.retry(reason: text)
+        case "blocked": throw SagaError.blockedByCompensation(call)
+        case "stale":
+            throw SagaError.staleCoordinator(
+                of: call.shard,
+                call.fencingToken,
+                highest: FencingToken(text) ?? call.fencingToken
+            )
+        case "old": throw SagaError.tooOld(call.saga)
+        default:
+            throw SagaError(
+                .partialEffect,
+                "the script of \(call.step) has failed, and may have written before: \(text.forTimeline)"
+            )
+        }
+    }
+
+    /// Forgets old sagas, and refuses their calls from then on; see ``SagaBarrier/purge(olderThan:)``.
+    @discardableResult
+    public func purge(olderThan age: Duration) async throws -> Int {
+        try await SagaError.translating {
+            let now = try await server.run(RedisDataServer.clock + "return now", keys: [], [], isRead: true).time
+            let epoch = try Runtime.system.purgeEpoch(age: age, storeTime: now)
+            return try await inPortions { limit in
+                let arguments = ["\(epoch.milliseconds)", "\(SagaID.first(at: epoch))", "\(limit)"]
+                return try await server.run(Self.purge, keys: ownKeys, arguments).texts.count
+            }
+        }
+    }
+
+    /// The decisions of ``BarrierRecord`` around a script.
+    ///
+    /// The script comes first, so that errors tell its own lines.
+    private static func guarded(_ script: String) -> String {
+        """
+        local function effect(KEYS, ARGV, abort, retry) \(script)
+        end
+        local tokens, steps, order, epoch = unpack(KEYS, 1, 4)
+        local step, operation, shard, token, time = unpack(ARGV, 1, 5)
+        local function keep(phase, reply)
+            redis.call('ZADD', order, 0, step)
+            redis.call('HSET', steps, step, phase .. ' ' .. reply)
+            return phase, reply
+        end
+
+        local highest = redis.call('HGET', tokens, shard) or '0'
+        if tonumber(highest) > tonumber(token) then return {'stale', highest} end
+        if tonumber(time) < tonumber(redis.call('GET', epoch) or '0') then return {'old', ''} end
+        -- Always written: a server that is full or read-only refuses here, and not inside of the effect.
+        redis.call('HSET', tokens, shard, token)
+
+        local phase, reply = string.match(redis.call('HGET', steps, step) or '', '^(%a+) (.*)$')
+        if not phase and operation == 'compensation' then phase, reply = keep('blocked', '') end
+        if not phase and operation == 'inquiry' then phase, reply = keep('refused', '\(SagaFailure.notArrivedReason)') end
+        if phase == 'broken' then return {phase, reply} end
+        if operation == 'compensation' then
+            if phase == 'undone' then return {'duplicate', reply} end
+            if phase ~= 'done' then return {'emptyCompensation', 'null'} end
+        elseif phase == 'done' then return {'duplicate', reply}
+        elseif phase == 'refused' then return {phase, reply}
+        elseif phase then return {'blocked', ''} end
+
+        local decision
+        local function abort(reason) decision = {'refused', tostring(reason)} end
+        local function retry(reason) decision = {'postponed', tostring(reason)} end
+        local isWhole, answer = pcall(function()
+            local value = effect({unpack(KEYS, 5)}, {unpack(ARGV, 6)}, abort, retry)
+            if type(value) == 'table' and value.err then error(value) end
+            return cjson.encode(value)
+        end)
+        if not isWhole then return {keep('broken', tostring(type(answer) == 'table' and answer.err or answer))} end
+        if decision then
+            if decision[1] == 'refused' and operation == 'action' then keep(unpack(decision)) end
+            return decision
+        end
+        keep(operation == 'compensation' and 'undone' or 'done', answer)
+        return {'performed', answer}
+        """
+    }
+
+    /// Raises the epoch, and forgets some of the steps before it; it answers these steps.
+    private static let purge = """
+        local steps, order, epoch = unpack(KEYS, 2, 4)
+        local time, firstKept, limit = unpack(ARGV)
+        if tonumber(redis.call('GET', epoch) or '0') < tonumber(time) then redis.call('SET', epoch, time) end
+        local old = redis.call('ZRANGEBYLEX', order, '-', '(' .. firstKept, 'LIMIT', 0, limit)
+        if #old > 0 then
+            redis.call('HDEL', steps, unpack(old))
+            redis.call('ZREM', order, unpack(old))
+        end
+        return old
+        """
+}

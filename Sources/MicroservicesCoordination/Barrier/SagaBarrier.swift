@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+
+public import FencedStorage
+import LockCore
+public import Logging
+package import Redlock
+
+/// Gives each step of a saga one effect in the database of a participant, however often and in whatever order it is called.
+///
+/// ```swift
+/// try await barrier.run(call) { transaction in
+///     try transaction.run("UPDATE accounts SET cents = cents - \(price) WHERE name = \(buyer)")
+/// }
+/// ```
+///
+/// | The call is | It gets |
+/// | --- | --- |
+/// | the first | `performed` |
+/// | a repeat | `duplicate` with the first answer, or the first refusal |
+/// | a compensation of an action that had no effect | `emptyCompensation` |
+/// | an action after its compensation | the error `blockedByCompensation` |
+/// | from a coordinator whose successor has been here | the error `staleCoordinator` |
+/// | of a saga from before the last purge | the error `tooOld` |
+///
+/// The code runs only in the first case. A participant needs no lock servers, and no access to the log.
+public struct SagaBarrier: Sendable {
+    /// The database of the participant.
+    public let database: any SQLDatabase
+    /// What the participant is called in statistics and traces.
+    public let name: String
+    let logger: Logger?
+    package var runtime = Runtime.system
+    /// Runs in the transaction of each effect, so that a test can count the effects that stay.
+    package var witness: (@Sendable (SagaCall, any SQLTransaction) throws -> Void)?
+
+    /// The barrier of a database; its tables are made if they are not there, and their names begin with `saga_`.
+    ///
+    /// - Parameters:
+    ///   - database: where the effects are.
+    ///   - name: what the participant is called, if a coordinator runs transactions in it itself.
+    ///   - logger: is told when an external step may have left an effect behind.
+    /// - Throws: ``SagaError``, with `newerSchema` if a newer version of this package has made the tables.
+    public init(_ database: any SQLDatabase, name: String = "database", logger: Logger? = nil) async throws {
+        (self.database, self.name, self.logger) = (database, name, logger)
+        try await SagaError.translating { try await database.migrate("saga_barrier", BarrierRow.migrations) }
+    }
+
+    /// Carries out a call in one transaction with its record, unless it is a repeat or comes too late.
+    ///
+    /// - Parameters:
+    ///   - call: what the coordinator has sent.
+    ///   - body: the action or the compensation. It must change nothing outside of the transaction; for that, see
+    ///     ``runExternal(_:within:action:compensation:)``. If it throws, nothing of it stays.
+    /// - Returns: what to send back to the coordinator.
+    /// - Throws: ``SagaError``; what the body throws. ``SagaFailure/abort(reason:)`` of an action is kept, and thrown for each repeat.
+    public func run<Answer: Encodable & SendableMetatype>(
+        _ call: SagaCall,
+        _ body: @escaping @Sendable (any SQLTransaction) throws -> Answer
+    ) async throws -> BarrierOutcome {
+        do {
+            return try await decide(call) { row in
+                let first = BarrierRecord(phase: .done)
+                let found = try row.enter(writing: first)
+                if let verdict = found?.verdict(on: call) { return verdict }
+                let answer = try SagaAnswer(body(row.transaction))
+                try witness?(call, row.transaction)
+                let record = BarrierRecord.left(by: call.operation, answering: answer)
+                if record != found ?? first { try row.write(record) }
+                return .success(BarrierOutcome(.performed, answer))
+            }
+        } catch SagaFailure.abort(let reason) where call.operation == .action && !isPlanted(.refusalNotStored) {
+            return try await keepRefusal(of: call, reason.forTimeline)
+        }
+    }
+
+    /// Carries out a call that has no answer.
+    public func run(_ call: SagaCall, _ body: @escaping @Sendable (any SQLTransaction) throws -> Void) async throws
+        -> BarrierOutcome
+    {
+        try await run(call) { transaction -> SagaAnswer in
+            try body(transaction)
+            return .empty
+        }
+    }
+
+    /// A refusal is an answer too.
+    ///
+    /// Else a late copy of a refused pivot could succeed, and no compensation would undo it.
+    ///
+    /// - Returns: the answer of a copy that has succeeded since the refusal was rolled back.
+    private func keepRefusal(of call: SagaCall, _ reason: String) async throws -> BarrierOutcome {
+        try await decide(call) { row in
+            try row.enter(writing: BarrierRecord(phase: .refused, reply: reason))?.verdict(on: call)
+                ?? .failure(SagaFailure.abort(reason: reason))
+        }
+    }
+
+    /// Runs a transaction on the row of a call.
+    ///
+    /// A failure that the body returns is thrown after the commit.
+    func decide<Value: Sendable>(
+        _ call: SagaCall,
+        _ body: @escaping @Sendable (BarrierRow) throws -> Result<Value, any Error>
+    ) async throws -> Value {
+        try call.validate()
+        return try await database.writeSagas { try body(BarrierRow(call: call, transaction: $0)) }.get()
+    }
+
+    /// Forgets the sagas whose IDs are older than a time, and refuses their calls with `tooOld` from then on.
+    ///
+    /// Call it once a day, from any process of the participant. New calls wait for a moment, until those under way have ended.
+    ///
+    /// - Parameter age: longer than from the making of any ID to the end of its saga, stuck sagas included. An older saga has
+    ///   to be resolved by hand.
+    /// - Returns: how many steps were forgotten.
+    /// - Throws: ``SagaError``.
+    @discardableResult
+    public func purge(olderThan age: Duration) async throws -> Int {
+        let epoch = try await runtime.purgeEpoch(age: age, storeTime: database.readSagas { try $0.time() })
+        if !isPlanted(.purgeWithoutEpoch) { try await refuseSagas(before: epoch) }
+        let first = SagaID.first(at: epoch)
+        try await database.writeSagas { try $0.run("DELETE FROM saga_marks WHERE saga < \(first)") }
+        return try await inPortions { limit in
+            try await database.writeSagas { transaction in
+                try transaction.run(
+                    """
+                    DELETE FROM saga_barrier
+                    WHERE (saga, step) IN (SELECT saga, step FROM saga_barrier WHERE saga < \(first) LIMIT \(limit))
+                    """
+                )
+            }
+        }
+    }
+
+    private func refuseSagas(before epoch: UnixTime) async throws {
+        try await database.writeSagas { transaction in
+            // Calls that share a row overtake a writer that waits for it, without end. For a table, all stand in line.
+            if transaction.dialect == .postgreSQL {
+                try transaction.run("LOCK TABLE saga_barrier_shards IN EXCLUSIVE MODE")
+            }
+            for table in ["saga_barrier_epoch", "saga_barrier_shards"] {
+                try transaction.run(
+                    "UPDATE \(identifier: table) SET refuse_before_ms = \(epoch) WHERE refuse_before_ms < \(epoch)"
+                )
+            }
+        }
+    }
+}

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Logging
+import Redlock
+
+extension SagaCoordinator {
+    /// Waits for the lock of a shard and drives its sagas, again and again, until the task is cancelled.
+    ///
+    /// All coordinators wait for all shards, so that a takeover depends on the lock alone.
+    func campaign(for shard: String, _ dispatcher: SagaDispatcher) async throws {
+        let options = LockOptions(ttl: configuration.lockTTL, isFair: true, allowsHandOver: false)
+        while !Task.isCancelled, !isDraining.isSet {
+            do {
+                try await redlock.withLock(log.lockName(of: shard), options: options) {
+                    try await hold(shard, dispatcher, under: $0)
+                }
+            } catch let error as RedlockError
+                where [.invalidArgument, .invalidConfiguration, .clientShutDown].contains(error.code)
+            {
+                drain()
+                throw error
+            } catch {
+                logger.warn("a shard of sagas is lost, or cannot be taken", of: error, ["shard": "\(shard)"])
+                guard await pause(for: configuration.lockTTL / 10 * (1 + runtime.chance())) else { return }
+            }
+        }
+    }
+
+    private func hold(_ name: String, _ dispatcher: SagaDispatcher, under lease: Lease<Fenced>) async throws {
+        guard !isDraining.isSet else { return }
+        try await log.admit(redlock.identifier.rawValue, to: name, lease.fencingToken)
+        let shard = HeldShard(
+            SagaDriver(
+                log,
+                dispatcher.definition,
+                shard: name,
+                token: lease.fencingToken,
+                author: self.name,
+                logger: logger
+            ),
+            lease
+        )
+        dispatcher.add(shard)
+        defer { dispatcher.remove(shard) }
+        // A drain that began during the admission has not seen this shard.
+        if isDraining.isSet { shard.leave() }
+        logger.debug("a shard of sagas is taken", metadata: ["shard": "\(name)", "token": "\(lease.fencingToken)"])
+        await withDiscardingTaskGroup { group in
+            for await (record, time) in shard.sagas {
+                group.addTask {
+                    dispatcher.putDown(record.saga.id, hasMoreToDo: await self.drive(record, readAt: time, in: shard))
+                }
+            }
+        }
+    }
+
+    /// - Returns: whether the saga may have more to do.
+    private func drive(_ record: SagaRecord, readAt time: UnixTime, in shard: HeldShard) async -> Bool {
+        do {
+            let caller = StageCaller(redlock: redlock, configuration: configuration)
+            return try await shard.driver.drive(
+                record,
+                readAt: time,
+                while: { shard.isActive },
+                calling: caller.results
+            )
+        } catch let error as SagaError where error.code == .staleCoordinator {
+            SagaMetrics.refusedAsStale(record.saga.plan.version)
+            logger.warn("a shard of sagas has a successor", of: error)
+            shard.leave()
+        } catch {
+            logger.warn("a saga cannot be logged, and is read again", of: error, ["saga": "\(record.saga.id)"])
+        }
+        return true
+    }
+
+    /// Tells the others that this coordinator runs, and hands over the shards beyond its share.
+    func keepSharesFair() async {
+        var lastReport = runtime.now()
+        repeat {
+            do {
+                let shares = try await log.reportPresence(
+                    of: redlock.identifier.rawValue,
+                    name: name,
+                    isDraining: isDraining.isSet,
+                    with: definitions.map(\.plan),
+                    for: configuration.lockTTL
+                )
+                lastReport = runtime.now()
+                let successors = Dictionary(shares.flatMap(ShardShare.handOvers)) { $1 }
+                for shard in heldShards {
+                    guard let successor = successors[shard.driver.shard].flatMap({ ClientIdentifier($0) }),
+                        successor != redlock.identifier
+                    else { continue }
+                    shard.leave(for: successor)
+                }
+            } catch {
+                logger.warn("the log of sagas cannot be written", of: error)
+                // Other coordinators may reach it.
+                if runtime.now() - lastReport > configuration.lockTTL {
+                    for shard in heldShards { shard.leave() }
+                }
+            }
+        } while await pause(for: configuration.lockTTL / 3)
+    }
+}

@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+
+public import Logging
+public import Redlock
+public import ServiceLifecycle
+import Synchronization
+
+/// Drives the sagas of a log to their end.
+///
+/// Run one in each of several processes: they share the work, and take over from each other.
+///
+/// The sagas of each version are divided into shards, and each shard has a lock. A coordinator waits for the shards of the versions
+/// that it has. While the log or a quorum of the lock servers cannot be reached, no call is made, and no saga is lost.
+public final class SagaCoordinator: Service {
+    /// The times and limits of a coordinator.
+    public struct Configuration: Hashable, Sendable {
+        /// For how long sagas wait after their coordinator has died; 10 s by default.
+        public var lockTTL: Duration = .seconds(10)
+        /// After which time a call is cancelled and counts as unanswered; 30 s by default.
+        public var callTimeout: Duration = .seconds(30)
+        /// For how many sagas of each version this process has calls under way; 128 by default.
+        ///
+        /// A saga that waits for a retry does not count.
+        public var concurrency = 128
+        /// For how long the log keeps a saga after its end; 30 days by default, nil for ever.
+        ///
+        /// Older IDs cannot be started.
+        public var retention: Duration? = .seconds(30 * 86_400)
+
+        /// The defaults.
+        public init() {}
+    }
+
+    let log: SagaLog
+    let redlock: RedlockClient
+    let configuration: Configuration
+    let logger: Logger
+    /// One for each version, so that a participant that hangs holds up only the sagas of its own definitions.
+    private let dispatchers: [SagaDispatcher]
+    let isDraining = AtomicFlag()
+    private let drainRequest = AsyncStream.makeStream(of: Never.self)
+    private let hasRun = Atomic(false)
+
+    var runtime: Runtime { redlock.runtime }
+    /// What operators see of it.
+    var name: String { redlock.label }
+    var definitions: [AnySagaDefinition] { dispatchers.map(\.definition) }
+    var heldShards: [HeldShard] { dispatchers.flatMap(\.shards) }
+
+    /// A coordinator that does nothing until it is run.
+    ///
+    /// - Parameters:
+    ///   - log: where the sagas are.
+    ///   - redlock: grants the shards; its label names the coordinator in time lines.
+    ///   - definitions: all versions that this process can drive.
+    ///   - configuration: times and limits.
+    ///   - logger: takes what operators should know: stuck steps and orphaned versions are errors.
+    /// - Throws: ``SagaError``, with `unknownVersion` if the steps of a definition have changed and its version has not.
+    public init(
+        _ log: SagaLog,
+        redlock: RedlockClient,
+        definitions: [any SagaDefining],
+        configuration: Configuration = Configuration(),
+        logger: Logger? = nil
+    ) async throws {
+        let plans = definitions.map(\.erased.plan)
+        guard !plans.isEmpty, Set(plans.map(\.version)).count == plans.count else {
+            throw SagaError(.invalidArgument, "a coordinator needs at least one definition, and each version once")
+        }
+        let times = [configuration.lockTTL, configuration.callTimeout]
+        guard configuration.concurrency > 0, times.allSatisfy(Duration.sensibleWaits.contains),
+            configuration.retention.map({ $0 > .zero }) ?? true
+        else {
+            throw SagaError(
+                .invalidArgument,
+                "concurrency and retention are above 0; lockTTL and callTimeout are 1 ms to a day"
+            )
+        }
+        (self.log, self.redlock, self.configuration) = (log, redlock, configuration)
+        let logger = logger ?? Logger(label: "redlock.sagas", factory: { _ in SwiftLogNoOpLogHandler() })
+        self.logger = logger
+        dispatchers = definitions.map {
+            SagaDispatcher($0.erased, log, capacity: configuration.concurrency, logger: logger)
+        }
+        try await log.register(plans)
+    }
+
+    /// Drives sagas until the graceful shutdown of the application, until ``drain()``, or until the task is cancelled.
+    ///
+    /// A cancellation ends the calls that are under way; the successor repeats them.
+    ///
+    /// - Throws: `RedlockError` if the client refuses ``Configuration/lockTTL`` or is shut down; ``SagaError`` if it has run before.
+    public func run() async throws {
+        try await withGracefulShutdownHandler {
+            try await coordinate()
+        } onGracefulShutdown: {
+            self.drain()
+        }
+    }
+
+    /// Begins no more calls.
+    ///
+    /// When those under way are logged, the shards go to other coordinators, and ``run()`` returns.
+    public func drain() {
+        isDraining.set()
+        drainRequest.continuation.finish()
+    }
+
+    /// Does what ``run()`` does, outside of a service group.
+    package func coordinate() async throws {
+        guard !hasRun.exchange(true, ordering: .relaxed) else {
+            throw SagaError(.invalidArgument, "a coordinator runs once: make a new one")
+        }
+        try await withThrowingDiscardingTaskGroup { group in
+            for dispatcher in dispatchers {
+                group.addTask { await dispatcher.run() }
+                for shard in dispatcher.definition.plan.shards {
+                    group.addTask { try await self.campaign(for: shard, dispatcher) }
+                }
+            }
+            group.addTask { await self.keepSharesFair() }
+            group.addTask { await self.watchVersions() }
+            group.addTask { await self.purgeHourly() }
+
+            for await _ in drainRequest.stream {}
+            for shard in heldShards { shard.leave() }
+            while !heldShards.isEmpty, await pause(for: .milliseconds(10)) {}
+            group.cancelAll()
+        }
+        do {
+            try await log.removeAbsentCoordinators(and: redlock.identifier.rawValue)
+        } catch {
+            logger.warn("the log of sagas was not told that this coordinator has left", of: error)
+        }
+    }
+
+    /// - Returns: false if the task is cancelled.
+    func pause(for time: Duration) async -> Bool { (try? await runtime.sleep(for: time)) != nil }
+}

@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import LockCore
+package import Logging
+package import Redlock
+
+/// A call with all that its code needs.
+package struct PreparedCall: Sendable {
+    package let planned: PlannedCall
+    package let call: SagaCall
+    let code: CallCode
+    let record: SagaRecord
+
+    /// The locks of its stage.
+    package func lockNames() throws -> [String] { try code.lockNames(record.input) }
+
+    package func perform(under grant: (any FencedGrant)?) async throws -> BarrierOutcome {
+        try await code.perform(SagaContext(input: record.input, call: call, answers: record.saga.answers, grant: grant))
+    }
+}
+
+/// Drives the sagas of one shard under one token: it asks the ``Saga`` what to do, logs, calls, and logs again.
+package struct SagaDriver: Sendable {
+    private struct SagaChanged: Error {}
+
+    private let log: SagaLog
+    private let definition: AnySagaDefinition
+    let shard: String
+    private let token: FencingToken
+    private let author: String
+    private let logger: Logger
+
+    /// - Parameter token: that with which the coordinator was admitted to the shard.
+    package init(
+        _ log: SagaLog,
+        _ definition: AnySagaDefinition,
+        shard: String,
+        token: FencingToken,
+        author: String,
+        logger: Logger
+    ) {
+        (self.log, self.definition, self.shard) = (log, definition, shard)
+        (self.token, self.author, self.logger) = (token, author, logger)
+    }
+
+    /// Drives a saga until it has ended, is stuck or has to wait.
+    ///
+    /// - Parameters:
+    ///   - time: the clock of the log when the saga was read.
+    ///   - mayGoOn: asked before each round of calls.
+    ///   - call: makes the calls of one round, and answers their results in the same order.
+    /// - Returns: whether the saga may have more to do.
+    /// - Throws: ``SagaError``, with `staleCoordinator` if the shard has a successor; what `call` throws.
+    @discardableResult
+    package func drive(
+        _ record: SagaRecord,
+        readAt time: UnixTime,
+        while mayGoOn: () -> Bool,
+        calling call: ([PreparedCall]) async throws -> [CallResult]
+    ) async throws -> Bool {
+        var record = record
+        let (runtime, began) = (log.runtime, log.runtime.now())
+        var now: UnixTime { time + (runtime.now() - began) }
+        if isPlanted(.replayByCode), !record.saga.isCompensating { record.saga.progress = Saga.Progress() }
+        do {
+            while mayGoOn() {
+                let calls = record.saga.nextCalls(at: now)
+                try await write(&record, while: mayGoOn)
+                if calls.isEmpty { break }
+                let results = try await call(calls.map { prepare($0, of: record) })
+                record.saga.receive(
+                    zip(calls, results).map { ($0, $1) },
+                    at: now,
+                    retrying: definition.retryPolicy,
+                    chance: runtime.chance()
+                )
+                try await write(&record, while: mayGoOn)
+            }
+        } catch is SagaChanged {
+            return true
+        }
+        return record.saga.due != nil
+    }
+
+    private func prepare(_ planned: PlannedCall, of record: SagaRecord) -> PreparedCall {
+        let call = SagaCall(
+            saga: record.saga.id,
+            step: planned.step,
+            operation: planned.operation,
+            shard: log.lockName(of: shard),
+            fencingToken: token,
+            deadline: record.saga.deadline.date
+        )
+        return PreparedCall(planned: planned, call: call, code: definition.code(of: planned), record: record)
+    }
+
+    /// Returns only when the log has all events of the saga for certain.
+    private func write(_ record: inout SagaRecord, while mayGoOn: () -> Bool) async throws {
+        guard !record.saga.unloggedEvents.isEmpty else { return }
+        if isPlanted(.decisionNotLoggedFirst), record.saga.state == .compensating { return }
+        let id = Int64(log.runtime.randomBits() >> 1)
+        guard
+            try await commit(
+                SagaWrite(record: record, author: author, token: token, definition: definition, id: id),
+                while: mayGoOn
+            )
+        else {
+            throw SagaChanged()
+        }
+        SagaMetrics.logged(record.saga)
+        logger.tellEvents(of: record.saga)
+        record.eventCount += record.saga.unloggedEvents.count
+        record.saga.unloggedEvents = []
+    }
+
+    /// Sends a write until the log answers.
+    ///
+    /// An answer that is given up costs a repeated call, or the time of an operator.
+    private func commit(_ write: SagaWrite, while mayGoOn: () -> Bool) async throws -> Bool {
+        var pause = Duration.milliseconds(20)
+        while true {
+            do {
+                return try await log.writes.submit(write)
+            } catch let error as SagaError where error.code != .staleCoordinator {
+                guard pause < .seconds(1) || mayGoOn() else { throw error }
+                logger.warn("a saga waits for its log", of: error, ["saga": "\(write.record.saga.id)"])
+                try await log.runtime.sleep(for: pause)
+                pause = min(pause * 5, .seconds(1))
+            }
+        }
+    }
+}
+
+extension Logger {
+    /// Tells the events that were just written to the log.
+    func tellEvents(of saga: Saga) {
+        for event in saga.unloggedEvents {
+            var metadata: Metadata {
+                let values = [
+                    "saga": "\(saga.id)", "definition": "\(saga.plan.version)", "step": event.step,
+                    "reason": event.detail,
+                ]
+                return values.compactMapValues { $0.map { .string($0) } }
+            }
+            switch event.kind {
+            case .stuck: error("a step of a saga is stuck: see redlock saga show", metadata: metadata)
+            case .aborted: info("a saga turns back, and is compensated", metadata: metadata)
+            case .failed: notice("a call of a saga has failed", metadata: metadata)
+            default: debug("an event of a saga: \(event.kind)", metadata: metadata)
+            }
+        }
+    }
+}

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Redlock
+
+/// Makes the calls of one round: side by side, each for a limited time, under the locks of their stage.
+struct StageCaller: Sendable {
+    let redlock: RedlockClient
+    let configuration: SagaCoordinator.Configuration
+
+    /// - Throws: `CancellationError`. The results of cancelled calls say nothing about their participants.
+    func results(of calls: [PreparedCall]) async throws -> [CallResult] {
+        let results = await resultsUnderLocks(of: calls)
+        try Task.checkCancellation()
+        return results
+    }
+
+    private func resultsUnderLocks(of calls: [PreparedCall]) async -> [CallResult] {
+        var results: [CallResult]?
+        do {
+            let names = try calls[0].lockNames()
+            guard !names.isEmpty else { return await self.results(of: calls, under: nil) }
+            let options = LockOptions(
+                ttl: configuration.lockTTL,
+                wait: .atMost(configuration.callTimeout),
+                note: "saga \(calls[0].call.saga)"
+            )
+            return try await redlock.withLock(names, options: options) { lease in
+                let obtained = await self.results(of: calls, under: lease)
+                results = obtained
+                return obtained
+            }
+        } catch let error as RedlockError {
+            let reason = "the locks of the stage: \(error.message)".forTimeline
+            // What participants have answered stays true when the locks are lost.
+            return results
+                ?? calls.map { _ in
+                    error.code == .invalidArgument ? .needsOperator(reason) : .postponed(reason, pause: nil)
+                }
+        } catch {
+            return calls.map { _ in CallResult(error) }
+        }
+    }
+
+    private func results(of calls: [PreparedCall], under grant: (any FencedGrant)?) async -> [CallResult] {
+        if calls.count == 1 { return [await result(of: calls[0], under: grant)] }
+        return await withTaskGroup(of: (place: Int, result: CallResult).self) { group in
+            for (place, call) in calls.enumerated() { group.addTask { (place, await result(of: call, under: grant)) } }
+            return await group.reduce(into: []) { $0.append($1) }.sorted { $0.place < $1.place }.map(\.result)
+        }
+    }
+
+    private func result(of call: PreparedCall, under grant: (any FencedGrant)?) async -> CallResult {
+        let (runtime, began) = (redlock.runtime, redlock.runtime.now())
+        let result: CallResult
+        do {
+            let outcome = try await SagaTracing.withSpan(of: call) {
+                try await runtime.withTimeLimit(configuration.callTimeout) { try await call.perform(under: grant) }
+            }
+            result = .answered(outcome)
+        } catch {
+            result = CallResult(error)
+        }
+        SagaMetrics.called(call, result, in: runtime.now() - began)
+        return result
+    }
+}

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The steps of one kind of saga, in one version.
+///
+/// A saga ends in the version in which it was started. When names, order or kinds of steps change, give the definition a new version,
+/// and keep the old one or add ``migrating(from:_:)``. The code inside of a step may change within a version.
+public struct SagaDefinition<Input: Codable & Equatable & Sendable>: SagaDefining {
+    /// The definition without the type of its input.
+    public private(set) var erased: AnySagaDefinition
+
+    /// A definition.
+    ///
+    /// - Parameters:
+    ///   - name: such as `place-order`.
+    ///   - version: from 1.
+    ///   - shards: into how many parts its sagas are divided, each with a lock; at most so many processes share the work.
+    ///   - compensationOrder: whether earlier steps wait for a compensation that is stuck.
+    ///   - retryPolicy: when failed calls are made again; it may change within a version.
+    ///   - stages: the steps, in their order.
+    /// - Throws: ``SagaError`` with `invalidArgument`, which tells the rule that is broken.
+    public init(
+        _ name: String,
+        version: Int,
+        shards: Int = 32,
+        compensationOrder: CompensationOrder = .skippingStuckSteps,
+        retryPolicy: SagaRetryPolicy = SagaRetryPolicy(),
+        stages: [SagaStage<Input>]
+    ) throws(SagaError) {
+        let plannedStages = try stages.map { stage throws(SagaError) in
+            guard let role = stage.steps.first?.role, stage.steps.allSatisfy({ $0.role == role }) else {
+                throw SagaError(
+                    .invalidArgument,
+                    "a parallel stage of \(name) needs at least one step, and all of one kind"
+                )
+            }
+            return SagaPlan.Stage(role: role, steps: stage.steps.map(\.name).sorted())
+        }
+        let plan = SagaPlan(
+            name: name,
+            number: version,
+            stages: plannedStages,
+            shardCount: shards,
+            compensationOrder: compensationOrder
+        )
+        try plan.validate()
+        try retryPolicy.validate()
+        erased = AnySagaDefinition(plan: plan, retryPolicy: retryPolicy)
+        for stage in stages {
+            for step in stage.steps {
+                for (operation, action) in step.actions {
+                    try validateName(action.participant, of: "a participant")
+                    erased.codeOfCalls[PlannedCall(step: step.name, operation: operation)] = CallCode(action, in: stage)
+                }
+            }
+        }
+    }
+
+    /// Takes over the open sagas of an older version, once no running coordinator has had that version for one lock TTL.
+    ///
+    /// The stages that a saga has reached must be the same in both versions. If they are not, or `convert` throws, the saga is stuck
+    /// with the reason.
+    ///
+    /// - Parameters:
+    ///   - version: the older version.
+    ///   - convert: makes the input of this version; it may be called several times.
+    /// - Throws: ``SagaError`` with `invalidArgument` if that version is not older.
+    public func migrating<Former: Decodable & Sendable>(
+        from version: Int,
+        _ convert: @escaping @Sendable (Former) throws -> Input
+    ) throws(SagaError) -> SagaDefinition {
+        guard (1..<erased.plan.number).contains(version) else {
+            throw SagaError(.invalidArgument, "\(erased.plan.version) takes over older versions only, not \(version)")
+        }
+        var definition = self
+        definition.erased.migrations[SagaVersion(name: erased.plan.name, number: version)] = { text in
+            try SagaJSON.text(of: convert(SagaJSON.value(Former.self, of: text, "the input")), "the migrated input")
+        }
+        return definition
+    }
+}
+
+/// A ``SagaDefinition`` of any input, so that a coordinator can be given several.
+public protocol SagaDefining: Sendable {
+    /// The definition without the type of its input.
+    var erased: AnySagaDefinition { get }
+}
+
+/// A definition whose input is JSON, as a coordinator finds it in the log.
+public struct AnySagaDefinition: Sendable {
+    package let plan: SagaPlan
+    let retryPolicy: SagaRetryPolicy
+    fileprivate var codeOfCalls: [PlannedCall: CallCode] = [:]
+    /// What converts the inputs of older versions.
+    fileprivate(set) var migrations: [SagaVersion: @Sendable (String) throws -> String] = [:]
+
+    func code(of call: PlannedCall) -> CallCode {
+        guard let code = codeOfCalls[call] else {
+            preconditionFailure("\(plan.version) plans a call without code: \(call)")
+        }
+        return code
+    }
+}
+
+/// The code of one operation of one step, for an input in JSON.
+struct CallCode: Sendable {
+    let participant: String
+    /// The locks of its stage.
+    let lockNames: @Sendable (_ input: String) throws -> [String]
+    let perform: @Sendable (SagaContext<String>) async throws -> BarrierOutcome
+
+    fileprivate init<Input: Decodable>(_ action: SagaAction<Input>, in stage: SagaStage<Input>) {
+        @Sendable func decoded(_ text: String) throws -> Input { try SagaJSON.value(Input.self, of: text, "the input") }
+        participant = action.participant
+        lockNames = { text in try stage.lockNames.flatMap { try $0(decoded(text)) } }
+        perform = { saga in
+            try await action.perform(
+                SagaContext(input: decoded(saga.input), call: saga.call, answers: saga.answers, grant: saga.grant)
+            )
+        }
+    }
+}

@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import FencedStorage
+import Redlock
+
+// MARK: Looking
+
+extension SagaLog {
+    /// Where a saga stands.
+    ///
+    /// - Throws: ``SagaError``, with `unknownSaga`.
+    public func status(of id: SagaID) async throws -> SagaStatus {
+        try await database.readSagas { try Self.status(of: id, in: $0) }
+    }
+
+    /// Sagas: first those that are stuck, then the other open sagas, each oldest first; then those that have ended, newest first.
+    ///
+    /// - Parameters:
+    ///   - states: which to tell.
+    ///   - limit: how many at most.
+    /// - Throws: ``SagaError``.
+    public func sagas(in states: Set<SagaState> = Set(SagaState.allCases), limit: Int = 100) async throws
+        -> [SagaStatus]
+    {
+        guard limit >= 0 else { throw SagaError(.invalidArgument, "the limit of a list cannot be below 0") }
+        return try await database.readSagas { transaction in
+            let isWanted = try transaction.dialect.isOne("state", of: states.map(\.rawValue))
+            let open = try Self.statuses(
+                "ended_ms IS NULL AND \(sql: isWanted) ORDER BY state <> 'stuck', id LIMIT \(limit)",
+                in: transaction
+            )
+            guard states.contains(where: \.isFinal) else { return open }
+            let ended = try Self.statuses(
+                "ended_ms IS NOT NULL AND \(sql: isWanted) ORDER BY id DESC LIMIT \(limit - open.count)",
+                in: transaction
+            )
+            // A saga may have ended between the two queries.
+            let endedIDs = Set(ended.map(\.id))
+            return open.filter { !endedIDs.contains($0.id) } + ended
+        }
+    }
+
+    /// All that the log has of a saga since its start, in order.
+    ///
+    /// A call is logged with its result. If its coordinator died before that, only the `duplicate` of the successor tells of it.
+    ///
+    /// - Throws: ``SagaError``, with `unknownSaga`.
+    public func timeline(of id: SagaID) async throws -> [SagaTimelineEntry] {
+        try await database.readSagas { transaction in
+            guard try transaction.row("SELECT id FROM sagas WHERE id = \(id)") != nil else {
+                throw SagaError.unknownSaga(id)
+            }
+            return try transaction.rows("SELECT * FROM saga_events WHERE saga = \(id) ORDER BY number").map(
+                SagaTimelineEntry.init
+            )
+        }
+    }
+
+    /// The input that a saga was started with, as JSON.
+    ///
+    /// - Throws: ``SagaError``, with `unknownSaga`.
+    public func input(of id: SagaID) async throws -> String {
+        try await database.readSagas { transaction in
+            guard let row = try transaction.row("SELECT input FROM sagas WHERE id = \(id)") else {
+                throw SagaError.unknownSaga(id)
+            }
+            return try row.get("input")
+        }
+    }
+
+    private static func status(of id: SagaID, in transaction: any SQLTransaction) throws -> SagaStatus {
+        guard let status = try statuses("id = \(id)", in: transaction).first else { throw SagaError.unknownSaga(id) }
+        return status
+    }
+
+    private static func statuses(_ selection: SQL, in transaction: any SQLTransaction) throws -> [SagaStatus] {
+        let now = try transaction.time()
+        return try transaction.rows(
+            """
+            SELECT \(sql: Saga.columns), ended_ms, plan, \(sql: hasCoordinator(at: now)) AS has_coordinator
+            FROM sagas JOIN saga_definitions USING (version) WHERE \(sql: selection)
+            """
+        ).mapWithPlans { row, plan in
+            try SagaStatus(
+                Saga(row, plan: plan),
+                ended: row.get("ended_ms"),
+                now: now,
+                hasCoordinator: row.get("has_coordinator")
+            )
+        }
+    }
+}
+
+// MARK: Deciding about stuck sagas
+
+extension SagaLog {
+    /// Gives stuck steps all their attempts again, after the cause was mended.
+    ///
+    /// - Parameters:
+    ///   - id: the saga.
+    ///   - step: which step; nil for all. A pivot that must not be repeated is called again only if it is named.
+    ///   - person: the operator, for the time line.
+    ///   - note: why, for the time line.
+    /// - Returns: where the saga stands now.
+    /// - Throws: ``SagaError``, with `notStuck` or `unknownSaga`.
+    @discardableResult
+    public func retry(_ id: SagaID, step: String? = nil, by person: String, note: String? = nil) async throws
+        -> SagaStatus
+    {
+        try await intervene(in: id, by: person) { saga, _ in try saga.retry(step, note: note) }
+    }
+
+    /// Takes the word of an operator for what became of a stuck step.
+    ///
+    /// No participant is asked or told.
+    ///
+    /// - Parameters:
+    ///   - id: the saga.
+    ///   - step: which step.
+    ///   - resolution: whether its effect is there.
+    ///   - person: the operator, for the time line.
+    ///   - note: how the operator knows, for the time line.
+    /// - Returns: where the saga stands now.
+    /// - Throws: ``SagaError``, with `notStuck` or `unknownSaga`; with `invalidArgument` if the saga cannot go that way any more.
+    @discardableResult
+    public func resolve(_ id: SagaID, step: String, as resolution: StepResolution, by person: String, note: String)
+        async throws -> SagaStatus
+    {
+        guard !note.allSatisfy(\.isWhitespace) else {
+            throw SagaError(.invalidArgument, "a resolution needs a note that says why")
+        }
+        return try await intervene(in: id, by: person) { saga, now in
+            try saga.resolve(step, as: resolution, note: note, at: now)
+        }
+    }
+
+    private func intervene(
+        in id: SagaID,
+        by person: String,
+        _ change: @escaping @Sendable (inout Saga, UnixTime) throws -> Void
+    ) async throws -> SagaStatus {
+        guard !person.allSatisfy(\.isWhitespace) else {
+            throw SagaError(.invalidArgument, "a decision needs the name of the operator")
+        }
+        return try await database.writeSagas { transaction in
+            guard
+                let row = try transaction.row(
+                    "SELECT * FROM sagas WHERE id = \(id) \(sql: transaction.dialect.forUpdate)"
+                )
+            else {
+                throw SagaError.unknownSaga(id)
+            }
+            var record = try SagaRecord(row, plan: Self.plan(of: row.get("version"), in: transaction))
+            try change(&record.saga, transaction.time())
+            try Self.writeLocked([record], by: person.forTimeline, in: transaction)
+            return try Self.status(of: id, in: transaction)
+        }
+    }
+
+    static func plan(of version: String, in transaction: any SQLTransaction) throws -> SagaPlan {
+        try SagaPlan(
+            transaction.requireRow(
+                "SELECT plan FROM saga_definitions WHERE version = \(version)",
+                of: "saga_definitions"
+            )
+        )
+    }
+
+    /// Writes sagas whose rows the transaction has locked since it read them, and wakes their coordinators.
+    static func writeLocked(_ records: [SagaRecord], by author: String, in transaction: any SQLTransaction) throws {
+        for isWritten in try SagaWrite.apply(records.map { SagaWrite(record: $0, author: author) }, in: transaction) {
+            guard try isWritten.get() else {
+                throw StorageError(.conflict, "a saga has changed while its row was locked")
+            }
+        }
+        try transaction.announceChange(of: SagaLogSchema.workTopic)
+    }
+}

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+
+public import FencedStorage
+package import Redlock
+
+/// The sagas of an application, in a database: it starts them, tells what became of them, and takes the decisions of operators.
+///
+/// It needs no lock servers. A ``SagaCoordinator`` drives the sagas, in this process or in others.
+public final class SagaLog: Sendable {
+    let database: any SQLDatabase
+    let runtime: Runtime
+    /// Made by chance with the tables.
+    ///
+    /// It stands in the names of the locks, so that several logs can share servers and participants.
+    let identity: String
+    let starts: GroupCommit<SagaStart, Bool>
+    let writes: GroupCommit<SagaWrite, Bool>
+    private let results: ResultWatcher
+
+    /// The log in a database; its tables are made if they are not there, and their names begin with `saga`.
+    ///
+    /// - Parameter database: PostgreSQL; SQLite for the processes of one machine, or in memory for tests.
+    /// - Throws: ``SagaError``, with `newerSchema` if a newer version of this package has made the tables.
+    public convenience init(_ database: any SQLDatabase) async throws {
+        try await self.init(database, runtime: .system)
+    }
+
+    package init(_ database: any SQLDatabase, runtime: Runtime) async throws {
+        let migrations = SagaLogSchema.migrations(identity: String(runtime.randomBits() >> 24, radix: 16))
+        try await SagaError.translating { try await database.migrate(SagaLogSchema.component, migrations) }
+        identity = try await database.readSagas {
+            try $0.requireRow("SELECT identity FROM saga_log", of: "saga_log").get("identity")
+        }
+        (self.database, self.runtime) = (database, runtime)
+        starts = GroupCommit(database, runtime) { [identity] in try SagaStart.insert($0, intoLog: identity, $1) }
+        writes = GroupCommit(database, runtime, SagaWrite.apply)
+        results = ResultWatcher(database, runtime)
+    }
+
+    /// Whether a database has a log; nothing is made.
+    package static func exists(in database: any SQLDatabase) async throws -> Bool {
+        try await database.hasTables(of: SagaLogSchema.component, SagaLogSchema.migrations(identity: ""))
+    }
+
+    /// Starts a saga, unless it was started before.
+    ///
+    /// Once this has returned, the saga is in the log, and a coordinator that has its version brings it to an end.
+    ///
+    /// - Parameters:
+    ///   - definition: its steps. A repeat may name another version of the definition; the first one counts.
+    ///   - id: the same at each attempt.
+    ///   - input: what the steps are given.
+    ///   - deadline: after which time it is compensated, unless it has reached its pivot or is stuck; at most a year.
+    /// - Returns: true for a new saga, false for a repeat.
+    /// - Throws: ``SagaError``: `repeatedWithOtherInput`, `unknownVersion`, `tooLarge`, `tooOld`, `clocksApart`. After
+    ///   `outcomeUnknown` and `storeUnavailable`, call it again with the same ID.
+    @discardableResult
+    public func start<Input>(
+        _ definition: SagaDefinition<Input>,
+        id: SagaID,
+        _ input: Input,
+        deadline: Duration = .seconds(3_600)
+    ) async throws -> Bool {
+        try await starts.submit(SagaStart(definition, id, input, deadline: deadline))
+    }
+
+    /// Starts a saga in a transaction of the caller: the saga runs if, and only if, that transaction is committed.
+    ///
+    /// The transaction must be of the database of this log, and its errors stay `StorageError`.
+    /// All else is as for ``start(_:id:_:deadline:)``.
+    @discardableResult
+    public func enqueue<Input>(
+        _ definition: SagaDefinition<Input>,
+        id: SagaID,
+        _ input: Input,
+        deadline: Duration = .seconds(3_600),
+        in transaction: any SQLTransaction
+    ) throws -> Bool {
+        try SagaStart.insert([SagaStart(definition, id, input, deadline: deadline)], intoLog: identity, transaction)[0]
+            .get()
+    }
+
+    /// Waits until a saga has ended or is stuck, whichever process drives it.
+    ///
+    /// - Throws: ``SagaError`` with `unknownSaga` or `storeUnavailable`; `CancellationError`. The saga goes on in any case.
+    public func result(of id: SagaID) async throws -> SagaResult {
+        try await results.result(of: id)
+    }
+
+    /// Forgets the sagas that have ended and whose IDs are older than a time, and refuses to start such IDs from then on.
+    ///
+    /// Coordinators do that by themselves; see ``SagaCoordinator/Configuration/retention``.
+    ///
+    /// - Returns: how many sagas were forgotten.
+    /// - Throws: ``SagaError``.
+    @discardableResult
+    public func purge(olderThan age: Duration) async throws -> Int {
+        let epoch = try await runtime.purgeEpoch(age: age, storeTime: database.readSagas { try $0.time() })
+        try await database.writeSagas {
+            try $0.run("UPDATE saga_log SET refuse_before_ms = \(epoch) WHERE refuse_before_ms < \(epoch)")
+        }
+        return try await inPortions { limit in
+            try await database.writeSagas { transaction in
+                let dialect = transaction.dialect
+                let ids: [String] = try transaction.rows(
+                    """
+                    DELETE FROM sagas WHERE id IN (
+                        SELECT id FROM sagas WHERE id < \(SagaID.first(at: epoch)) AND ended_ms < \(epoch)
+                        LIMIT \(limit) \(sql: dialect.forUpdateSkippingLocked)
+                    ) RETURNING id
+                    """
+                ).map { try $0.get("id") }
+                try transaction.run("DELETE FROM saga_events WHERE \(sql: dialect.isOne("saga", of: ids))")
+                return ids.count
+            }
+        }
+    }
+}

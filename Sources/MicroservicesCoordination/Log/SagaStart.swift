@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import FencedStorage
+import Redlock
+
+/// The wish to start a saga.
+struct SagaStart: Sendable {
+    private let id: SagaID
+    private let plan: SagaPlan
+    private let input: String
+    private let deadline: Duration
+    private let trace: String?
+    /// Equal values may have different texts: a set has no order.
+    private let isSameInput: @Sendable (String) -> Bool
+
+    /// How far the time of an ID may be ahead of the log.
+    ///
+    /// An ID from the far future would never be purged.
+    private static let clockTolerance = Duration.seconds(300)
+
+    init<Input>(_ definition: SagaDefinition<Input>, _ id: SagaID, _ value: Input, deadline: Duration) throws {
+        guard (.milliseconds(1) ... .seconds(366 * 86_400)).contains(deadline) else {
+            throw SagaError(.invalidArgument, "the deadline of a saga lies between 1 ms and a year from now")
+        }
+        (self.id, self.deadline, plan) = (id, deadline, definition.erased.plan)
+        input = try SagaJSON.text(of: value, "the input")
+        trace = try SagaTracing.beginTrace(of: id, plan.version)
+        isSameInput = { [input] in $0 == input || (try? StoredJSON.value(Input.self, of: $0)) == value }
+    }
+
+    /// Inserts the sagas that are new.
+    ///
+    /// - Returns: for each, whether it is new.
+    static func insert(_ starts: [SagaStart], intoLog identity: String, _ transaction: any SQLTransaction) throws
+        -> [Result<Bool, SagaError>]
+    {
+        let log = try transaction.row(
+            "SELECT \(sql: transaction.dialect.clock) AS now FROM saga_log WHERE identity = \(identity)"
+        )
+        guard let log else { throw SagaError(.invalidArgument, "the transaction is not of the database of this log") }
+        let now: UnixTime = try log.get("now")
+        let conflicts = try transaction.register(starts.map(\.plan))
+        let objections = starts.map { conflicts[$0.plan] ?? $0.objectionToClock(at: now) }
+
+        var seen: Set<SagaID> = []
+        let admitted = zip(starts, objections).filter { $1 == nil && seen.insert($0.id).inserted }.map(\.0)
+        var inserted = try insertRows(admitted, at: now, transaction)
+        if !inserted.isEmpty { try transaction.announceChange(of: SagaLogSchema.workTopic) }
+
+        return try zip(starts, objections).map { start, objection in
+            if objection == nil, inserted.remove(start.id) != nil { return .success(true) }
+            return try start.compareWithFirst(transaction) ?? .failure(objection ?? .tooOld(start.id))
+        }
+    }
+
+    private func objectionToClock(at now: UnixTime) -> SagaError? {
+        guard id.time > now + Self.clockTolerance else { return nil }
+        return SagaError(
+            .clocksApart,
+            "the ID \(id) is of \(id.time), and the clock of the log shows \(now): set the clocks right"
+        )
+    }
+
+    private static func insertRows(_ starts: [SagaStart], at now: UnixTime, _ transaction: any SQLTransaction) throws
+        -> Set<SagaID>
+    {
+        let given = transaction.given(
+            ["id": "text", "version": "text", "shard": "text", "input": "text", "trace": "text", "deadline": "bigint"],
+            // In one order, so that two processes with the same IDs do not wait for each other.
+            starts.sorted { $0.id < $1.id }.map { start in
+                [
+                    start.id.sqlValue, .text(start.plan.version.description), .text(start.plan.shard(of: start.id)),
+                    .text(start.input),
+                    start.trace.sqlValue, (now + start.deadline).sqlValue,
+                ]
+            }
+        )
+        let rows = try transaction.rows(
+            """
+            INSERT INTO sagas (id, version, shard, input, trace, deadline_ms, state, started_ms, due_ms)
+            SELECT \(sql: given.allColumns), \(SagaState.running.rawValue), \(now), \(now) FROM \(sql: given.source) WHERE true
+            ON CONFLICT DO NOTHING RETURNING id
+            """
+        )
+        // Read behind the insert: a purge that has made room for an old ID has raised the epoch before.
+        let epoch: UnixTime = try transaction.requireRow("SELECT refuse_before_ms FROM saga_log", of: "saga_log").get(
+            "refuse_before_ms"
+        )
+        let inserted: [SagaID] = try rows.map { try $0.get("id") }
+        for id in inserted where id.time < epoch { try transaction.run("DELETE FROM sagas WHERE id = \(id)") }
+        return Set(inserted.filter { $0.time >= epoch })
+    }
+
+    /// The answer to a repeat; nil if the log has no saga with this ID.
+    private func compareWithFirst(_ transaction: any SQLTransaction) throws -> Result<Bool, SagaError>? {
+        guard let first = try transaction.row("SELECT version, input FROM sagas WHERE id = \(id)") else { return nil }
+        let version: String = try first.get("version")
+        if version.hasPrefix("\(plan.name)@"), isSameInput(try first.get("input")) { return .success(false) }
+        return .failure(
+            SagaError(
+                .repeatedWithOtherInput,
+                "\(id) is a saga of \(version) with another input: each saga needs an ID of its own"
+            )
+        )
+    }
+}
+
+extension SQLTransaction {
+    /// Keeps the plans that the log does not know yet.
+    ///
+    /// - Returns: an error for each plan that the log knows with other steps.
+    func register(_ plans: [SagaPlan]) throws -> [SagaPlan: SagaError] {
+        var conflicts: [SagaPlan: SagaError] = [:]
+        for plan in Set(plans).sorted(by: { $0.version.description < $1.version.description }) {
+            let version = plan.version.description
+            let query: SQL = "SELECT plan FROM saga_definitions WHERE version = \(version)"
+            let found = try row(query)
+            if found == nil {
+                try run(
+                    "INSERT INTO saga_definitions VALUES (\(version), \(StoredJSON.text(of: plan))) ON CONFLICT DO NOTHING"
+                )
+            }
+            let known = try SagaPlan(found ?? requireRow(query, of: "saga_definitions"))
+            guard known != plan else { continue }
+            conflicts[plan] = SagaError(
+                .unknownVersion,
+                "\(version) has changed: give the definition a new version. The log has: \(known.summary). The code has: \(plan.summary)"
+            )
+        }
+        return conflicts
+    }
+}

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import RedisTransport
+import Redlock
+
+/// What an operator has found out about a stuck step, or has brought about by hand.
+@nonexhaustive public enum StepResolution: Hashable, Sendable {
+    /// Its effect is there: the saga goes on, and later steps get that answer.
+    case done(SagaAnswer = .empty)
+    /// Its effect is not there, and will not come: the other steps are compensated, and this one is not called any more.
+    case undone
+}
+
+/// What changes a saga besides its calls: operators, and newer versions.
+extension Saga {
+    /// Has stuck steps called again: the step of that name, or all.
+    mutating func retry(_ name: String?, note: String?) throws(SagaError) {
+        for step in try requireStuck(name) {
+            if self[step].isInDoubt, role == .unrepeatablePivot {
+                guard name != nil else {
+                    throw SagaError(
+                        .unrepeatable,
+                        "\(step) of \(id) may have had its effect, and would have it twice: resolve it, or name the step to retry it"
+                    )
+                }
+                self[step].isInDoubt = false
+            }
+            self[step].setback = nil
+            unloggedEvents.append(SagaEvent(.retried, step: step, detail: note?.forTimeline))
+        }
+    }
+
+    mutating func resolve(_ step: String, as resolution: StepResolution, note: String, at now: UnixTime)
+        throws(SagaError)
+    {
+        try requireStuck(step)
+        switch resolution {
+        case .done where isCompensating:
+            throw SagaError(
+                .invalidArgument,
+                "\(id) is being compensated: undo \(step) by hand, and resolve it as undone"
+            )
+        case .undone where role == .retriable:
+            throw SagaError(
+                .invalidArgument,
+                "\(id) cannot turn back any more: do \(step) by hand, and resolve it as done"
+            )
+        case .done(let answer):
+            unloggedEvents.append(SagaEvent(.resolvedAsDone, step: step, detail: note.forTimeline))
+            self[step] = Step(answer: answer)
+            advance(at: now)
+        case .undone:
+            unloggedEvents.append(SagaEvent(.resolvedAsUndone, step: step, detail: note.forTimeline))
+            markUndone(step)
+            if !isCompensating { abort(because: "an operator has resolved \(step) as undone") }
+        }
+    }
+
+    @discardableResult
+    private func requireStuck(_ name: String?) throws(SagaError) -> [String] {
+        let stuck = stuckSteps
+        guard !stuck.isEmpty else { throw SagaError(.notStuck, "no step of \(id) is stuck: the saga is \(state)") }
+        guard let name else { return stuck }
+        guard stuck.contains(name) else {
+            throw SagaError(
+                .notStuck,
+                "\(id) is stuck at \(stuck.joined(separator: " and ")), not at \(name.printable())"
+            )
+        }
+        return [name]
+    }
+
+    /// Goes on in a newer version, or is stuck with the reason why it cannot.
+    ///
+    /// - Parameter input: makes the input for that version.
+    mutating func migrate(to newer: SagaPlan, input: () throws -> String) {
+        do {
+            // Each step that may have been called must keep its place, or it would be skipped, or never be compensated.
+            for (place, stage) in plan.stages[...progress.stage].enumerated()
+            where stage != newer.stages.dropFirst(place).first {
+                throw SagaError(
+                    .stepRemoved,
+                    "\(newer.version) does not have \(stage.steps.joined(separator: " + ")) as stage \(place + 1): "
+                        + "run a coordinator with \(plan.version), and retry"
+                )
+            }
+            progress.migratedInput = try input()
+            unloggedEvents.append(SagaEvent(.migrated, detail: "from \(plan.version) to \(newer.version)"))
+            plan = newer
+        } catch {
+            let reason =
+                (error as? SagaError)?.reason ?? "the migration to \(newer.version) has failed: \(error)".forTimeline
+            while let step = activeSteps.first { leaveToOperator(step, because: reason) }
+        }
+    }
+}

@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// One version of one definition.
+public struct SagaVersion: Hashable, Sendable, CustomStringConvertible {
+    /// The name of the definition.
+    public let name: String
+    /// The number of the version, from 1.
+    public let number: Int
+
+    /// Such as `place-order@3`.
+    public var description: String { "\(name)@\(number)" }
+}
+
+/// A definition without its code.
+///
+/// The log keeps it. So changed steps are noticed, and an operator can decide about a saga without its code.
+package struct SagaPlan: Hashable, Sendable, Codable {
+    package enum Role: String, Sendable, Codable {
+        case compensable
+        /// A pivot that may be called again.
+        case pivot
+        /// A pivot that is asked about when its answer is lost.
+        case askablePivot
+        /// A pivot that an operator decides about when its answer is lost.
+        case unrepeatablePivot
+        case retriable
+
+        var isPivot: Bool { self != .compensable && self != .retriable }
+        package var isRepeatable: Bool { self != .askablePivot && self != .unrepeatablePivot }
+    }
+
+    /// Steps that are called side by side.
+    package struct Stage: Hashable, Sendable, Codable {
+        package let role: Role
+        package let steps: [String]
+    }
+
+    let name: String
+    let number: Int
+    package let stages: [Stage]
+    let shardCount: Int
+    let compensationOrder: CompensationOrder
+
+    var version: SagaVersion { SagaVersion(name: name, number: number) }
+
+    var shards: [String] { (0..<shardCount).map { "\(version)/\($0)" } }
+
+    package func shard(of saga: SagaID) -> String { "\(version)/\(saga.shardNumber(of: shardCount))" }
+
+    /// For people who look for the difference between two plans.
+    var summary: String {
+        stages.map { "\($0.steps.joined(separator: " + ")) (\($0.role))" }.joined(separator: ", ")
+            + "; \(shardCount) shards; compensation order \(compensationOrder)"
+    }
+
+    func validate() throws(SagaError) {
+        func require(_ condition: Bool, _ rule: String) throws(SagaError) {
+            if !condition { throw SagaError(.invalidArgument, "\(version) cannot be used: \(rule)") }
+        }
+        let steps = stages.flatMap(\.steps)
+        try validateName(name, of: "a saga")
+        for step in steps { try validateName(step, of: "a step") }
+        try require(number >= 1, "versions begin with 1")
+        try require((1...1_024).contains(shardCount), "it needs 1 to 1,024 shards")
+        try require(!steps.isEmpty, "it needs a step")
+        try require(Set(steps).count == steps.count, "each step needs a name of its own")
+        try require(stages.allSatisfy { !$0.role.isPivot || $0.steps.count == 1 }, "the pivot is alone in its stage")
+        try require(
+            stages.drop { $0.role == .compensable }.dropFirst().allSatisfy { $0.role == .retriable },
+            "first come the steps with a compensation, then at most one pivot, then the retriable steps"
+        )
+    }
+}
+
+/// What becomes of the earlier steps while a compensation is stuck.
+@nonexhaustive public enum CompensationOrder: String, Hashable, Sendable, Codable {
+    /// They are compensated, so that as little as possible waits for the operator.
+    case skippingStuckSteps
+    /// They wait: no step is ever undone before the steps that came after it.
+    case strict
+}

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import FencedStorage
+
+/// Why a saga was not started or changed, or why a call of it was not carried out.
+public struct SagaError: Error, Hashable, Sendable, CustomStringConvertible {
+    /// The kinds of errors; more may come.
+    @nonexhaustive public enum Code: String, Hashable, Sendable {
+        /// The ID belongs to a saga with another input, or of another definition.
+        case repeatedWithOtherInput
+        /// The log has no saga with that ID.
+        case unknownSaga
+        /// The log knows that version of the definition with other steps.
+        case unknownVersion
+        /// A saga cannot go on in a newer version, as it has begun a step that was removed, moved or changed.
+        case stepRemoved
+        /// An operator wants to decide about a step that is not stuck.
+        case notStuck
+        /// An operator wants a retry, and has not named the step, which may then have its effect twice.
+        case unrepeatable
+        /// The action came after its compensation (a hanging action), and was not carried out.
+        case blockedByCompensation
+        /// The call is from a coordinator whose successor has been here.
+        case staleCoordinator
+        /// The saga is from before the last purge, so that a repeat cannot be told from a first call.
+        case tooOld
+        /// The ID is of a time that the clock of the log has not reached.
+        case clocksApart
+        /// The participant has answered, but not through a barrier.
+        case barrierMissing
+        /// A script has failed in Redis, which undoes nothing: a part of its effect may be there.
+        case partialEffect
+        /// An input or an answer is missing, or not of the type that was asked for.
+        case undecodable
+        /// An input or an answer has more than ``SagaAnswer/maximumByteCount`` bytes.
+        case tooLarge
+        /// A call had no answer in time, or none that tells what became of it.
+        case unanswered
+        /// The tables were made by a newer version of this package.
+        case newerSchema
+        /// The database cannot be used.
+        case storeUnavailable
+        /// The database did not answer, and may have made the change: make the same request again.
+        case outcomeUnknown
+        /// An argument cannot be used.
+        case invalidArgument
+    }
+
+    /// The kind of error.
+    public let code: Code
+    /// What happened, and what to do.
+    public let message: String
+
+    /// What happened, and what to do.
+    public var description: String { message }
+
+    /// An error; for a transport of your own, which carries the errors of a barrier back to the coordinator.
+    public init(_ code: Code, _ message: String) {
+        (self.code, self.message) = (code, message)
+    }
+
+    static func unknownSaga(_ id: SagaID) -> SagaError {
+        SagaError(.unknownSaga, "there is no saga \(id) in this log: it was never started here, or it is purged")
+    }
+
+    static func tooOld(_ id: SagaID) -> SagaError {
+        SagaError(.tooOld, "the saga \(id) is from before the last purge: it is not known any more what it has done")
+    }
+}
+
+extension SagaError: StorageErrorTranslation {
+    package init(_ error: StorageError) {
+        switch error.code {
+        case .newerSchema: self.init(.newerSchema, error.message)
+        case .outcomeUnknown:
+            self.init(.outcomeUnknown, "the database may have made the change; make the same request again: \(error)")
+        default: self.init(.storeUnavailable, "the database has failed: \(error)")
+        }
+    }
+}
+
+/// What a step throws to tell its decision.
+///
+/// After any other error, the coordinator does not know whether the step had its effect, and calls again.
+@nonexhaustive public enum SagaFailure: Error, Hashable, Sendable {
+    /// Nothing was done; call again by the ``SagaRetryPolicy``, but not before that time (a day at most).
+    case retry(after: Duration? = nil, reason: String = "the participant asks for another attempt")
+    /// The participant refuses.
+    ///
+    /// Up to the pivot, the saga is then compensated. A retriable step or a compensation that refuses is stuck.
+    case abort(reason: String)
+}

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Metrics
+import Redlock
+
+/// What is counted of sagas, in the names that monitoring sees.
+enum SagaMetrics {
+    static func called(_ call: PreparedCall, _ result: CallResult, in time: Duration) {
+        let dimensions = [
+            ("participant", call.code.participant), ("operation", call.call.operation.rawValue),
+            ("result", SagaEvent(call.planned, result).kind.rawValue),
+        ]
+        Timer(label: "redlock_saga_call_seconds", dimensions: dimensions).recordNanoseconds(time.nanoseconds)
+    }
+
+    static func logged(_ saga: Saga) {
+        guard saga.activeSteps.isEmpty else { return }
+        Counter(
+            label: "redlock_saga_results",
+            dimensions: [("definition", "\(saga.plan.version)"), ("result", saga.state.rawValue)]
+        ).increment()
+    }
+
+    static func refusedAsStale(_ version: SagaVersion) {
+        Counter(label: "redlock_saga_stale_refusals", dimensions: [("definition", "\(version)")]).increment()
+    }
+
+    /// These are of the whole log: each coordinator tells the same.
+    static func found(_ backlog: SagaLog.Backlog) {
+        let dimensions = [("definition", "\(backlog.version)")]
+        Gauge(label: "redlock_saga_open", dimensions: dimensions).record(backlog.openCount)
+        Gauge(label: "redlock_saga_stuck", dimensions: dimensions).record(backlog.stuckCount)
+        Gauge(label: "redlock_saga_overdue", dimensions: dimensions).record(backlog.overdueCount)
+        Gauge(label: "redlock_saga_orphaned", dimensions: dimensions).record(
+            backlog.hasCoordinator ? 0 : backlog.openCount
+        )
+        Gauge(label: "redlock_saga_oldest_open_seconds", dimensions: dimensions).record(backlog.oldestAge / .seconds(1))
+    }
+}

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import FencedStorage
+import Redlock
+import Tracing
+
+/// One trace for each saga: the log keeps the headers of its first span, so that each coordinator goes on with it.
+enum SagaTracing {
+    private struct Headers: Injector, Extractor {
+        func inject(_ value: String, forKey key: String, into headers: inout [String: String]) { headers[key] = value }
+        func extract(key: String, from headers: [String: String]) -> String? { headers[key] }
+    }
+
+    private static var isEnabled: Bool { !(InstrumentationSystem.tracer is NoOpTracer) }
+
+    /// - Returns: the headers as JSON; nil without a tracer.
+    static func beginTrace(of saga: SagaID, _ version: SagaVersion) throws -> String? {
+        guard isEnabled else { return nil }
+        return try Tracing.withSpan("redlock.saga.start", ofKind: .producer) { span in
+            span.attributes["redlock.saga.id"] = saga.description
+            span.attributes["redlock.saga.definition"] = version.description
+            var headers: [String: String] = [:]
+            InstrumentationSystem.instrument.inject(span.context, into: &headers, using: Headers())
+            return try StoredJSON.text(of: headers)
+        }
+    }
+
+    static func withSpan(of prepared: PreparedCall, _ body: () async throws -> BarrierOutcome) async throws
+        -> BarrierOutcome
+    {
+        guard isEnabled else { return try await body() }
+        // Not the context of this task, which is that of the lock of the shard.
+        var context = ServiceContext.topLevel
+        if let trace = prepared.record.trace {
+            let headers = try SagaJSON.value([String: String].self, of: trace, "the trace of the saga")
+            InstrumentationSystem.instrument.extract(headers, into: &context, using: Headers())
+        }
+        let call = prepared.call
+        return try await Tracing.withSpan("redlock.saga.call", context: context, ofKind: .client) { span in
+            span.attributes["redlock.saga.id"] = call.saga.description
+            span.attributes["redlock.saga.step"] = call.step
+            span.attributes["redlock.saga.operation"] = call.operation.rawValue
+            span.attributes["redlock.saga.participant"] = prepared.code.participant
+            span.attributes["redlock.saga.fencing_token"] = call.fencingToken.rawValue
+            return try await body()
+        }
+    }
+}

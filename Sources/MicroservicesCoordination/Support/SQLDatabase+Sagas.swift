@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import FencedStorage
+
+extension SQLDatabase {
+    /// Reads, and tells errors of the database as ``SagaError``.
+    func readSagas<Value: Sendable>(_ body: @escaping @Sendable (any SQLTransaction) throws -> Value) async throws
+        -> Value
+    {
+        try await SagaError.translating { try await read(body) }
+    }
+
+    /// Writes, and tells errors of the database as ``SagaError``.
+    @discardableResult
+    func writeSagas<Value: Sendable>(_ body: @escaping @Sendable (any SQLTransaction) throws -> Value) async throws
+        -> Value
+    {
+        try await SagaError.translating { try await write(body) }
+    }
+}
+
+extension SQLTransaction {
+    /// A row that this module never deletes.
+    func requireRow(_ query: SQL, of table: String) throws(StorageError) -> SQLRow {
+        guard let row = try row(query) else {
+            throw StorageError(.rowMissing, "a row of \(table) was deleted: restore it")
+        }
+        return row
+    }
+
+    /// Rows as one parameter, which a statement knows as `given`.
+    func given(_ columns: KeyValuePairs<String, SQL>, _ rows: [[SQLValue]]) -> JSONTable {
+        JSONTable("\(StoredJSON.text(ofRows: rows, named: columns.map(\.key)))", as: "given", columns, for: dialect)
+    }
+}
+
+extension SQLRow {
+    /// The case of an enumeration that a column names.
+    func getCase<Value: RawRepresentable<String>>(_ column: String) throws(StorageError) -> Value {
+        guard let value = Value(rawValue: try get(column)) else {
+            throw StorageError(.unexpectedValue, "the column \(column) holds a word that this version does not know")
+        }
+        return value
+    }
+}

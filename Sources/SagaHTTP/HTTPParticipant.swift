@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#if AsyncHTTPClient
+
+    public import AsyncHTTPClient
+    public import MicroservicesCoordination
+    import NIOCore
+    import NIOHTTP1
+    import Tracing
+
+    #if canImport(FoundationEssentials)
+        import FoundationEssentials
+    #else
+        import Foundation
+    #endif
+
+    /// A service with a barrier that a coordinator reaches over HTTP.
+    public struct HTTPParticipant: Sendable {
+        private struct Headers: Injector {
+            func inject(_ value: String, forKey key: String, into headers: inout HTTPHeaders) {
+                headers.replaceOrAdd(name: key, value: value)
+            }
+        }
+
+        /// What it is called in time lines, statistics and traces.
+        public let name: String
+        private let url: String
+        private let client: HTTPClient
+        private let headers: @Sendable () async throws -> [String: String]
+
+        /// A participant.
+        ///
+        /// - Parameters:
+        ///   - name: such as `payments`.
+        ///   - url: what stands before each path, such as `https://payments.internal/v1`.
+        ///   - client: keeps the connections.
+        ///   - headers: answers further headers for each request, such as `Authorization`. They are never logged.
+        /// - Throws: `SagaError` with `invalidArgument` if the URL is not one of HTTP.
+        public init(
+            _ name: String,
+            url: String,
+            client: HTTPClient = .shared,
+            headers: @escaping @Sendable () async throws -> [String: String] = { [:] }
+        ) throws(SagaError) {
+            guard ["http", "https", "http+unix", "https+unix"].contains(URL(string: url)?.scheme) else {
+                throw SagaError(.invalidArgument, "the URL of \(name) must begin with http:// or https://")
+            }
+            (self.name, self.client, self.headers) = (name, client, headers)
+            self.url = url.hasSuffix("/") ? url : url + "/"
+        }
+
+        /// Sends a call, and waits until it is answered or the task is cancelled.
+        ///
+        /// - Parameters:
+        ///   - call: goes into the headers.
+        ///   - method: such as `DELETE`.
+        ///   - path: behind the URL of the participant.
+        ///   - body: is sent as JSON.
+        /// - Returns: what the barrier of the participant has returned.
+        /// - Throws: what that barrier has thrown. `SagaError` with `barrierMissing` for a success that came through no barrier, with
+        ///   `unanswered` for any other status, with `tooLarge` or `undecodable` for a body; errors of the connection.
+        public func send(_ call: SagaCall, method: String = "POST", _ path: String, body: (any Encodable)? = nil)
+            async throws -> BarrierOutcome
+        {
+            var request = HTTPClientRequest(url: url + path.trimmingPrefix("/"))
+            request.method = HTTPMethod(rawValue: method)
+            if let body {
+                request.body = .bytes(ByteBuffer(string: try SagaJSON.text(of: body, "the request to \(name)")))
+                request.headers.add(name: "Content-Type", value: "application/json")
+            }
+            for (name, value) in try await headers() { request.headers.replaceOrAdd(name: name, value: value) }
+            for (header, value) in call.headers { request.headers.replaceOrAdd(name: header.rawValue, value: value) }
+            InstrumentationSystem.instrument.inject(.current ?? .topLevel, into: &request.headers, using: Headers())
+            return try await reply(in: client.execute(request, deadline: .distantFuture)).outcome(from: name)
+        }
+
+        private func reply(in response: HTTPClientResponse) async throws -> SagaReply {
+            let result = response.headers.first(name: SagaHeader.result.rawValue)
+            var body = ""
+            do {
+                body = String(buffer: try await response.body.collect(upTo: SagaAnswer.maximumByteCount))
+            } catch is NIOTooManyBytesError {
+                // The large error page of a proxy is no answer of the step.
+                if result != nil {
+                    throw SagaError(
+                        .tooLarge,
+                        "the answer of \(name) has more than \(SagaAnswer.maximumByteCount) bytes"
+                    )
+                }
+            }
+            let pause = response.headers.first(name: SagaHeader.retryAfter.rawValue).flatMap { Int64($0) }
+            return SagaReply(
+                status: Int(response.status.code),
+                result: result,
+                body: body,
+                retryAfterMilliseconds: pause
+            )
+        }
+    }
+
+    extension SagaAction {
+        /// A request with a body of JSON.
+        ///
+        /// For other methods, call ``HTTPParticipant/send(_:method:_:body:)`` in `.call`.
+        public static func post(
+            _ path: String,
+            to participant: HTTPParticipant,
+            body: @escaping @Sendable (SagaContext<Input>) throws -> any Encodable
+        ) -> SagaAction {
+            SagaAction(participant: participant.name) { try await participant.send($0.call, path, body: body($0)) }
+        }
+
+        /// A request whose body is the input of the saga.
+        public static func post(_ path: String, to participant: HTTPParticipant) -> SagaAction where Input: Encodable {
+            post(path, to: participant) { $0.input }
+        }
+    }
+
+#endif

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#if Hummingbird
+
+    import HTTPTypes
+    public import Hummingbird
+    public import MicroservicesCoordination
+    import NIOCore
+    import Tracing
+
+    /// Stands before the routes of a participant: it lets only calls of sagas in, and tells coordinators what the barrier has thrown.
+    ///
+    /// ```swift
+    /// router.group("payments").add(middleware: SagaMiddleware()).post("charge") { request, context in
+    ///     let order = try await request.decode(as: Order.self, context: context)
+    ///     return try await barrier.run(request.sagaCall) { transaction in … }
+    /// }
+    /// ```
+    ///
+    /// The route calls the barrier itself, as the barrier must be in the transaction of the effect. The route runs in the trace of the
+    /// saga. The headers are no proof of who calls: put your authentication before this middleware.
+    public struct SagaMiddleware<Context: RequestContext>: RouterMiddleware {
+        private struct Headers: Extractor {
+            func extract(key: String, from headers: HTTPFields) -> String? {
+                HTTPField.Name(key).flatMap { headers[$0] }
+            }
+        }
+
+        /// The middleware.
+        public init() {}
+
+        /// Hands on a request that has the headers of a saga; any other gets 400.
+        ///
+        /// - Throws: what the route throws, but for `SagaFailure` and `SagaError`, which become answers.
+        public func handle(_ request: Request, context: Context, next: (Request, Context) async throws -> Response)
+            async throws -> Response
+        {
+            do {
+                let call = try request.sagaCall
+                return try await withSpan("redlock.saga.participant", context: trace(of: request), ofKind: .server) {
+                    span in
+                    span.attributes["redlock.saga.id"] = call.saga.description
+                    span.attributes["redlock.saga.step"] = call.step
+                    return try await next(request, context)
+                }
+            } catch {
+                guard let reply = SagaReply(error) else { throw error }
+                return reply.response(of: "text/plain")
+            }
+        }
+
+        private func trace(of request: Request) -> ServiceContext {
+            var trace = ServiceContext.current ?? .topLevel
+            InstrumentationSystem.instrument.extract(request.headers, into: &trace, using: Headers())
+            return trace
+        }
+    }
+
+    extension Request {
+        /// The call that the headers tell.
+        ///
+        /// - Throws: `SagaError` with `invalidArgument`, which names the header that is missing or wrong.
+        public var sagaCall: SagaCall {
+            get throws(SagaError) { try SagaCall { headers[values: $0.fieldName] } }
+        }
+    }
+
+    extension BarrierOutcome: ResponseGenerator {
+        /// The status 200, with the kind in the header `Saga-Result`, and the answer as the body.
+        public func response(from request: Request, context: some RequestContext) -> Response {
+            SagaReply(self).response(of: "application/json")
+        }
+    }
+
+    extension SagaReply {
+        fileprivate func response(of contentType: String) -> Response {
+            var headers: HTTPFields = [.contentType: "\(contentType); charset=utf-8"]
+            headers[SagaHeader.result.fieldName] = result
+            headers[SagaHeader.retryAfter.fieldName] = retryAfterMilliseconds.map { "\($0)" }
+            return Response(
+                status: .init(code: status),
+                headers: headers,
+                body: ResponseBody(byteBuffer: ByteBuffer(string: body))
+            )
+        }
+    }
+
+    extension SagaHeader {
+        fileprivate var fieldName: HTTPField.Name { HTTPField.Name(rawValue).unsafelyUnwrapped }
+    }
+
+#endif

@@ -1,0 +1,226 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#if SQLite
+
+    import FencedStorage
+    import Logging
+    import MicroservicesCoordination
+    import Redlock
+
+    /// One saga with some faults, from its start to the check.
+    ///
+    /// It plays the coordinators, their locks and the network.
+    final class CrashRun {
+        private struct CoordinatorDied: Error {}
+
+        private struct StageGrant: FencedGrant {
+            let fencedResources: [FencedResource]
+            let fencingToken: FencingToken
+        }
+
+        private let testCase: SagaTestCase
+        private let site: SagaTestSite
+        private let log: SagaLog
+        private let id: SagaID
+        private var audit = SagaAudit()
+        private var lastToken: Int64 = 0
+        /// The coordinator that has the shard; nil after its death.
+        private var holder: SagaDriver?
+        private var begunCalls: [PlannedCall] = []
+        /// The calls that arrive when the saga is over: for the first time, or as copies.
+        private var lateCalls: [(call: PreparedCall, grant: StageGrant?)] = []
+
+        private static let logger = Logger(
+            label: "redlock.saga-crash-tester",
+            factory: { _ in SwiftLogNoOpLogHandler() }
+        )
+        /// Enough to reach the deadline, and to use up all attempts after it, with a minute from turn to turn.
+        private static let mostTurns = 1_000
+
+        private var plan: SagaPlan { testCase.definition.plan }
+        private var shard: String { plan.shard(of: id) }
+
+        init(_ testCase: SagaTestCase, on site: SagaTestSite) async throws {
+            (self.testCase, self.site) = (testCase, site)
+            log = try await site.makeLog()
+            id = SagaID(at: site.clock.time, randomBits: 1)
+        }
+
+        /// Runs the saga, and tells what is wrong in the end.
+        ///
+        /// - Parameter recordedSteps: the steps that have had an effect behind a barrier in some run.
+        func problem(recordedSteps: inout Set<String>) async throws -> String? {
+            let status = try await driveToTheEnd()
+            site.tell("the saga is \(status.state)")
+            site.endFaults()
+            try await deliverLateCalls()
+            for barrier in site.barriers {
+                let effects = try await SagaEffect.all(in: barrier.database)
+                recordedSteps.formUnion(effects.map(\.step))
+                audit.add(effects)
+            }
+            audit.judge(status, try await log.timeline(of: id), isRecorded: recordedSteps.contains)
+            guard audit.findings.isEmpty, let result = status.result else { return audit.findings.first?.description }
+            if case .stuck(let step, let reason) = result, role(of: step) != .unrepeatablePivot {
+                return "\(step) is stuck: \(reason)"
+            }
+            do { try await testCase.check(result) } catch { return "the check has failed: \(error)" }
+            return nil
+        }
+
+        private func role(of step: String) -> SagaPlan.Role? { plan.stages.first { $0.steps.contains(step) }?.role }
+
+        // MARK: Coordinators
+
+        private func driveToTheEnd() async throws -> SagaStatus {
+            try await untilAnswered { try await testCase.start(log, id) }
+            for _ in 0..<Self.mostTurns {
+                try await takeTurn(of: holderOrSuccessor())
+                let status = try await log.status(of: id)
+                if status.result != nil { return status }
+                site.clock.skip(.seconds(60))
+            }
+            return try await log.status(of: id)
+        }
+
+        private func holderOrSuccessor() async throws -> SagaDriver {
+            if let holder { return holder }
+            lastToken += 1
+            let (token, name) = (FencingToken(rawValue: lastToken), "coordinator \(lastToken)")
+            try await untilAnswered { try await log.admit(name, to: shard, token) }
+            let successor = SagaDriver(
+                log,
+                testCase.definition,
+                shard: shard,
+                token: token,
+                author: name,
+                logger: Self.logger
+            )
+            holder = successor
+            return successor
+        }
+
+        /// Has a coordinator read the saga and drive it.
+        private func takeTurn(of coordinator: SagaDriver, rounds: Int = .max) async throws {
+            var roundsLeft = rounds
+            func mayGoOn() -> Bool {
+                roundsLeft -= 1
+                return roundsLeft >= 0
+            }
+            do {
+                while roundsLeft > 0 {
+                    let due = try await log.dueSagas(of: plan, in: [shard], except: [], limit: 1)
+                    guard let record = due.records.first,
+                        try await coordinator.drive(record, readAt: due.now, while: mayGoOn, calling: results)
+                    else { return }
+                }
+            } catch is CoordinatorDied {
+                holder = nil
+            } catch let error as SagaError where error.code == .staleCoordinator {
+                site.tell("the log refuses the former coordinator")
+            }
+        }
+
+        /// Repeats a request to the log, which at most two faults can strike.
+        private func untilAnswered(_ request: () async throws -> Void) async throws {
+            for _ in 0..<2 {
+                do { return try await request() } catch let error as SagaError
+                    where [.storeUnavailable, .outcomeUnknown].contains(error.code)
+                {}
+            }
+            try await request()
+        }
+
+        // MARK: The network
+
+        private func results(of calls: [PreparedCall]) async throws -> [CallResult] {
+            var results: [CallResult] = []
+            for call in calls { results.append(try await result(of: call)) }
+            return results
+        }
+
+        private func result(of call: PreparedCall) async throws -> CallResult {
+            let fault = site.reach(possibleFaults(of: call.planned)) { .call(number: begunCalls.count, $0) }
+            if let fault { site.tell("FAULT at the \(call.words): \(fault.rawValue)") }
+            begunCalls.append(call.planned)
+            audit.begins(call.call)
+            let locks = Set(try call.lockNames()).map { FencedResource($0) }
+            let grant =
+                locks.isEmpty
+                ? nil
+                : StageGrant(fencedResources: locks, fencingToken: FencingToken(rawValue: Int64(begunCalls.count)))
+
+            // What happens before the call arrives.
+            switch fault {
+            case .refused: return .refused("a fault")
+            case .deathBeforeCall: throw CoordinatorDied()
+            case .doubled: _ = await deliver(call, under: grant)
+            case .standstill:
+                holder = nil
+                try await takeTurn(of: holderOrSuccessor(), rounds: 1)
+            default: break
+            }
+            let isDelayed = fault == .delayed || fault == .deathWithDelayedCall
+            if isDelayed || isRepeatable(call.planned) { lateCalls.append((call, grant)) }
+            let result = isDelayed ? .unknown("no answer") : await deliver(call, under: grant)
+
+            // What happens before its result is logged.
+            switch fault {
+            case .answerLost: return .unknown("no answer")
+            case .deathAfterCall: throw CoordinatorDied()
+            case .deathUntilDeadline, .deathWithDelayedCall:
+                site.clock.skip(SagaTestCase.deadline)
+                throw CoordinatorDied()
+            default: return result
+            }
+        }
+
+        private func isRepeatable(_ call: PlannedCall) -> Bool {
+            call.operation != .action || role(of: call.step)?.isRepeatable == true
+        }
+
+        private func possibleFaults(of call: PlannedCall) -> [CallFault] {
+            CallFault.allCases.filter { fault in
+                switch fault {
+                // A participant does not refuse what it may have accepted before.
+                case .refused: call.operation == .action && !begunCalls.contains(call)
+                case .doubled: isRepeatable(call)
+                default: true
+                }
+            }
+        }
+
+        private func deliver(_ call: PreparedCall, under grant: StageGrant?, lateness: String? = nil) async
+            -> CallResult
+        {
+            let result: CallResult
+            do {
+                let outcome = try await call.perform(under: grant)
+                audit.answered(call.call, outcome)
+                result = .answered(outcome)
+            } catch {
+                result = CallResult(error)
+            }
+            let event = SagaEvent(call.planned, result)
+            // Late calls that change nothing would be most of the story.
+            if lateness == nil || event.kind == .performed {
+                site.tell("\(call.words)\(lateness ?? ""): \(event.kind)" + (event.detail.map { " (\($0))" } ?? ""))
+            }
+            return result
+        }
+
+        private func deliverLateCalls() async throws {
+            for (call, grant) in lateCalls { _ = await deliver(call, under: grant, lateness: ", late") }
+            site.clock.skip(.seconds(2))
+            for barrier in site.barriers { try await barrier.purge(olderThan: .seconds(1)) }
+            for (call, grant) in lateCalls where isRepeatable(call.planned) {
+                _ = await deliver(call, under: grant, lateness: ", after a purge")
+            }
+        }
+    }
+
+    extension PreparedCall {
+        fileprivate var words: String { "\(call.operation) of \(call.step) by coordinator \(call.fencingToken)" }
+    }
+
+#endif

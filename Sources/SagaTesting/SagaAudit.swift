@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import MicroservicesCoordination
+import Redlock
+
+/// Judges sagas by what their participants have done: for the crash tester, the simulator and the trial.
+package struct SagaAudit: Sendable {
+    package enum Rule: String, CaseIterable, Sendable {
+        case effectTwice = "an effect happened twice"
+        case effectLeft = "an effect of a compensated saga is left"
+        case effectMissing = "an effect of a completed saga is missing"
+        case nothingToCompensate = "a compensation ran without its action"
+        case hangingAction = "an action came after its compensation"
+        case otherAnswer = "a repeat got another answer"
+        case staleEffect = "a participant obeyed a stale coordinator"
+        case staleWrite = "a stale coordinator wrote to the log"
+        case neverEnds = "a saga does not end"
+    }
+
+    package struct Finding: Sendable, CustomStringConvertible {
+        package let rule: Rule
+        let subject: String
+
+        package var description: String { "\(rule.rawValue): \(subject)" }
+    }
+
+    package private(set) var findings: [Finding] = []
+    private var firstAnswers: [String: SagaAnswer] = [:]
+    /// The call with which each saga began to be compensated.
+    private var firstCompensations: [SagaID: SagaCall] = [:]
+    private var effects: [SagaID: [SagaEffect]] = [:]
+
+    package init() {}
+
+    private mutating func found(_ rule: Rule, _ saga: SagaID, _ step: String? = nil) {
+        findings.append(Finding(rule: rule, subject: step.map { "\($0) of \(saga)" } ?? "\(saga)"))
+    }
+
+    /// Looks at a call that a coordinator begins.
+    ///
+    /// After a compensation, no successor goes forward.
+    package mutating func begins(_ call: SagaCall) {
+        let compensation = firstCompensations[call.saga]
+        if call.operation == .compensation {
+            firstCompensations[call.saga] = compensation ?? call
+        } else if let compensation, compensation.shard == call.shard, compensation.fencingToken < call.fencingToken {
+            found(.hangingAction, call.saga, call.step)
+        }
+    }
+
+    package mutating func answered(_ call: SagaCall, _ outcome: BarrierOutcome) {
+        let first = firstAnswers[call.idempotencyKey] ?? outcome.answer
+        firstAnswers[call.idempotencyKey] = first
+        if outcome.kind == .duplicate, first != outcome.answer { found(.otherAnswer, call.saga, call.step) }
+    }
+
+    /// Looks at all effects at one participant, in their order.
+    package mutating func add(_ effectsOfParticipant: [SagaEffect]) {
+        var highest: [String: FencingToken] = [:]
+        for effect in effectsOfParticipant {
+            let (saga, step) = (effect.saga, effect.step)
+            if effect.token < highest[effect.shard] ?? effect.token {
+                found(.staleEffect, saga, step)
+            } else {
+                highest[effect.shard] = effect.token
+            }
+            let earlier = effects[saga, default: []].filter { $0.step == step }.map(\.isCompensation)
+            if earlier.contains(effect.isCompensation) { found(.effectTwice, saga, step) }
+            if effect.isCompensation, earlier.isEmpty { found(.nothingToCompensate, saga, step) }
+            if !effect.isCompensation, earlier.contains(true) { found(.hangingAction, saga, step) }
+            effects[saga, default: []].append(effect)
+        }
+    }
+
+    /// Compares what the log says of a saga with its effects, after those of all participants were added.
+    ///
+    /// - Parameter isRecorded: whether the effects of a step are recorded.
+    package mutating func judge(
+        _ saga: SagaStatus,
+        _ timeline: [SagaTimelineEntry],
+        isRecorded: (String) -> Bool = { _ in true }
+    ) {
+        if saga.result == nil { found(.neverEnds, saga.id) }
+        for step in saga.steps.map(\.name) {
+            let last = effects[saga.id]?.last { $0.step == step }
+            let isThere = last?.isCompensation == false
+            if saga.state == .compensated, isThere { found(.effectLeft, saga.id, step) }
+            if saga.state == .completed, !isThere, last != nil || isRecorded(step) {
+                found(.effectMissing, saga.id, step)
+            }
+        }
+        // Each version has locks of its own, and so tokens of its own.
+        for entries in timeline.split(whereSeparator: { $0.event.kind == .migrated }) {
+            let tokens = entries.compactMap(\.fencingToken)
+            if tokens != tokens.sorted() { found(.staleWrite, saga.id) }
+        }
+    }
+}

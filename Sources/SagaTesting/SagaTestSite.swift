@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#if SQLite
+
+    public import FencedStorage
+    public import MicroservicesCoordination
+    import Redlock
+    import RedlockTesting
+    import Synchronization
+
+    /// What can happen to a call, in the words of the story.
+    enum CallFault: String, CaseIterable {
+        case refused = "the participant refuses"
+        case answerLost = "the answer is lost"
+        case doubled = "the call arrives twice"
+        case delayed = "the call is delayed until the saga is over"
+        case deathBeforeCall = "the coordinator dies before the call"
+        case deathAfterCall = "the coordinator dies after the call"
+        case deathUntilDeadline = "the coordinator dies after the call, and the deadline passes"
+        case deathWithDelayedCall =
+            "the call is delayed until the saga is over, the coordinator dies, and the deadline passes"
+        case standstill = "the coordinator stands still, and makes the call after its successor has begun"
+    }
+
+    /// A fault at one point of a run.
+    enum PlannedFault: Hashable {
+        case call(number: Int, CallFault)
+        case transaction(database: String, CrashPointStore.CrashPoint)
+    }
+
+    /// The databases and the clock of one run of ``SagaCrashTester``.
+    public final class SagaTestSite: Sendable {
+        private struct State {
+            var story: [String] = []
+            var laterFaults: [PlannedFault] = []
+            var barriers: [SagaBarrier] = []
+            var isOver = false
+        }
+
+        private let faults: [PlannedFault]
+        private let state = Mutex(State())
+        let clock = SkippingClock()
+
+        init(_ faults: [PlannedFault]) { self.faults = faults }
+
+        /// The barrier of a participant, in a new SQLite database in memory whose transactions fail.
+        ///
+        /// - Parameters:
+        ///   - name: of the participant; another one for each.
+        ///   - prepare: makes its tables and its data, without faults.
+        /// - Throws: what `prepare` throws.
+        public func barrier(_ name: String, prepare: @escaping @Sendable (any SQLTransaction) throws -> Void = { _ in })
+            async throws -> SagaBarrier
+        {
+            let database = try await failingDatabase(name) { database in
+                _ = try await SagaBarrier(database)
+                try await database.write { transaction in
+                    try SagaEffect.createTable(in: transaction)
+                    try prepare(transaction)
+                }
+            }
+            var barrier = try await SagaBarrier(database, name: name)
+            // The time limits of external steps take real time.
+            barrier.runtime = clock.runtime { try await Task.sleep(for: $0) }
+            barrier.witness = SagaEffect.record
+            state.withLock { [barrier] in $0.barriers.append(barrier) }
+            return barrier
+        }
+
+        func makeLog() async throws -> SagaLog {
+            let database = try await failingDatabase("the log") { _ = try await SagaLog($0) }
+            return try await SagaLog(database, runtime: clock.runtime { [clock] in clock.skip($0) })
+        }
+
+        private func failingDatabase(_ name: String, prepare: (any SQLDatabase) async throws -> Void) async throws
+            -> some SQLDatabase
+        {
+            let database = try await SQLiteDatabase.inMemory { [clock] in clock.time.milliseconds }
+            try await prepare(database)
+            let points = faults.compactMap { if case .transaction(name, let point) = $0 { point } else { nil } }
+            return CrashPointStore(database, failingAt: points) { [weak self] number in
+                let fault = self?.reach(CrashPointStore.Fault.allCases) {
+                    .transaction(database: name, .init(transaction: number, fault: $0))
+                }
+                if let fault { self?.tell("FAULT in a transaction of \(name): \(fault.words)") }
+            }
+        }
+
+        var barriers: [SagaBarrier] { state.withLock { $0.barriers } }
+        var story: [String] { state.withLock { $0.story } }
+        /// All that could have happened after the last fault of this run.
+        var laterFaults: [PlannedFault] { state.withLock { $0.laterFaults } }
+
+        func tell(_ event: String) { state.withLock { $0.story.append(event) } }
+
+        /// Notes a point at which faults of some kinds can happen.
+        ///
+        /// - Returns: the kind that this run has here.
+        func reach<Kind>(_ kinds: [Kind], as fault: (Kind) -> PlannedFault) -> Kind? {
+            let struck = kinds.first { faults.contains(fault($0)) }
+            let possible = kinds.map(fault)
+            state.withLock { state in
+                if struck != nil { state.laterFaults = [] } else if !state.isOver { state.laterFaults += possible }
+            }
+            return struck
+        }
+
+        /// What follows is the check, and has no faults.
+        func endFaults() { state.withLock { $0.isOver = true } }
+    }
+
+    /// A clock that stands still until it is told to skip some time.
+    final class SkippingClock: Sendable {
+        private let origin = (instant: ContinuousClock.now, wallTime: Runtime.system.wallTime())
+        private let skipped = Mutex(Duration.zero)
+
+        private var elapsed: Duration { skipped.withLock { $0 } }
+        var time: UnixTime { UnixTime(milliseconds: (origin.wallTime + elapsed).milliseconds) }
+
+        func skip(_ time: Duration) { skipped.withLock { $0 += time } }
+
+        /// With the same chance in every run.
+        func runtime(sleep: @escaping @Sendable (Duration) async throws -> Void) -> Runtime {
+            let random = Mutex(SeededRandom(seed: 1))
+            return Runtime(
+                now: { self.origin.instant + self.elapsed },
+                wallTime: { self.origin.wallTime + self.elapsed },
+                randomBits: { random.withLock { $0.next() } },
+                executor: nil,
+                sleep: sleep
+            )
+        }
+    }
+
+    extension CrashPointStore.Fault {
+        fileprivate var words: String {
+            switch self {
+            case .beforeBody: "the database is not reached"
+            case .beforeCommit: "the connection ends before the commit"
+            case .afterCommit: "it is committed, and the answer is lost"
+            case .lateCommit: "the answer is lost, and it is committed later"
+            }
+        }
+    }
+
+#endif

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#if GRDB && PostgreSQL && Hummingbird && AsyncHTTPClient && os(Linux)
+
+    import LockCore
+    import MicroservicesCoordination
+    import Redlock
+    import SagaNode
+    import SagaTesting
+    import TestSupport
+    import Testing
+    import TrialSupport
+
+    /// Sagas in real processes: 40 s, or 12 minutes with `REDLOCK_SAGA_TRIAL=full`.
+    @Suite(.serialized)
+    struct SagaTrialTests {
+        private static let isFull = isFullTrial("REDLOCK_SAGA_TRIAL")
+
+        private static var trial: SagaTrial {
+            var trial =
+                isFull
+                ? SagaTrial(sagaCount: 4_000, length: .seconds(720)) : SagaTrial(sagaCount: 160, length: .seconds(40))
+            let (length, stop) = (trial.length, TrialFault.stop(BankPlan.lockTTL * 3))
+            trial.plan.shardCount = isFull ? 32 : 8
+            trial.deploy = length / 2
+            let deploys = (0..<4).map { (TrialFault.deploy(edition: 2), length / 2 + length / 40 * $0, $0) }
+            trial.coordinatorFaults = TrialPlan(
+                repeated: [(.kill, length / (isFull ? 30.5 : 3.5)), (stop, length / (isFull ? 20.5 : 2.5))],
+                single: deploys + [(.loseNode(length / 10), length / 5, 0), (.crashStores, length * 0.75, 0)],
+                over: length,
+                seed: 1
+            )
+            trial.bankFaults = TrialPlan(
+                [(.kill, isFull ? 12 : 2), (stop, isFull ? 6 : 1)],
+                over: length * 0.85,
+                seed: 2
+            )
+            return trial
+        }
+
+        @Test
+        func moneyIsConstantWhateverCrashes() async throws {
+            let trial = Self.trial
+            let outcome = try await trial.run()
+            var report = TrialReport("sagas, \(trial.length.briefText)")
+            defer { report.print() }
+            func expectNone(_ name: String, _ count: Int) { report.expect(name, "0", "\(count)", count == 0) }
+            func expectSome(_ name: String, _ count: Int?) {
+                report.expect(name, "some", "\(count ?? 0)", count ?? 0 > 0)
+            }
+            report.tell("faults", outcome.faults.joined(separator: ", "))
+            report.expect(
+                "sagas",
+                "\(trial.sagaCount)",
+                "\(outcome.sagas.count)",
+                outcome.sagas.count == trial.sagaCount
+            )
+            for state in [SagaState.completed, .compensated] {
+                expectSome("\(state)", outcome.sagas.count { $0.state == state })
+            }
+            expectNone("stuck", outcome.sagas.count { $0.state == .stuck })
+            expectSome("driven under several tokens", outcome.takenOverCount)
+            expectSome("migrated", outcome.migratedCount)
+            for result in ["performed", "duplicate", "emptyCompensation", "blockedByCompensation"] {
+                expectSome("calls: \(result)", outcome.calls[result])
+            }
+            report.tell("calls: staleCoordinator", "\(outcome.calls["staleCoordinator"] ?? 0)")
+            expectNone("cents missing", outcome.missingCents)
+            // The answers of calls do not reach the judge of a trial.
+            for rule in SagaAudit.Rule.allCases where rule != .otherAnswer {
+                expectNone(rule.rawValue, outcome.count(rule))
+            }
+            report.expect(
+                "until all have ended",
+                "30s",
+                outcome.timeToSettle.briefText,
+                outcome.timeToSettle < .seconds(30)
+            )
+            #expect(outcome.audit.findings.isEmpty)
+        }
+
+        private static func control(_ mistake: PlantedBug, seconds: Int, adjust: (inout SagaTrial) -> Void = { _ in })
+            async throws -> SagaTrial.Outcome
+        {
+            var trial = SagaTrial(sagaCount: 120, length: .seconds(seconds))
+            (trial.plan.mistake, trial.plan.shardCount) = (mistake.rawValue, 4)
+            adjust(&trial)
+            let outcome = try await trial.run()
+            let findings = SagaAudit.Rule.allCases.filter { outcome.count($0) > 0 }.map {
+                "\(outcome.count($0)) x \($0.rawValue)"
+            }
+            print("control \(mistake): \(outcome.missingCents) cents missing; \(findings.joined(separator: "; "))")
+            return outcome
+        }
+
+        @Test
+        func withoutBarriersMoneyIsLost() async throws {
+            let outcome = try await Self.control(.noBarrier, seconds: 4)
+            #expect(outcome.missingCents != 0 && outcome.count(.effectTwice) > 0 && outcome.count(.hangingAction) > 0)
+        }
+
+        @Test(.enabled(if: isFull || Repetition.isFull))
+        func withoutTheStageBeyondEffectsAreLeft() async throws {
+            #expect(try await Self.control(.noStageBeyond, seconds: 4).count(.effectLeft) > 0)
+        }
+
+        @Test(.enabled(if: isFull || Repetition.isFull))
+        func withoutTokensStaleCoordinatorsAreObeyed() async throws {
+            let outcome = try await Self.control(.barrierIgnoresToken, seconds: 12) { trial in
+                // So slow that a coordinator comes back while its successor has repeated only some of its calls.
+                trial.plan.longestDelay = .seconds(4)
+                let stops = (0..<4).map { (TrialFault.stop(BankPlan.lockTTL * 2), Duration.seconds(4 + 3 * $0), $0) }
+                trial.coordinatorFaults = TrialPlan(repeated: [], single: stops, over: trial.length, seed: 1)
+            }
+            #expect(outcome.count(.staleEffect) > 0)
+        }
+    }
+
+#endif

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+
+#if SQLite && PostgreSQL && Hummingbird && AsyncHTTPClient
+
+    import FencedStorage
+    import Hummingbird
+    import LockCore
+    import Logging
+    import MicroservicesCoordination
+    import Redlock
+    import SagaHTTP
+    import SagaTesting
+    import ServiceLifecycle
+    import UnixSignals
+
+    /// A bank or a coordinator of transfers, for trials, which kill and stop it.
+    ///
+    ///     SagaNode PLAN bank NUMBER
+    ///     SagaNode PLAN coordinator VERSION
+    ///
+    /// On standard output, a bank tells what its barrier has made of each call.
+    @main
+    struct SagaNode {
+        private static let logger = Logger(label: "node") { StreamLogHandler.standardOutput(label: $0) }
+
+        static func main() async throws {
+            let arguments = CommandLine.arguments
+            guard arguments.count == 4, let number = Int(arguments[3]) else { exit(64) }
+            // A trial that crashes takes its processes with it.
+            FileHandle.standardInput.readabilityHandler = { if $0.availableData.isEmpty { exit(1) } }
+            let plan = try StoredJSON.value(BankPlan.self, of: arguments[1])
+            #if REDLOCK_PLANTED_BUGS
+                plantedBug = plan.mistake.flatMap(PlantedBug.init)
+            #endif
+            // A process that is started in an outage of its database waits for it.
+            while true {
+                do {
+                    return try await arguments[2] == "bank" ? serve(number, plan) : coordinate(version: number, plan)
+                } catch  where error is StorageError || error is SagaError {
+                    logger.warning("\(error)")
+                    try await Task.sleep(for: .milliseconds(200))
+                }
+            }
+        }
+
+        private static func coordinate(version: Int, _ plan: BankPlan) async throws {
+            let log = try await SagaLog(PostgreSQLDatabase(plan.log))
+            var locks = RedlockConfiguration()
+            locks.maximumTTL = BankPlan.lockTTL
+            // Other processes keep the machine busy.
+            locks.nodeTimeout = .milliseconds(200)
+            let redlock = try RedlockClient(nodes: plan.nodes, configuration: locks)
+            var configuration = SagaCoordinator.Configuration()
+            configuration.lockTTL = BankPlan.lockTTL
+            configuration.callTimeout = plan.longestDelay + .seconds(3)
+            let coordinator = try await SagaCoordinator(
+                log,
+                redlock: redlock,
+                definitions: [plan.transfer(version: version)],
+                configuration: configuration,
+                logger: logger
+            )
+            try await ServiceGroup(
+                services: [redlock, coordinator],
+                gracefulShutdownSignals: [.sigterm],
+                logger: logger
+            ).run()
+        }
+
+        private static func serve(_ number: Int, _ plan: BankPlan) async throws {
+            let barrier = try await SagaBarrier(plan.database(ofBank: number))
+            let router = Router()
+            router.add(middleware: SagaMiddleware())
+            router.post("book") { request, context -> BarrierOutcome in
+                let (call, booking) = try await (request.sagaCall, request.decode(as: Booking.self, context: context))
+                do {
+                    let outcome = try await barrier.run(call) { try book(booking, for: call, in: $0) }
+                    tell(outcome.kind.rawValue)
+                    return outcome
+                } catch {
+                    tell((error as? SagaError)?.code.rawValue ?? "refused")
+                    throw error
+                }
+            }
+            try await Application(
+                router: router,
+                configuration: .init(address: .hostname("127.0.0.1", port: plan.ports[number])),
+                logger: logger
+            ).runService()
+        }
+
+        /// - Returns: the new balance.
+        private static func book(_ booking: Booking, for call: SagaCall, in transaction: any SQLTransaction) throws
+            -> Int
+        {
+            try SagaEffect.record(call, in: transaction)
+            let rows = try transaction.rows(
+                "UPDATE accounts SET cents = cents + \(booking.cents) WHERE id = \(booking.account) RETURNING cents"
+            )
+            let balance: Int = try rows[0].get("cents")
+            if call.operation == .action, balance < 0 || Int.random(in: 0..<50) == 0 {
+                throw SagaFailure.abort(reason: "the bank refuses")
+            }
+            return balance
+        }
+
+        private static func tell(_ result: String) { FileHandle.standardOutput.write(Data("call \(result)\n".utf8)) }
+    }
+
+#else
+
+    /// There are no banks without their databases and HTTP.
+    @main
+    struct SagaNode {
+        static func main() { exit(64) }
+    }
+
+#endif
