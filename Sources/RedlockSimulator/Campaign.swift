@@ -29,6 +29,7 @@ struct Campaign: Sendable {
         var answers = 0
         var sales = 0
         var uses = 0
+        var sagas = 0
         var faults = 0
         var events = 0
         var eventsBesidesHeartbeats = 0
@@ -48,6 +49,7 @@ struct Campaign: Sendable {
             answers += outcome.answers
             sales += outcome.sales
             uses += outcome.uses
+            sagas += outcome.sagas
             faults += outcome.faults
             events += outcome.events
             eventsBesidesHeartbeats += outcome.eventsBesidesHeartbeats

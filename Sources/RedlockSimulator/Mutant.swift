@@ -79,7 +79,7 @@ extension Mutant {
     /// begins with the time of day. A raise that does not ask whether the lock is held raises a counter too far at
     /// worst. A waiter that is not woken looks for itself. That they differ from the real scripts shows in the
     /// comparison with a real server.
-    static let all: [Mutant] = clients + scripts + elections + schedules + sessions + stock + pool + bursts
+    static let all: [Mutant] = clients + scripts + elections + schedules + sessions + stock + pool + sagas + bursts
 
     /// Mistakes that show in elections as well: two terms at a time, numbers out of order, a loss that the leader is
     /// not told of, and an election without a winner.
@@ -127,6 +127,19 @@ extension Mutant {
         mistake(of: .stock, .deliveryCountedTwice, [.ledgerLoss]),
         mistake(of: .stock, .expiredUnitsStranded, []),
         mistake(of: .stock, .forgottenKeyTaken, [.ledgerLoss]),
+    ]
+
+    /// Mistakes of coordinators and barriers.
+    private static let sagas = [
+        mistake(of: .sagas, .noBarrier, [.ledgerLoss]),
+        mistake(of: .sagas, .barrierIgnoresToken, [.crash, .ledgerLoss]),
+        mistake(of: .sagas, .logIgnoresToken, [.crash, .ledgerLoss]),
+        mistake(of: .sagas, .noStageBeyond, [.crash]),
+        mistake(of: .sagas, .answerNotStored, [.ledgerLoss]),
+        mistake(of: .sagas, .refusalNotStored, []),
+        mistake(of: .sagas, .decisionNotLoggedFirst, [.crash]),
+        mistake(of: .sagas, .purgeWithoutEpoch, []),
+        mistake(of: .sagas, .replayByCode, [.crash]),
     ]
 
     /// Mistakes in what becomes of the units of a pool.

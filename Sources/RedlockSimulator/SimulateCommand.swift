@@ -34,6 +34,8 @@ struct SimulateCommand: ParsableCommand {
     var stock = false
     @Flag(help: "Only worlds in which clients use the units of a pool.")
     var pool = false
+    @Flag(help: "Only worlds in which clients coordinate sagas.")
+    var sagas = false
     @Flag(help: "Only worlds in which new clients ask for a lock at the same moment.")
     var bursts = false
     @Option(help: "Plants this mistake into the client, to see it found.")
@@ -49,7 +51,8 @@ struct SimulateCommand: ParsableCommand {
             Mutant(mistake: .client(bug)).plant(true)
         }
         let useCases: [(isWanted: Bool, useCase: Scenario.UseCase)] = [
-            (tasks, .scheduledTasks), (sessions, .sessions), (stock, .stock), (pool, .pool), (bursts, .bursts),
+            (tasks, .scheduledTasks), (sessions, .sessions), (stock, .stock), (pool, .pool), (sagas, .sagas),
+            (bursts, .bursts),
         ]
         let useCase = useCases.first(where: \.isWanted)?.useCase
         let makeScenario: @Sendable (UInt64) -> Scenario = {
@@ -104,6 +107,7 @@ struct SimulateCommand: ParsableCommand {
             ("answers in sessions", "\(result.answers)"),
             ("orders and deliveries", "\(result.sales)"),
             ("uses of units", "\(result.uses)"),
+            ("sagas", "\(result.sagas)"),
             ("faults", "\(result.faults), \(average(result.faults)) in a world"),
             (
                 "events",

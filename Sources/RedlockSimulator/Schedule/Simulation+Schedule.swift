@@ -176,12 +176,15 @@ extension Simulation {
         UnreliableHost(makeProcess(), delays: scenario.delays, longestSilence: scenario.maximumTTL)
     }
 
-    /// Where the store of the use case is; nil in worlds without.
-    var storeHost: UnreliableHost? { ledger?.host ?? sessions?.host ?? stock?.host ?? pool?.host }
+    /// Where the stores of the use case are.
+    var storeHosts: [UnreliableHost] {
+        sagas?.hosts ?? [ledger?.host, sessions?.host, stock?.host, pool?.host].compactMap { $0 }
+    }
 
-    /// Strikes the host of that store.
+    /// Strikes one of these hosts.
     func strikeStore(_ fault: PlannedFault, _ random: inout SeededRandom) {
-        guard let host = storeHost else { return }
+        guard !storeHosts.isEmpty else { return }
+        let host = storeHosts[Int(fault.chance % UInt64(storeHosts.count))]
         switch fault.kind {
         case .ledgerLoss:
             host.failuresPerMille = Int.random(in: 1...1_000, using: &random)

@@ -67,6 +67,8 @@ struct Violation: Error, Sendable, CustomStringConvertible {
         case wrongStock = "stock sold twice or lost"
         /// A unit of a pool is in two hands, in those of a claim that must not have it, or lost.
         case wrongUnit = "unit handed out wrongly or lost"
+        /// A saga is lost or does not end, or its effects do not agree with its log.
+        case wrongSaga = "saga half done, repeated or lost"
         /// An occurrence did not succeed, and had attempts left.
         case givenUp = "given up with attempts left"
     }

@@ -26,6 +26,7 @@ struct Scenario: Sendable {
         case sessions
         case stock
         case pool
+        case sagas
         /// New clients ask for a lock at the same moment, again and again.
         case bursts
     }
@@ -82,6 +83,8 @@ struct Scenario: Sendable {
     var sellsStock = false
     /// Whether clients use the units of a pool, and do nothing else.
     var usesPool = false
+    /// Whether clients coordinate sagas, and do nothing else.
+    var drivesSagas = false
     /// How the servers and clients are set up.
     var setup = Setup.proper
     /// Whether two holders are a mistake whatever strikes, because the guard that is looked at must prevent them.
@@ -149,6 +152,7 @@ struct Scenario: Sendable {
             switch seed % 16 {
             case 3: .pool
             case 7: .stock
+            case 11: .sagas
             case 15: .sessions
             default: schedulesTasks ? .scheduledTasks : .locks
             }
@@ -163,6 +167,9 @@ struct Scenario: Sendable {
             beServers(&random, allowed: allowed)
         case .pool:
             usesPool = true
+            beServers(&random, allowed: allowed)
+        case .sagas:
+            drivesSagas = true
             beServers(&random, allowed: allowed)
         case .bursts:
             hasBursts = true

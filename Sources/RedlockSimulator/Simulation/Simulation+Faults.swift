@@ -234,7 +234,7 @@ extension Simulation {
             route.garbledPerMille = 0
         }
         for member in members { member.client.process.resume() }
-        storeHost?.calmDown()
+        for host in storeHosts { host.calmDown() }
         sessions?.judge.storeClockIsSet()
         setClocksRight()
     }

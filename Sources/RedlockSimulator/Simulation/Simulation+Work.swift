@@ -12,6 +12,7 @@ extension Simulation {
         if scenario.servesSessions { return beginServer(of: member) }
         if scenario.sellsStock { return beginShop(of: member) }
         if scenario.usesPool { return beginJobs(of: member) }
+        if scenario.drivesSagas { return beginSagas(of: member) }
         for _ in 0..<scenario.tasksPerClient { beginTask(of: member) }
     }
 

@@ -27,6 +27,7 @@ final class Simulation: @unchecked Sendable {
         /// How many orders and deliveries a shop has had.
         var sales = 0
         var uses = 0
+        var sagas = 0
         var faults = 0
         var refusedWrites = 0
         var updatesLostWithoutTokens = 0
@@ -75,6 +76,8 @@ final class Simulation: @unchecked Sendable {
     private(set) var stock: SimulatedStock?
     /// The units of a pool; nil in worlds without.
     private(set) var pool: SimulatedPool?
+    /// The log of sagas and their participants; nil in worlds without.
+    private(set) var sagas: SimulatedSagas?
     /// When the clients began.
     private(set) var workBegan: Int64 = 0
     /// How many terms were won.
@@ -230,6 +233,7 @@ final class Simulation: @unchecked Sendable {
         sessions = makeSessions()
         stock = makeStock()
         pool = makePool()
+        sagas = makeSagas()
         for member in members { beginWork(of: member) }
         planDeploys()
         beginOperating()
@@ -249,6 +253,7 @@ final class Simulation: @unchecked Sendable {
         if judge.violation == nil { expectAllAnswers() }
         if judge.violation == nil { expectRightStock() }
         if judge.violation == nil { expectFreeUnits() }
+        if judge.violation == nil { expectEndedSagas() }
         isOpen = false
         if judge.violation == nil { calmDown() }
         if judge.violation == nil, scenario.judgesLiveness { expectEveryLockForEveryClient() }
@@ -283,7 +288,7 @@ final class Simulation: @unchecked Sendable {
         world.run(until: world.now + 1_000 * .second) { [unowned self] in openTasks == 0 }
         if openTasks > 0 { judge.violated(.overdue, "\(openTasks) calls never end") }
         // Workers leave tasks behind that end by themselves, and would hold on to the world.
-        if ledger != nil || sessions != nil || stock != nil || pool != nil {
+        if !storeHosts.isEmpty {
             world.run(until: world.now + 100 * .second)
         }
         // Each finds the stock that has it.
@@ -312,6 +317,7 @@ final class Simulation: @unchecked Sendable {
             answers: sessions?.judge.answerCount ?? 0,
             sales: stock?.judge.saleCount ?? 0,
             uses: pool?.judge.useCount ?? 0,
+            sagas: sagas?.started.count ?? 0,
             faults: faultCount,
             refusedWrites: store.refusals,
             updatesLostWithoutTokens: store.updatesLostWithoutTokens,
