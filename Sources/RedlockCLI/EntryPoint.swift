@@ -4,6 +4,7 @@ import ArgumentParser
 import CSpawn
 import Foundation
 import InventoryManagement
+import MicroservicesCoordination
 import RedisTransport
 import ResourceAllocation
 import SessionManagement
@@ -113,7 +114,8 @@ enum EntryPoint {
         reporter.usesJSON = CommandLine.arguments.prefix { $0 != "--" }.contains("--json")
         let failure: CommandFailure
         switch error {
-        case is CommandFailure, is UsageError, is PoolError, is ScheduleError, is SessionError, is StockError:
+        case is CommandFailure, is UsageError, is PoolError, is SagaError, is ScheduleError, is SessionError,
+            is StockError:
             failure = CommandFailure(error)
         default:
             let code = RedlockCommand.exitCode(for: error)

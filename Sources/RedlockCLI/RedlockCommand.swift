@@ -44,6 +44,7 @@ struct RedlockCommand: AsyncParsableCommand {
               REDLOCK_STOCK               where a shop keeps its stock
               REDLOCK_POOL_STORE          where pools of units are kept
               REDLOCK_POOL                which pool claim and pool are about
+              REDLOCK_SAGAS               where the log of sagas is
               XDG_STATE_HOME              in which folder `redlock local` has its servers
               NO_COLOR                    if it is set, no colours
               What a command finds in its environment is told by `redlock help run`.
@@ -64,7 +65,8 @@ struct RedlockCommand: AsyncParsableCommand {
                "min-hold": "30s", "record": 32,
                "ledger": "postgresql://…", "scheduler": "default",
                "sessions": "redis://…", "stock": "postgresql://…",
-               "pool-store": "postgresql://…", "pool": "default"}
+               "pool-store": "postgresql://…", "pool": "default",
+               "sagas": "postgresql://…"}
 
             VOTES
               A lock is granted by a quorum of servers whose votes count. A server that is new, was restarted without its \
@@ -130,7 +132,9 @@ struct RedlockCommand: AsyncParsableCommand {
                         locksUnavailable or outcomeUnknown; of claim and pool noStore, neverSatisfiable,
                         wouldDeadlock, conflictingRequest, claimedAlready, revoked, unknownUnit,
                         unknownClaim, unitInUse, tokenOutdated, otherDatabase, databaseRestored,
-                        outdatedHolder, gateUnavailable, storeUnavailable or outcomeUnknown.
+                        outdatedHolder, gateUnavailable, storeUnavailable or outcomeUnknown;
+                        of saga noStore, unknownSaga, notStuck, unrepeatable, undecodable,
+                        newerSchema, storeUnavailable or outcomeUnknown.
             """,
         version: Version.text,
         subcommands: [
@@ -140,7 +144,7 @@ struct RedlockCommand: AsyncParsableCommand {
             ListCommand.self, HistoryCommand.self, WatchCommand.self, DoctorCommand.self, BenchCommand.self,
             InitCommand.self,
             FenceCommand.self, ScheduleCommand.self, SessionCommand.self, StockCommand.self, PoolCommand.self,
-            LocalCommand.self,
+            SagaCommand.self, LocalCommand.self,
         ]
     )
 }

@@ -39,7 +39,7 @@ enum ChildEnvironment {
             guard !replaced.contains(name), !hasUnits || !name.hasPrefix(UnitVariables.unit) else { return nil }
             switch name {
             case "REDLOCK_REDIS": return withoutUserInformation(entry)
-            case "REDLOCK_LEDGER", "REDLOCK_SESSIONS", "REDLOCK_STOCK", "REDLOCK_POOL_STORE":
+            case "REDLOCK_LEDGER", "REDLOCK_SESSIONS", "REDLOCK_STOCK", "REDLOCK_POOL_STORE", "REDLOCK_SAGAS":
                 return StoreURL.hasPassword(value(of: entry)) ? nil : entry
             default: return entry
             }

@@ -28,7 +28,7 @@ struct ConfigurationFile: Sendable {
             "label": \.label, "note": \.note, "prefix": \.keyPrefix,
             "tls-ca": \.authorityFile, "tls-certificate": \.certificateFile, "tls-key": \.keyFile,
             "tls-key-passphrase": \.keyPassphrase, "ledger": \.ledger, "sessions": \.sessions, "scheduler": \.scheduler,
-            "stock": \.stock, "pool-store": \.poolStore, "pool": \.pool,
+            "stock": \.stock, "pool-store": \.poolStore, "pool": \.pool, "sagas": \.sagas,
         ]
     }
 
@@ -106,7 +106,7 @@ struct ConfigurationFile: Sendable {
         let holdsSecret =
             settings.password != nil || settings.keyPassphrase != nil
             || (settings.redis ?? []).contains { RedisURLText($0).hasPassword }
-            || [settings.ledger, settings.sessions, settings.stock, settings.poolStore]
+            || [settings.ledger, settings.sessions, settings.stock, settings.poolStore, settings.sagas]
                 .contains { $0.map(StoreURL.hasPassword) == true }
         var information = stat()
         guard holdsSecret, stat(path, &information) == 0, information.st_mode & 0o044 != 0 else { return [] }

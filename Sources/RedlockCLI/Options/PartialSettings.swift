@@ -33,6 +33,7 @@ struct PartialSettings: Equatable, Sendable {
     var stock: String?
     var poolStore: String?
     var pool: String?
+    var sagas: String?
 
     /// These settings, with those of a weaker origin where these say nothing.
     func or(_ weaker: PartialSettings) -> PartialSettings {
@@ -64,14 +65,15 @@ struct PartialSettings: Equatable, Sendable {
             sessions: sessions ?? weaker.sessions,
             stock: stock ?? weaker.stock,
             poolStore: poolStore ?? weaker.poolStore,
-            pool: pool ?? weaker.pool
+            pool: pool ?? weaker.pool,
+            sagas: sagas ?? weaker.sagas
         )
     }
 }
 
 extension PartialSettings {
     /// What the environment says: REDLOCK_REDIS, REDLOCK_REDIS_PASSWORD, REDLOCK_TLS_KEY_PASSPHRASE, REDLOCK_LEDGER,
-    /// REDLOCK_SCHEDULER, REDLOCK_SESSIONS, REDLOCK_STOCK, REDLOCK_POOL_STORE and REDLOCK_POOL.
+    /// REDLOCK_SCHEDULER, REDLOCK_SESSIONS, REDLOCK_STOCK, REDLOCK_POOL_STORE, REDLOCK_POOL and REDLOCK_SAGAS.
     init(environment: [String: String]) {
         self.init()
         func text(_ name: String) -> String? { environment[name].flatMap { $0.isEmpty ? nil : $0 } }
@@ -84,6 +86,7 @@ extension PartialSettings {
         stock = text("REDLOCK_STOCK")
         poolStore = text("REDLOCK_POOL_STORE")
         pool = text("REDLOCK_POOL")
+        sagas = text("REDLOCK_SAGAS")
     }
 
     /// The URLs of a comma-separated list; blanks and empty entries say nothing.

@@ -15,11 +15,12 @@ struct StoreURL: Sendable {
         case sessions
         case stock
         case pools
+        case sagas
 
         var name: String {
             switch self {
             case .ledger: "ledger"
-            case .sessions, .stock, .pools: "store"
+            case .sessions, .stock, .pools, .sagas: "store"
             }
         }
 
@@ -27,7 +28,7 @@ struct StoreURL: Sendable {
         fileprivate var maker: String {
             switch self {
             case .ledger: "`redlock schedule run` makes it"
-            case .sessions: "the service makes it"
+            case .sessions, .sagas: "the service makes it"
             case .stock: "the service makes it, and so does `redlock stock init`"
             case .pools: "`redlock pool define` makes it"
             }
@@ -37,7 +38,7 @@ struct StoreURL: Sendable {
         fileprivate var urls: String {
             switch self {
             case .ledger, .sessions: "sqlite:PATH, postgresql://HOST/DATABASE or redis://HOST"
-            case .stock, .pools: "sqlite:PATH or postgresql://HOST/DATABASE"
+            case .stock, .pools, .sagas: "sqlite:PATH or postgresql://HOST/DATABASE"
             }
         }
     }

@@ -4,6 +4,7 @@ import FencedStorage
 import Foundation
 import InventoryManagement
 import LeaderElection
+import MicroservicesCoordination
 import Redlock
 import ResourceAllocation
 import SessionManagement
@@ -62,6 +63,15 @@ enum ExitStatus {
     static func code(for code: StockError.Code) -> Int32 {
         switch code {
         case .storeUnavailable, .locksUnavailable, .outcomeUnknown: unavailable
+        case .invalidArgument: usage
+        default: conflict
+        }
+    }
+
+    /// The code for an error about a saga.
+    static func code(for code: SagaError.Code) -> Int32 {
+        switch code {
+        case .storeUnavailable, .outcomeUnknown, .newerSchema, .undecodable: unavailable
         case .invalidArgument: usage
         default: conflict
         }
@@ -186,6 +196,9 @@ struct CommandFailure: Error, CustomStringConvertible {
                 code: error.code == .invalidArgument ? nil : error.code.description,
                 error.message
             )
+        case let error as SagaError:
+            let code = error.code == .invalidArgument ? nil : error.code.rawValue
+            self.init(exitCode: ExitStatus.code(for: error.code), code: code, error.message)
         case let error as ScheduleError:
             let exitCode = ExitStatus.code(for: error.code)
             let isUsual = exitCode != ExitStatus.conflict

@@ -28,6 +28,13 @@ struct TextStyle {
         guard let colour, line.hasSuffix(end) else { return line }
         return line.dropLast(end.count) + coloured(end, colour)
     }
+
+    /// Rows in columns below their titles; nothing if there are no rows.
+    func table(_ titles: [String], _ rows: [(columns: [String], colour: Colour?)]) -> [String] {
+        guard !rows.isEmpty else { return [] }
+        let lines = ([titles] + rows.map { $0.columns.map(Reporter.inOneLine) }).linesInColumns
+        return zip(lines, [nil] + rows.map(\.colour)).map { line, colour in colour.map { coloured(line, $0) } ?? line }
+    }
 }
 
 extension [[String]] {

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import MicroservicesCoordination
+
+/// `redlock saga`: what became of the sagas of an application, and decisions about those that are stuck.
+struct SagaCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "saga",
+        abstract: "Look at sagas, and decide about those that are stuck.",
+        discussion: """
+            For services that use the library MicroservicesCoordination. --store, REDLOCK_SAGAS or "sagas" in the file of --config \
+            says in which database their log is. No lock server is asked. `list`, `show` and `stats` change no saga.
+
+            EXAMPLES
+              export REDLOCK_SAGAS=postgresql://db.example/orders
+              redlock saga stats                # is anything stuck, late or orphaned?
+              redlock saga list --state stuck
+              redlock saga show ID              # each call, with token and coordinator
+              redlock saga retry ID             # after the cause is mended
+              redlock saga resolve ID --step pay --as undone --note "refunded by hand"
+            """,
+        subcommands: [
+            SagaListCommand.self, SagaShowCommand.self, SagaStatisticsCommand.self, SagaRetryCommand.self,
+            SagaResolveCommand.self,
+        ]
+    )
+}
+
+/// `redlock saga list`.
+struct SagaListCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "list",
+        abstract: "List sagas: the stuck first, then the open, then the newest that have ended.",
+        discussion: """
+            With --json prints {"sagas": […], "more": whether --limit has cut the list}. A saga has "id", "definition", "version", \
+            "state", "orphaned", "abortReason", "startedMilliseconds", "deadlineMilliseconds", "endedMilliseconds" and "steps", each with "step", "stage", "state", \
+            "problem" and "nextAttemptMilliseconds".
+            """
+    )
+
+    @OptionGroup var common: SagaCommandOptions
+
+    @Option(
+        name: .long,
+        help: "Only sagas in this state: \(SagaState.names). May be given several times.",
+        completion: .list(SagaState.allCases.map(\.rawValue)),
+        transform: SagaState.argument
+    )
+    var state: [SagaState] = []
+
+    @Option(name: .long, parsing: .unconditional, help: ArgumentHelp("How many at most.", valueName: "n"))
+    var limit = 50
+
+    func validate() throws {
+        guard (1...1_000_000).contains(limit) else { throw ValidationError("--limit lies between 1 and 1000000") }
+    }
+
+    func run() throws {
+        let (states, limit) = (state, limit)
+        try common.run { log in
+            let sagas = try await log.sagas(in: Set(states.isEmpty ? SagaState.allCases : states), limit: limit + 1)
+            let list = SagaListText(
+                sagas: sagas.prefix(limit).map(SagaText.init),
+                states: states,
+                hasMore: sagas.count > limit
+            )
+            return (list.lines(.standardOutput), list.json)
+        }
+    }
+}
+
+/// `redlock saga show`.
+struct SagaShowCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "show",
+        abstract: "Show the steps of a saga, and its time line.",
+        discussion: """
+            Times are those of the database, since the start of the saga. A duplicate is a call that the participant had carried \
+            out before: it had no second effect. A new token shows a takeover.
+
+            With --json prints the saga as `list` does, with "input" (a text of JSON, or null) and "timeline": each entry has "timeMilliseconds", \
+            "event", "step", "operation", "participant", "detail", "by" and "fencingToken".
+            """
+    )
+
+    @OptionGroup var common: SagaCommandOptions
+
+    @Argument(help: "The ID of the saga.", transform: SagaID.argument)
+    var id: SagaID
+
+    @Flag(name: .long, help: "Show its input too, which may have personal data.")
+    var input = false
+
+    func run() throws {
+        let (id, showsInput) = (id, input)
+        try common.run { log in
+            let story = try await SagaTimelineText(
+                saga: log.status(of: id),
+                timeline: log.timeline(of: id),
+                input: showsInput ? log.input(of: id) : nil
+            )
+            return (story.lines(.standardOutput), story.json)
+        }
+    }
+}
+
+/// `redlock saga stats`.
+struct SagaStatisticsCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "stats",
+        abstract: "Count sagas by version and state, and the calls of the last hour by participant.",
+        discussion: """
+            With --json prints {"definitions": […], "participants": […]}. A definition has "definition", "version", a number for \
+            each state, "overdue", "oldestOpenMilliseconds", "orphaned", "shards" and "coordinators", each with "name" and "shards". \
+            A participant has "participant", "calls", "duplicate", "refused", "postponed" and "failed".
+            """
+    )
+
+    @OptionGroup var common: SagaCommandOptions
+
+    func run() throws {
+        try common.run { log in
+            let text = SagaStatisticsText(statistics: try await log.statistics())
+            return (text.lines(.standardOutput), text.json)
+        }
+    }
+}

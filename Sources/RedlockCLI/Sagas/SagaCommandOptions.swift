@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import MicroservicesCoordination
+
+/// What the commands about sagas have in common.
+struct SagaCommandOptions: ParsableArguments {
+    @Option(
+        name: .long,
+        parsing: .unconditional,
+        help: ArgumentHelp(
+            "The database with the log of the sagas: postgresql://… or sqlite:PATH.",
+            discussion:
+                "Without it: REDLOCK_SAGAS, then \"sagas\" in the configuration file. Put a URL with a password there.",
+            valueName: "url"
+        )
+    )
+    var store: String?
+
+    @OptionGroup var command: ConfiguredCommandOptions
+
+    func validate() throws {
+        try StoreURL.requireNoPassword(in: store, of: "--store", butIn: "REDLOCK_SAGAS", "sagas")
+    }
+
+    /// Opens the log for the body, which a signal cancels, and prints what the body found or did.
+    ///
+    /// - Parameter body: answers the same for people and for programs.
+    func run(_ body: @escaping @Sendable (SagaLog) async throws -> (lines: [String], json: JSONLine)) throws -> Never {
+        try command.printAnswer(with: PartialSettings(sagas: store)) { settings in
+            let answer = try await body(Self.openLog(settings))
+            return (answer.lines.joined(separator: "\n"), answer.json)
+        }
+    }
+
+    private static func openLog(_ settings: Settings) async throws -> SagaLog {
+        guard let text = settings.values.sagas else {
+            throw UsageError(
+                "no log of sagas: name its database with --store or REDLOCK_SAGAS, as postgresql://HOST/DATABASE or sqlite:PATH"
+            )
+        }
+        let url = try StoreURL(text, of: .sagas)
+        return try await url.open(
+            isNew: false,
+            sql: { database in
+                // Opening it would make the tables.
+                guard try await SagaLog.exists(in: database) else {
+                    throw CommandFailure(
+                        exitCode: ExitStatus.conflict,
+                        code: "noStore",
+                        "there is no log of sagas in \(url), or its user may not read it; name the database of the coordinators"
+                    )
+                }
+                return try await SagaLog(database)
+            },
+            redis: { _ in
+                throw UsageError(
+                    "the log of sagas is in PostgreSQL or SQLite, and never in Redis: name another database"
+                )
+            }
+        )
+    }
+}
+
+extension SagaID {
+    static func argument(_ text: String) throws -> SagaID {
+        guard let id = SagaID(text) else {
+            throw ValidationError("the ID of a saga is a whole UUID of version 7, as `redlock saga list` shows it")
+        }
+        return id
+    }
+}
+
+extension SagaState {
+    static var names: String { allCases.map(\.rawValue).joined(separator: ", ") }
+
+    static func argument(_ text: String) throws -> SagaState {
+        guard let state = SagaState(rawValue: text) else { throw ValidationError("the states are \(names)") }
+        return state
+    }
+}

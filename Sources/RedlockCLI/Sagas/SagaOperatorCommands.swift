@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import MicroservicesCoordination
+import Redlock
+
+/// Who decides about a saga.
+struct SagaOperatorOptions: ParsableArguments {
+    @Option(
+        name: .long,
+        parsing: .unconditional,
+        help: ArgumentHelp("Your name, for the time line. (default: user@host:pid)", valueName: "name")
+    )
+    var by: String?
+
+    var name: String { by ?? LockOptions.defaultLabel }
+}
+
+/// `redlock saga retry`.
+struct SagaRetryCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "retry",
+        abstract: "Have the stuck steps of a saga called again.",
+        discussion: """
+            Mend the cause first. A coordinator makes the calls; `redlock saga show` tells what came of them. A pivot that must not \
+            be repeated is called again only if an ID and --step name it; --all leaves it stuck.
+
+            With --json prints {"retried": [sagas, as `list` does], "skipped": [{"id", "reason"}]}.
+            """
+    )
+
+    @OptionGroup var common: SagaCommandOptions
+
+    @Argument(help: "The ID of the saga.", transform: SagaID.argument)
+    var id: SagaID?
+
+    @Flag(name: .long, help: "All stuck sagas, as after a long outage.")
+    var all = false
+
+    @Option(name: .long, parsing: .unconditional, help: ArgumentHelp("Only this step.", valueName: "name"))
+    var step: String?
+
+    @Option(name: .long, parsing: .unconditional, help: ArgumentHelp("Why, for the time line.", valueName: "text"))
+    var note: String?
+
+    @OptionGroup var person: SagaOperatorOptions
+
+    func validate() throws {
+        guard all == (id == nil) else { throw ValidationError("name the ID of one saga, or --all") }
+        guard !all || step == nil else { throw ValidationError("--step is for one saga, and not for --all") }
+    }
+
+    func run() throws {
+        let (id, step, note, name) = (id, step, note, person.name)
+        try common.run { log in
+            let ids = if let id { [id] } else { try await log.sagas(in: [.stuck], limit: .max).map(\.id) }
+            var retried: [SagaText] = []
+            var skipped: [(id: SagaID, reason: String)] = []
+            for saga in ids {
+                do {
+                    retried.append(SagaText(saga: try await log.retry(saga, step: step, by: name, note: note)))
+                } catch let error as SagaError where id == nil && [.notStuck, .unrepeatable].contains(error.code) {
+                    skipped.append((saga, error.message))
+                }
+            }
+            return (
+                ids.isEmpty ? ["no saga is stuck"] : retried.map(\.line) + skipped.map { "skipped: \($0.reason)" },
+                .object([
+                    ("retried", .array(retried.map(\.json))),
+                    (
+                        "skipped",
+                        .array(skipped.map { .object([("id", .string("\($0.id)")), ("reason", .string($0.reason))]) })
+                    ),
+                ])
+            )
+        }
+    }
+}
+
+/// `redlock saga resolve`.
+struct SagaResolveCommand: ParsableCommand {
+    enum Finding: String, ExpressibleByArgument, CaseIterable {
+        case done, undone
+    }
+
+    static let configuration = CommandConfiguration(
+        commandName: "resolve",
+        abstract: "Say what became of a stuck step, after you have looked or acted by hand.",
+        discussion: """
+            done: the effect of the step is there, and the saga goes on. undone: it is not there and will not come, and the other \
+            steps are compensated. Your word is not checked, and cannot be taken back; the participant is not called for it.
+
+            With --json prints the saga as `list` does.
+            """
+    )
+
+    @OptionGroup var common: SagaCommandOptions
+
+    @Argument(help: "The ID of the saga.", transform: SagaID.argument)
+    var id: SagaID
+
+    @Option(name: .long, parsing: .unconditional, help: ArgumentHelp("The stuck step.", valueName: "name"))
+    var step: String
+
+    @Option(name: .customLong("as"), help: ArgumentHelp("Whether its effect is there.", valueName: "finding"))
+    var finding: Finding
+
+    @Option(
+        name: .long,
+        parsing: .unconditional,
+        help: ArgumentHelp("With done: its answer, for later steps.", valueName: "json")
+    )
+    var answer: String?
+
+    @Option(
+        name: .long,
+        parsing: .unconditional,
+        help: ArgumentHelp("How you know, for the time line.", valueName: "text")
+    )
+    var note: String
+
+    @OptionGroup var person: SagaOperatorOptions
+
+    func validate() throws {
+        guard finding == .done || answer == nil else { throw ValidationError("--answer is for --as done") }
+    }
+
+    func run() throws {
+        let (id, step, note, name) = (id, step, note, person.name)
+        let resolution: StepResolution
+        do {
+            resolution = finding == .undone ? .undone : .done(try answer.map(SagaAnswer.init(json:)) ?? .empty)
+        } catch {
+            throw UsageError("--answer: \(error); a text needs its quotation marks: '\"abc\"'")
+        }
+        try common.run { log in
+            let saga = SagaText(saga: try await log.resolve(id, step: step, as: resolution, by: name, note: note))
+            return ([saga.line], saga.json)
+        }
+    }
+}

@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import MicroservicesCoordination
+import Redlock
+
+/// One saga, for people and as JSON.
+struct SagaText {
+    let saga: SagaStatus
+
+    var line: String { Reporter.inOneLine("\(saga.id) is \(saga.state)" + (summary.isEmpty ? "" : ": \(summary)")) }
+
+    var columns: [String] {
+        ["\(saga.id)", "\(saga.version)", "\(saga.state)", saga.duration.briefText, Reporter.inOneLine(summary)]
+    }
+
+    var orphanNotice: String? { saga.isOrphaned ? "no running coordinator has \(saga.version)" : nil }
+
+    /// What an operator wants to know first.
+    private var summary: String {
+        let problem = saga.steps.first { $0.state == .stuck } ?? saga.steps.first { $0.problem != nil }
+        let running = saga.steps.filter { $0.state == .running }.map(\.name).joined(separator: ", ")
+        let text =
+            problem.map { "\($0.name): \($0.problem ?? "")" } ?? saga.abortReason
+            ?? (running.isEmpty ? nil : "at \(running)")
+        return [text, orphanNotice].compactMap { $0 }.joined(separator: "; ")
+    }
+
+    var colour: TextStyle.Colour? { saga.state == .stuck ? .red : saga.isOrphaned ? .yellow : nil }
+
+    var json: JSONLine { .object(fields) }
+
+    var fields: [(String, JSONLine)] {
+        let steps = saga.steps.map { step in
+            JSONLine.object([
+                ("step", .string(step.name)), ("stage", .optional(step.stage)), ("state", .string(step.state.rawValue)),
+                ("problem", .optional(step.problem)), ("nextAttemptMilliseconds", .time(step.nextAttempt)),
+            ])
+        }
+        return [
+            ("id", .string("\(saga.id)")), ("definition", .string(saga.version.name)),
+            ("version", .optional(saga.version.number)),
+            ("state", .string(saga.state.rawValue)), ("orphaned", .boolean(saga.isOrphaned)),
+            ("abortReason", .optional(saga.abortReason)),
+            ("startedMilliseconds", .time(saga.started)), ("deadlineMilliseconds", .time(saga.deadline)),
+            ("endedMilliseconds", .time(saga.ended)), ("steps", .array(steps)),
+        ]
+    }
+}
+
+/// Sagas, one in each line.
+struct SagaListText {
+    let sagas: [SagaText]
+    /// What was asked for; empty for all.
+    let states: [SagaState]
+    let hasMore: Bool
+
+    func lines(_ style: TextStyle) -> [String] {
+        guard !sagas.isEmpty else {
+            return [
+                states.isEmpty ? "there are no sagas" : "no saga is \(states.map(\.rawValue).joined(separator: " or "))"
+            ]
+        }
+        return style.table(["SAGA", "DEFINITION", "STATE", "TIME", ""], sagas.map { ($0.columns, $0.colour) })
+            + (hasMore ? ["there are more: see --limit and --state"] : [])
+    }
+
+    var json: JSONLine { .object([("sagas", .array(sagas.map(\.json))), ("more", .boolean(hasMore))]) }
+}
+
+/// All about one saga.
+struct SagaTimelineText {
+    let saga: SagaStatus
+    let timeline: [SagaTimelineEntry]
+    let input: String?
+
+    func lines(_ style: TextStyle) -> [String] {
+        let parts = [
+            facts,
+            style.table(
+                ["STAGE", "STEP", "STATE", ""],
+                saga.steps.map { (columns(of: $0), $0.state == .stuck ? .red : nil) }
+            ),
+            style.table(["TIME", "STEP", "CALL", "BY", "TOKEN", "EVENT"], events), advice,
+        ]
+        return Array(parts.filter { !$0.isEmpty }.joined(separator: [""]))
+    }
+
+    private var facts: [String] {
+        let facts: KeyValuePairs<String, String?> = [
+            "saga": "\(saga.id)", "definition": "\(saga.version)", "state": "\(saga.state)",
+            "turned back": saga.abortReason,
+            "orphaned": SagaText(saga: saga).orphanNotice, "started": "\(UnixTime(saga.started))",
+            "deadline": "\(UnixTime(saga.deadline))", "ended": saga.ended.map { "\(UnixTime($0))" }, "input": input,
+        ]
+        return facts.compactMap { name, value in value.map { [name, Reporter.inOneLine($0)] } }.linesInColumns
+    }
+
+    private func columns(of step: SagaStatus.Step) -> [String] {
+        let next = step.nextAttempt.map { "; next attempt at \(UnixTime($0))" } ?? ""
+        return ["\(step.stage)", step.name, step.state.rawValue.inWords, (step.problem ?? "") + next]
+    }
+
+    /// Attempts that ended alike, one after the other, share a line.
+    private var events: [(columns: [String], colour: TextStyle.Colour?)] {
+        var runs: [[SagaTimelineEntry]] = []
+        for entry in timeline {
+            let isAlike = runs.last?[0].event == entry.event && runs.last?[0].fencingToken == entry.fencingToken
+            if isAlike { runs[runs.count - 1].append(entry) } else { runs.append([entry]) }
+        }
+        return runs.map { run in
+            let (entry, event) = (run[0], run[0].event)
+            let call = event.operation.map { "\($0.rawValue.inWords) at \(entry.participant ?? "?")" }
+            let repeats = run.count == 1 ? "" : " \(run.count) times, until \(time(of: run[run.count - 1]))"
+            let columns = [
+                time(of: entry), event.step ?? "", call ?? "", entry.author, entry.fencingToken?.description ?? "",
+                event.kind.rawValue.inWords + repeats + (event.detail.map { ": \($0)" } ?? ""),
+            ]
+            return (columns, event.kind == .stuck ? .red : [.failed, .refused].contains(event.kind) ? .yellow : nil)
+        }
+    }
+
+    private func time(of entry: SagaTimelineEntry) -> String {
+        "+" + max(.zero, UnixTime(entry.time) - UnixTime(saga.started)).briefText
+    }
+
+    private var advice: [String] {
+        saga.steps.filter { $0.state == .stuck }.flatMap { step in
+            [
+                "to have \(step.name) called again, or to say what became of it:",
+                "  redlock saga retry \(saga.id)",
+                "  redlock saga resolve \(saga.id) --step \(step.name) --as \(saga.abortReason == nil ? "done|undone" : "undone") --note TEXT",
+            ]
+        }
+    }
+
+    var json: JSONLine {
+        let entries = timeline.map { entry in
+            JSONLine.object([
+                ("timeMilliseconds", .time(entry.time)), ("event", .string(entry.event.kind.rawValue)),
+                ("step", .optional(entry.event.step)),
+                ("operation", .optional(entry.event.operation?.rawValue)),
+                ("participant", .optional(entry.participant)),
+                ("detail", .optional(entry.event.detail)), ("by", .string(entry.author)),
+                ("fencingToken", entry.fencingToken.map { .integer($0.rawValue) } ?? .null),
+            ])
+        }
+        return .object(SagaText(saga: saga).fields + [("input", .optional(input)), ("timeline", .array(entries))])
+    }
+}
+
+extension String {
+    /// `empty compensation` for `emptyCompensation`.
+    fileprivate var inWords: String { map { $0.isUppercase ? " " + $0.lowercased() : String($0) }.joined() }
+}
