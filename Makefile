@@ -11,7 +11,7 @@ SOURCES = Package.swift Sources Tests
 # One executable that needs no Swift at run time. Apple's systems bring the Swift runtime along. The executable
 # does not show the paths of this folder to its users. It keeps ledgers in the databases of the traits; not with GRDB, which
 # would bring 44 MB along.
-RELEASE_FLAGS = --configuration release --product redlock --traits default,SQLite,PostgreSQL -Xswiftc -file-prefix-map -Xswiftc $(CURDIR)=. \
+RELEASE_FLAGS = --configuration release --traits default,SQLite,PostgreSQL -Xswiftc -file-prefix-map -Xswiftc $(CURDIR)=. \
 	-Xcc -ffile-prefix-map=$(CURDIR)=. -Xcxx -ffile-prefix-map=$(CURDIR)=. $(SWIFT_FLAGS)
 COMMAND = "$$(swift build $(RELEASE_FLAGS) --show-bin-path)/redlock"
 # What redlock --version says beside its number.
@@ -32,7 +32,7 @@ TEST_PROGRAMS = "$$($(TEST_BUILD) --show-bin-path)"
 # that would take longer than all the rest; so they have a folder of their own. Only some need the scheduler.
 BENCHMARK_TRAITS = --disable-default-traits
 timetables schedule-bench schedule-trial stock-trial pool-trial: BENCHMARK_TRAITS = --traits PostgreSQL
-stock-bench pool-bench: BENCHMARK_TRAITS = --traits PostgreSQL,SQLite
+stock-bench pool-bench saga-bench: BENCHMARK_TRAITS = --traits PostgreSQL,SQLite
 session-bench session-trial: BENCHMARK_TRAITS = --traits Hummingbird
 BENCHMARK_FLAGS = --configuration release --scratch-path .build/benchmarks $(BENCHMARK_TRAITS) $(SWIFT_FLAGS)
 BENCHMARKS = "$$(swift build $(BENCHMARK_FLAGS) --show-bin-path)/RedlockBenchmarks"
@@ -56,7 +56,7 @@ export SWIFT_FLAGS
 export SWIFT_DETERMINISTIC_HASHING = 1
 
 .NOTPARALLEL:
-.PHONY: help build release install uninstall deb test test-full lint check format docs demo benchmarks bench instructions timetables schedule-bench session-bench stock-bench pool-bench election-trial schedule-trial session-trial stock-trial pool-trial simulator simulate mutants necessity model soak clean
+.PHONY: help build release install uninstall deb test test-full lint check format docs demo benchmarks bench instructions timetables schedule-bench session-bench stock-bench pool-bench saga-bench election-trial schedule-trial session-trial stock-trial pool-trial saga-trial simulator simulate mutants necessity model soak clean
 .PHONY: requirements requirements-for-simulator requirements-for-tests
 
 help: ## Lists these targets (the default)
@@ -66,7 +66,7 @@ build: requirements-for-simulator ## Builds everything for debugging
 	swift build $(ALL_GUARDS) $(SWIFT_FLAGS)
 
 release: requirements ## Builds the optimised command redlock and prints where it is
-	swift build $(RELEASE_FLAGS)
+	swift build $(RELEASE_FLAGS) --product redlock
 	@echo $(COMMAND)
 
 install: release ## Installs the command, its completions and its manual below PREFIX (/usr/local)
@@ -96,8 +96,9 @@ format: ## Formats the sources in place
 docs: requirements-for-simulator ## Makes the documentation into static pages in .build/docs
 	@.scripts/docs .build/docs
 
-demo: requirements ## Shows the lock at work while servers fail (under a minute once built)
-	swift build $(RELEASE_FLAGS)
+demo: requirements ## Shows the lock at work while servers fail (about a minute once built)
+	swift build $(RELEASE_FLAGS) --product redlock
+	swift build $(RELEASE_FLAGS) --product SagaDemo
 	@.scripts/demo $(COMMAND)
 
 benchmarks: requirements
@@ -125,6 +126,9 @@ stock-bench: benchmarks ## Measures how fast a stock sells, beside the statement
 pool-bench: benchmarks ## Measures how fast units are claimed, and what a gate before a device costs (a minute)
 	@$(BENCHMARKS) pool $(if $(CHECK),--check) $(BENCH_OPTIONS)
 
+saga-bench: benchmarks ## Measures barriers, sagas and takeovers, beside the statements of dtm and DBOS (five minutes)
+	@$(BENCHMARKS) sagas --peers .scripts/saga-peers $(if $(CHECK),--check) $(BENCH_OPTIONS)
+
 election-trial: requirements-for-tests ## Kills and stops leaders in ten processes, loses nodes, sets clocks (a quarter of an hour)
 	$(TEST_BUILD) --build-tests
 	REDLOCK_TEST_BUILD=1 REDLOCK_ELECTION_TRIAL=full swift test --skip-build $(TEST_FLAGS) --filter ElectionTrialTests
@@ -148,6 +152,10 @@ pool-trial: requirements-for-tests ## Kills and stops processes that claim units
 	$(TEST_BUILD) --build-tests
 	swift build $(BENCHMARK_FLAGS) --product UnitClaimant
 	REDLOCK_TRIAL_PROGRAMS="$$(swift build $(BENCHMARK_FLAGS) --show-bin-path)" REDLOCK_TEST_BUILD=1 REDLOCK_POOL_TRIAL=full swift test --skip-build $(TEST_FLAGS) --filter PoolTrialTests.whatIsClaimed
+
+saga-trial: requirements-for-tests ## Kills and stops coordinators and banks, while 4,000 sagas move money (a quarter of an hour)
+	$(TEST_BUILD) --build-tests
+	REDLOCK_TEST_BUILD=1 REDLOCK_SAGA_TRIAL=full swift test --skip-build $(TEST_FLAGS) --filter SagaTrialTests
 
 simulator: requirements-for-simulator
 	$(TEST_BUILD) --product RedlockSimulator

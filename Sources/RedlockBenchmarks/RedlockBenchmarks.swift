@@ -9,7 +9,7 @@ struct RedlockBenchmarks: AsyncParsableCommand {
         commandName: "redlock-benchmarks",
         abstract: "Measures the client against the limit of the servers, on private servers of its own.",
         subcommands: [RunCommand.self, InstructionsCommand.self, WorkerCommand.self] + scheduleCommands
-            + sessionCommands + stockCommands,
+            + sessionCommands + databaseCommands,
         defaultSubcommand: RunCommand.self
     )
 
@@ -22,9 +22,11 @@ struct RedlockBenchmarks: AsyncParsableCommand {
     #endif
 
     #if PostgreSQL && SQLite
-        private static let stockCommands: [any ParsableCommand.Type] = [StockCommand.self, PoolCommand.self]
+        private static let databaseCommands: [any ParsableCommand.Type] = [
+            StockCommand.self, PoolCommand.self, SagaCommand.self, SagaWorkerCommand.self,
+        ]
     #else
-        private static let stockCommands: [any ParsableCommand.Type] = []
+        private static let databaseCommands: [any ParsableCommand.Type] = []
     #endif
 
     #if Hummingbird

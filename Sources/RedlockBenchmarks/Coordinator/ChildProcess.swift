@@ -64,6 +64,25 @@ struct ChildProcess {
         }
     }
 
+    /// Has a script measure another program.
+    ///
+    /// - Parameter obstacle: is set to why it cannot be measured, if nil is returned.
+    static func measurePeer<Value: Decodable>(by script: String?, _ arguments: [String], obstacle: inout String?)
+        async throws -> Value?
+    {
+        guard let script else {
+            obstacle = "--peers does not say by which script"
+            return nil
+        }
+        let process = ChildProcess(executable: URL(fileURLWithPath: script), arguments: arguments)
+        let output = try await process.run().output
+        if let missing = try? JSONDecoder().decode([String: String].self, from: Data(output.utf8))["missing"] {
+            obstacle = "\(missing) is not installed"
+            return nil
+        }
+        return try process.measurement(in: output) as Value
+    }
+
     private func start(output: URL, errors: URL) throws -> RunningProcess {
         let process = Process()
         process.executableURL = executable

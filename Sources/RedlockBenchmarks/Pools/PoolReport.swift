@@ -7,19 +7,9 @@ struct PoolReport: RowReport {
     var text: String {
         var table = TextTable(columns: ["", "tasks", "claims or MB/s", "p50 ms", "p99 ms"])
         for row in rows {
-            table.add([
-                "\(row.workload.rawValue): \(row.subject.rawValue)",
-                "\(row.tasks)",
-                number(row.median(\.perSecond), digits: 0),
-                number(row.median { $0.latency.map { $0.median / 1_000 } }, digits: 3),
-                number(row.median { $0.latency.map { $0.p99 / 1_000 } }, digits: 3),
-            ])
+            table.add(["\(row.workload.rawValue): \(row.subject.rawValue)", "\(row.tasks)"] + row.figures)
         }
         return [table.lines, TextTable(targets).lines].map { $0.joined(separator: "\n") }.joined(separator: "\n\n")
-    }
-
-    private func number(_ value: Double?, digits: Int) -> String {
-        value.map { NumberText.grouped($0, decimals: digits) } ?? "-"
     }
 
     /// What is asked of a pool, as far as it was measured.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// What is measured of a pool in every round, and what came of it.
-struct PoolRow: MeasuredRow {
+struct PoolRow: RateRow {
     enum Workload: String, CaseIterable {
         /// One unit is claimed and given back, again and again.
         case claim
@@ -25,7 +25,7 @@ struct PoolRow: MeasuredRow {
     let subject: Subject
     /// How many tasks do it at the same time.
     var tasks = 1
-    var rounds: [PoolMeasurement] = []
+    var rounds: [RateMeasurement] = []
     let obstacle: String? = nil
 
     /// All that is measured: the rows of a group in turn, round by round, as they are compared.
@@ -38,27 +38,4 @@ struct PoolRow: MeasuredRow {
     ]
 
     var title: String { "\(subject.rawValue), \(tasks) \(tasks == 1 ? "task" : "tasks")" }
-
-    func median(_ value: (PoolMeasurement) -> Double?) -> Double? { rounds.compactMap(value).median }
-
-    /// The median of what is made of each round and that of another row.
-    func median(with other: PoolRow, _ value: (PoolMeasurement, PoolMeasurement) -> Double?) -> Double? {
-        zip(rounds, other.rounds).compactMap(value).median
-    }
-
-    /// How much it does in a second, as a part of what another row does.
-    func rate(to other: PoolRow) -> Double? {
-        median(with: other) { own, other in
-            guard let own = own.perSecond, let other = other.perSecond, other > 0 else { return nil }
-            return own / other
-        }
-    }
-}
-
-/// What was measured of a pool in one round.
-struct PoolMeasurement: Sendable {
-    /// How many claims, or megabytes, there were in a second; nil where that was not measured.
-    var perSecond: Double?
-    /// How long one of them took.
-    var latency: Latency?
 }

@@ -48,7 +48,7 @@
         }
 
         /// Measures a row once more.
-        func measure(_ row: PoolRow, seconds: Double) async throws -> PoolMeasurement {
+        func measure(_ row: PoolRow, seconds: Double) async throws -> RateMeasurement {
             switch (row.workload, row.subject) {
             case (.claim, .statements): try await measureStatements(tasks: row.tasks, seconds: seconds)
             case (.claim, _): try await measureClaims(tasks: row.tasks, seconds: seconds)
@@ -82,17 +82,17 @@
             return try outcome.get()
         }
 
-        private func measureClaims(tasks: Int, seconds: Double) async throws -> PoolMeasurement {
+        private func measureClaims(tasks: Int, seconds: Double) async throws -> RateMeasurement {
             try await withPool { pool, _ in
-                try await Self.measure(tasks: tasks, seconds: seconds) {
+                try await RateMeasurement(tasks: tasks, seconds: seconds) {
                     try await pool.withClaim(UnitRequest("board")) { _ in }
                 }
             }
         }
 
-        private func measureStatements(tasks: Int, seconds: Double) async throws -> PoolMeasurement {
+        private func measureStatements(tasks: Int, seconds: Double) async throws -> RateMeasurement {
             try await withPool { _, database in
-                try await Self.measure(tasks: tasks, seconds: seconds) {
+                try await RateMeasurement(tasks: tasks, seconds: seconds) {
                     let unit = try await database.write { transaction -> String in
                         let row = try transaction.row(
                             "SELECT name FROM bare_units WHERE holder IS NULL LIMIT 1 FOR UPDATE SKIP LOCKED"
@@ -108,41 +108,8 @@
             }
         }
 
-        private static func measure(
-            tasks: Int,
-            seconds: Double,
-            _ body: @escaping @Sendable () async throws -> Void
-        ) async throws -> PoolMeasurement {
-            let begun = ContinuousClock.now
-            let end = begun + .seconds(seconds)
-            let times = try await withThrowingTaskGroup(of: [Int64].self) { group in
-                for _ in 0..<tasks {
-                    group.addTask {
-                        var times: [Int64] = []
-                        while true {
-                            let start = ContinuousClock.now
-                            guard start < end else { return times }
-                            try await body()
-                            times.append(Int64((ContinuousClock.now - start) / .nanoseconds(1)))
-                        }
-                    }
-                }
-                return try await group.reduce(into: []) { $0 += $1 }
-            }
-            return PoolMeasurement(
-                perSecond: Double(times.count) / ((ContinuousClock.now - begun) / .seconds(1)),
-                latency: latency(of: times)
-            )
-        }
-
-        private static func latency(of times: [Int64]) -> Latency? {
-            var record = LatencyRecord()
-            for time in times { record.record(nanoseconds: time) }
-            return record.latency
-        }
-
         /// Has two processes use one unit in turn: each waits for the other.
-        private func measureGaps(seconds: Double) async throws -> PoolMeasurement {
+        private func measureGaps(seconds: Double) async throws -> RateMeasurement {
             try await withPool("single") { one, _ in
                 try await one.define(Self.units(1))
                 return try await withPool("single") { other, _ in
@@ -163,12 +130,12 @@
                         }
                         try await group.waitForAll()
                     }
-                    return PoolMeasurement(latency: Self.latency(of: record.gaps))
+                    return RateMeasurement(latency: Latency(nanoseconds: record.gaps))
                 }
             }
         }
 
-        private func measureMatching() -> PoolMeasurement {
+        private func measureMatching() -> RateMeasurement {
             let units = (0..<10_000).map { number in
                 let attributes = ["ram": "\(number % 8)"]
                 return UnitDefinition(
@@ -187,21 +154,21 @@
                 for request in requests { _ = matcher.take(request) }
                 return Int64((ContinuousClock.now - start) / .nanoseconds(1))
             }
-            return PoolMeasurement(latency: Self.latency(of: times))
+            return RateMeasurement(latency: Latency(nanoseconds: times))
         }
 
         // MARK: Gates
 
-        private func measureDevice(isBehindGate: Bool, seconds: Double) async throws -> PoolMeasurement {
+        private func measureDevice(isBehindGate: Bool, seconds: Double) async throws -> RateMeasurement {
             let device = try await BenchmarkDevice()
-            let outcome: Result<PoolMeasurement, any Error>
+            let outcome: Result<RateMeasurement, any Error>
             do {
                 outcome = .success(
                     try await withAddress(of: device, isBehindGate: isBehindGate) { address in
                         let times = try await device.answerTimes(at: address, seconds: seconds / 2)
-                        return PoolMeasurement(
+                        return RateMeasurement(
                             perSecond: try await device.megabytesPerSecond(at: address, seconds: seconds / 2),
-                            latency: Self.latency(of: times)
+                            latency: Latency(nanoseconds: times)
                         )
                     }
                 )
@@ -215,8 +182,8 @@
         private func withAddress(
             of device: BenchmarkDevice,
             isBehindGate: Bool,
-            _ body: (String) async throws -> PoolMeasurement
-        ) async throws -> PoolMeasurement {
+            _ body: (String) async throws -> RateMeasurement
+        ) async throws -> RateMeasurement {
             guard isBehindGate else { return try await body(device.address) }
             let (addresses, began) = AsyncStream.makeStream(of: GateAddress.self)
             let gate = UnitGate(

@@ -69,21 +69,16 @@
         // MARK: Other programs
 
         private func measurePeer(_ row: inout ScheduleRow, seconds: Double) async throws {
-            guard let peers, let name = row.subject.peer else {
-                row.obstacle = "--peers does not say by which script"
-                return
-            }
-            let address = server(of: row.ledger).address
-            let process = ChildProcess(
-                executable: URL(fileURLWithPath: peers),
-                arguments: [name, address, "--tasks", "\(row.taskCount)", "--seconds", "\(seconds)"]
+            guard let name = row.subject.peer else { preconditionFailure("\(row.subject) is no peer") }
+            let arguments = [
+                name, server(of: row.ledger).address, "--tasks", "\(row.taskCount)", "--seconds", "\(seconds)",
+            ]
+            let measurement: ScheduleMeasurement? = try await ChildProcess.measurePeer(
+                by: peers,
+                arguments,
+                obstacle: &row.obstacle
             )
-            let output = try await process.run().output
-            if let missing = try? JSONDecoder().decode([String: String].self, from: Data(output.utf8))["missing"] {
-                row.obstacle = "\(missing) is not installed"
-            } else {
-                row.rounds.append(try process.measurement(in: output))
-            }
+            if let measurement { row.rounds.append(measurement) }
         }
 
         // MARK: The limit
