@@ -139,6 +139,29 @@
         }
 
         @Test
+        func anInquiryUndoesAnExternalActionWhoseEndIsNotKnown() async throws {
+            try await Store.sqlite.withAccount { account in
+                let (id, isThere) = (SagaID(), Shared(false))
+                func isRefused(_ operation: SagaCall.Operation) async -> Bool {
+                    do {
+                        _ = try await account.barrier.runExternal(id.call(operation), within: .milliseconds(300)) {
+                            () -> Int in
+                            isThere.change { $0 = true }
+                            throw SagaError(.unanswered, "lost")
+                        } compensation: {
+                            isThere.change { $0 = false }
+                        }
+                    } catch SagaFailure.abort { return true } catch {}
+                    return false
+                }
+                #expect(await !isRefused(.action))
+                try await eventually { isThere.value }
+                try await eventually { await isRefused(.inquiry) }
+                #expect(await isRefused(.action) && !isThere.value)
+            }
+        }
+
+        @Test
         func aSuccessorAndAPurgeWaitForCallsUnderWayAndOtherCallsDoNot() async throws {
             try await Store.postgreSQL.withAccount { account in
                 let (barrier, story) = (account.barrier, Shared<[String]>([]))

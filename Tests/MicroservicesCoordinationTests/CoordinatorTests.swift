@@ -73,6 +73,22 @@
         }
 
         @Test
+        func noShardIsHandedToACoordinatorWithoutLockServers() async throws {
+            try await Store.sqlite.withSite { site in
+                let definition = try quickSaga([site.account.step("a")])
+                func tokens() async throws -> [SQLRow] {
+                    try await site.database.run("SELECT token FROM saga_shards ORDER BY shard")
+                }
+                try await site.coordinate(definition, as: "cut off", nodes: ["redis://127.0.0.1:1"])
+                try await site.coordinate(definition) { $0.lockTTL = .seconds(6) }
+                try await eventually { try await tokens().count == 2 }
+                let first = try await tokens()
+                try await Task.sleep(for: .seconds(3))
+                #expect(try await tokens() == first)
+            }
+        }
+
+        @Test
         func aParticipantThatIsDownUntilTheDeadlineTurnsTheSagaBack() async throws {
             try await Store.sqlite.withSite { site in
                 let down = SagaAction<Int>.call("down") { _ -> Int in throw SagaError(.unanswered, "no route") }
@@ -156,7 +172,8 @@
                 let gate = Gate()
                 defer { gate.open() }
                 let (hanging, healthy) = try (
-                    quickSaga(named: "hanging", [.retriable("a", .waiting(at: gate))]), quickSaga([site.account.step("a")])
+                    quickSaga(named: "hanging", [.retriable("a", .waiting(at: gate))]),
+                    quickSaga([site.account.step("a")])
                 )
                 for _ in 0..<3 { _ = try await site.start(hanging) }
                 let damaged = try await site.start(healthy)

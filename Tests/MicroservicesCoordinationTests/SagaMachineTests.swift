@@ -184,11 +184,11 @@ struct SagaMachineTests {
             ShardShare(
                 coordinator: "\(number)",
                 name: "",
-                isDraining: false,
+                takesShards: true,
                 shards: (0..<count).map { "\(number)/\($0)" }
             )
         }
-        shares.append(ShardShare(coordinator: "draining", name: "", isDraining: true, shards: []))
+        shares.append(ShardShare(coordinator: "draining", name: "", takesShards: false, shards: []))
         let handOvers = ShardShare.handOvers(balancing: shares)
         #expect(handOvers.count == moves && handOvers.allSatisfy { $0.successor == "\(counts.count - 1)" })
     }

@@ -181,13 +181,14 @@ struct Account: Sendable {
         func coordinate(
             _ definitions: any SagaDefining...,
             as name: String = "first",
+            nodes: [String]? = nil,
             log: SagaLog? = nil,
             adjust: (inout SagaCoordinator.Configuration) -> Void = { _ in }
         ) async throws -> Process {
             var locks = RedlockConfiguration()
             // Other tests keep the machine busy.
             (locks.label, locks.nodeTimeout) = (name, .milliseconds(200))
-            let redlock = try RedlockClient(nodes: redis.urls, configuration: locks)
+            let redlock = try RedlockClient(nodes: nodes ?? redis.urls, configuration: locks)
             var configuration = SagaCoordinator.Configuration()
             configuration.lockTTL = .seconds(2)
             adjust(&configuration)

@@ -39,5 +39,5 @@ extension SagaError {
 
 extension SagaFailure {
     /// What a barrier keeps when an inquiry comes before the action.
-    static let notArrivedReason = "it had not arrived when the coordinator asked"
+    static let notArrivedReason = "it was not done when the coordinator asked"
 }

@@ -58,9 +58,9 @@ struct BarrierRow {
     /// - Parameter first: what an action writes if it is the first call of the step.
     /// - Returns: nil for such an action; else what is known of the step.
     /// - Throws: ``SagaError`` with `staleCoordinator` or `tooOld`.
-    func enter(writing first: BarrierRecord) throws -> BarrierRecord? {
+    func enter(writing first: BarrierState) throws -> BarrierState? {
         if isPlanted(.noBarrier) { return nil }
-        let early = BarrierRecord.leftBeforeAction(by: call.operation)
+        let early = BarrierState.leftBeforeAction(by: call.operation)
         // Nearly all actions need this one statement.
         if try insertIfAdmitted(early ?? first) { return early }
         try admit()
@@ -68,11 +68,11 @@ struct BarrierRow {
     }
 
     /// Calls of one coordinator share the row of their shard; its successor, and a purge, wait for all of them.
-    private func insertIfAdmitted(_ record: BarrierRecord) throws -> Bool {
+    private func insertIfAdmitted(_ state: BarrierState) throws -> Bool {
         try transaction.run(
             """
             INSERT INTO saga_barrier (saga, step, phase, reply)
-            SELECT \(call.saga), \(call.step), \(record.phase.rawValue), \(record.reply) FROM saga_barrier_shards
+            SELECT \(call.saga), \(call.step), \(state.phase.rawValue), \(state.reply) FROM saga_barrier_shards
             WHERE shard = \(call.shard) AND token = \(call.fencingToken) AND refuse_before_ms <= \(call.saga.time)
             \(sql: transaction.dialect.forShare) ON CONFLICT DO NOTHING
             """
@@ -101,32 +101,34 @@ struct BarrierRow {
     }
 
     /// Locks a row that a call has made before.
-    func lock() throws -> BarrierRecord {
+    func lock() throws -> BarrierState {
         let query: SQL = "SELECT phase, reply FROM saga_barrier WHERE \(sql: key) \(sql: transaction.dialect.forUpdate)"
         guard let row = try transaction.row(query) else { throw SagaError.tooOld(call.saga) }
-        return try BarrierRecord(phase: row.getCase("phase"), reply: row.get("reply"))
+        return try BarrierState(phase: row.getCase("phase"), reply: row.get("reply"))
     }
 
-    func write(_ record: BarrierRecord) throws {
+    func write(_ state: BarrierState) throws {
         try transaction.run(
-            "UPDATE saga_barrier SET phase = \(record.phase.rawValue), reply = \(record.reply) WHERE \(sql: key)"
+            "UPDATE saga_barrier SET phase = \(state.phase.rawValue), reply = \(state.reply) WHERE \(sql: key)"
         )
-        if record.phase == .undone { try transaction.run("DELETE FROM saga_marks WHERE \(sql: key)") }
+        if state.phase == .undone { try transaction.run("DELETE FROM saga_marks WHERE \(sql: key)") }
     }
 
     /// Keeps other calls of the step away for a time, in which external code runs.
     ///
     /// - Returns: the end of that time.
     /// - Throws: ``SagaFailure/retry(after:reason:)`` if another call has done so.
-    func occupy(as phase: BarrierRecord.Phase, for time: Duration) throws -> UnixTime {
+    func occupy(with intent: BarrierState, for time: Duration) throws -> UnixTime {
         let now = try transaction.time()
         let count = try transaction.run(
             """
-            UPDATE saga_barrier SET phase = \(phase.rawValue), busy_until_ms = \(now + time)
+            UPDATE saga_barrier SET phase = \(intent.phase.rawValue), reply = \(intent.reply), busy_until_ms = \(now + time)
             WHERE \(sql: key) AND coalesce(busy_until_ms, 0) <= \(now)
             """
         )
-        if count == 0 { throw SagaFailure.retry(reason: "another call of \(call.step) may still be at work") }
+        if count == 0 {
+            throw SagaFailure.retry(after: time / 20, reason: "another call of \(call.step) may still be at work")
+        }
         return now + time
     }
 

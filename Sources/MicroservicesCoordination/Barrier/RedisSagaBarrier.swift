@@ -88,7 +88,7 @@ public final class RedisSagaBarrier: Sendable {
         }
     }
 
-    /// The decisions of ``BarrierRecord`` around a script.
+    /// The decisions of ``BarrierState`` around a script.
     ///
     /// The script comes first, so that errors tell its own lines.
     private static func guarded(_ script: String) -> String {

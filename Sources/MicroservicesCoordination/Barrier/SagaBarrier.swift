@@ -45,7 +45,7 @@ public struct SagaBarrier: Sendable {
         try await SagaError.translating { try await database.migrate("saga_barrier", BarrierRow.migrations) }
     }
 
-    /// Carries out a call in one transaction with its record, unless it is a repeat or comes too late.
+    /// Carries out a call in one transaction with the row of its step, unless it is a repeat or comes too late.
     ///
     /// - Parameters:
     ///   - call: what the coordinator has sent.
@@ -59,13 +59,13 @@ public struct SagaBarrier: Sendable {
     ) async throws -> BarrierOutcome {
         do {
             return try await decide(call) { row in
-                let first = BarrierRecord(phase: .done)
+                let first = BarrierState(phase: .done)
                 let found = try row.enter(writing: first)
                 if let verdict = found?.verdict(on: call) { return verdict }
                 let answer = try SagaAnswer(body(row.transaction))
                 try witness?(call, row.transaction)
-                let record = BarrierRecord.left(by: call.operation, answering: answer)
-                if record != found ?? first { try row.write(record) }
+                let state = BarrierState.left(by: call.operation, answering: answer)
+                if state != found ?? first { try row.write(state) }
                 return .success(BarrierOutcome(.performed, answer))
             }
         } catch SagaFailure.abort(let reason) where call.operation == .action && !isPlanted(.refusalNotStored) {
@@ -90,7 +90,7 @@ public struct SagaBarrier: Sendable {
     /// - Returns: the answer of a copy that has succeeded since the refusal was rolled back.
     private func keepRefusal(of call: SagaCall, _ reason: String) async throws -> BarrierOutcome {
         try await decide(call) { row in
-            try row.enter(writing: BarrierRecord(phase: .refused, reply: reason))?.verdict(on: call)
+            try row.enter(writing: BarrierState(phase: .refused, reply: reason))?.verdict(on: call)
                 ?? .failure(SagaFailure.abort(reason: reason))
         }
     }

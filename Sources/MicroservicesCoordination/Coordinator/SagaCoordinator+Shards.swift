@@ -57,7 +57,7 @@ extension SagaCoordinator {
     /// - Returns: whether the saga may have more to do.
     private func drive(_ record: SagaRecord, readAt time: UnixTime, in shard: HeldShard) async -> Bool {
         do {
-            let caller = StageCaller(redlock: redlock, configuration: configuration)
+            let caller = StageCaller(redlock: redlock, configuration: configuration, shard: shard)
             return try await shard.driver.drive(
                 record,
                 readAt: time,
@@ -74,6 +74,13 @@ extension SagaCoordinator {
         return true
     }
 
+    /// A coordinator that reaches the log, but not the lock servers, would be handed shards again and again.
+    private func canTakeShards() async -> Bool {
+        guard !isDraining.isSet else { return false }
+        guard heldShards.isEmpty else { return true }
+        return (try? await redlock.inspect(log.lockName(of: definitions[0].plan.shards[0])))?.isQuorumReachable == true
+    }
+
     /// Tells the others that this coordinator runs, and hands over the shards beyond its share.
     func keepSharesFair() async {
         var lastReport = runtime.now()
@@ -82,7 +89,7 @@ extension SagaCoordinator {
                 let shares = try await log.reportPresence(
                     of: redlock.identifier.rawValue,
                     name: name,
-                    isDraining: isDraining.isSet,
+                    takesShards: canTakeShards(),
                     with: definitions.map(\.plan),
                     for: configuration.lockTTL
                 )

@@ -10,7 +10,7 @@ import Synchronization
 /// Run one in each of several processes: they share the work, and take over from each other.
 ///
 /// The sagas of each version are divided into shards, and each shard has a lock. A coordinator waits for the shards of the versions
-/// that it has. While the log or a quorum of the lock servers cannot be reached, no call is made, and no saga is lost.
+/// that it has. While the log or a quorum of the lock servers cannot be reached, sagas come to wait, and none is lost.
 public final class SagaCoordinator: Service {
     /// The times and limits of a coordinator.
     public struct Configuration: Hashable, Sendable {
@@ -24,7 +24,7 @@ public final class SagaCoordinator: Service {
         public var concurrency = 128
         /// For how long the log keeps a saga after its end; 30 days by default, nil for ever.
         ///
-        /// Older IDs cannot be started.
+        /// Older IDs cannot be started. It is for the whole log: the shortest time of all its coordinators counts.
         public var retention: Duration? = .seconds(30 * 86_400)
 
         /// The defaults.
@@ -132,6 +132,17 @@ public final class SagaCoordinator: Service {
         } catch {
             logger.warn("the log of sagas was not told that this coordinator has left", of: error)
         }
+    }
+
+    private func purgeHourly() async {
+        repeat {
+            do {
+                try await log.removeAbsentCoordinators()
+                if let retention = configuration.retention { try await log.purge(olderThan: retention) }
+            } catch {
+                logger.warn("the log of sagas was not purged", of: error)
+            }
+        } while await pause(for: .seconds(3_600))
     }
 
     /// - Returns: false if the task is cancelled.

@@ -5,14 +5,14 @@ struct ShardShare: Hashable, Sendable {
     /// The identifier of its lock client.
     let coordinator: String
     let name: String
-    let isDraining: Bool
+    let takesShards: Bool
     var shards: [String]
 
     /// The fewest hand-overs after which no coordinator has two shards more than another.
     ///
     /// All coordinators find the same list, and each hands over its own shards. It is a hint: the locks decide.
     static func handOvers(balancing shares: [ShardShare]) -> [(shard: String, successor: String)] {
-        var shares = shares.filter { !$0.isDraining }
+        var shares = shares.filter(\.takesShards)
         var handOvers: [(shard: String, successor: String)] = []
         func hasFewer(_ one: Int, _ other: Int) -> Bool { shares[one].shards.count < shares[other].shards.count }
         while let richest = shares.indices.max(by: hasFewer), let poorest = shares.indices.min(by: hasFewer),

@@ -6,6 +6,7 @@ import Redlock
 struct StageCaller: Sendable {
     let redlock: RedlockClient
     let configuration: SagaCoordinator.Configuration
+    let shard: HeldShard
 
     /// - Throws: `CancellationError`. The results of cancelled calls say nothing about their participants.
     func results(of calls: [PreparedCall]) async throws -> [CallResult] {
@@ -25,6 +26,9 @@ struct StageCaller: Sendable {
                 note: "saga \(calls[0].call.saga)"
             )
             return try await redlock.withLock(names, options: options) { lease in
+                guard shard.isActive else {
+                    throw SagaFailure.retry(reason: "the shard was left during the wait for locks")
+                }
                 let obtained = await self.results(of: calls, under: lease)
                 results = obtained
                 return obtained

@@ -8,7 +8,7 @@ public struct SagaStage<Input: Sendable>: Sendable {
     @nonexhaustive public enum Recovery: Sendable {
         /// It calls again: for a participant with a barrier, or with keys of idempotency.
         case callAgain
-        /// It asks, and never calls again.
+        /// It asks; it calls again only after ``SagaFailure/retry(after:reason:)``.
         ///
         /// The inquiry returns the answer if the pivot has happened. It throws ``SagaFailure/abort(reason:)`` if the pivot has not
         /// happened **and cannot happen any more**: the call may still be on its way. After any other error, it is asked again.

@@ -4,27 +4,6 @@ import FencedStorage
 import Redlock
 import Synchronization
 
-/// What a saga has come to.
-@nonexhaustive public enum SagaResult: Hashable, Sendable {
-    /// All steps are done, with these answers.
-    case completed(SagaAnswers)
-    /// Every effect that it may have had is undone.
-    case compensated(reason: String)
-    /// It waits for an operator, and may still be completed or compensated.
-    case stuck(step: String, reason: String)
-}
-
-extension Saga {
-    /// Nil while a coordinator has something to do.
-    var result: SagaResult? {
-        guard activeSteps.isEmpty else { return nil }
-        if let step = stuckSteps.first, let setback = self[step].setback {
-            return .stuck(step: step, reason: setback.reason)
-        }
-        return progress.abortReason.map { .compensated(reason: $0) } ?? .completed(answers)
-    }
-}
-
 /// Asks the log for all tasks of this process that wait for results, in one query.
 final class ResultWatcher: Sendable {
     private struct Waiter {

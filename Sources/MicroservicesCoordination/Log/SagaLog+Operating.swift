@@ -157,15 +157,6 @@ extension SagaLog {
         }
     }
 
-    static func plan(of version: String, in transaction: any SQLTransaction) throws -> SagaPlan {
-        try SagaPlan(
-            transaction.requireRow(
-                "SELECT plan FROM saga_definitions WHERE version = \(version)",
-                of: "saga_definitions"
-            )
-        )
-    }
-
     /// Writes sagas whose rows the transaction has locked since it read them, and wakes their coordinators.
     static func writeLocked(_ records: [SagaRecord], by author: String, in transaction: any SQLTransaction) throws {
         for isWritten in try SagaWrite.apply(records.map { SagaWrite(record: $0, author: author) }, in: transaction) {

@@ -9,7 +9,7 @@ package import Redlock
 public final class SagaLog: Sendable {
     let database: any SQLDatabase
     let runtime: Runtime
-    /// Made by chance with the tables.
+    /// A random name, made with the tables.
     ///
     /// It stands in the names of the locks, so that several logs can share servers and participants.
     let identity: String
@@ -67,6 +67,7 @@ public final class SagaLog: Sendable {
     /// Starts a saga in a transaction of the caller: the saga runs if, and only if, that transaction is committed.
     ///
     /// The transaction must be of the database of this log, and its errors stay `StorageError`.
+    /// Keep it short: starts with the same ID, or of a version that is new to the log, wait for it.
     /// All else is as for ``start(_:id:_:deadline:)``.
     @discardableResult
     public func enqueue<Input>(

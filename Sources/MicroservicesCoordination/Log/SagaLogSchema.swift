@@ -72,7 +72,7 @@ enum SagaLogSchema {
                 version \(sql: text) NOT NULL,
                 coordinator \(sql: text) NOT NULL,
                 name text NOT NULL,
-                is_draining \(sql: integer) NOT NULL,
+                takes_shards \(sql: integer) NOT NULL,
                 until_ms \(sql: integer) NOT NULL,
                 PRIMARY KEY (version, coordinator)
             )

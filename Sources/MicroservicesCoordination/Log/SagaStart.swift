@@ -82,7 +82,7 @@ struct SagaStart: Sendable {
             ON CONFLICT DO NOTHING RETURNING id
             """
         )
-        // Read behind the insert: a purge that has made room for an old ID has raised the epoch before.
+        // Read after the insert: a purge that has made room for an old ID has raised the epoch before.
         let epoch: UnixTime = try transaction.requireRow("SELECT refuse_before_ms FROM saga_log", of: "saga_log").get(
             "refuse_before_ms"
         )
@@ -102,31 +102,5 @@ struct SagaStart: Sendable {
                 "\(id) is a saga of \(version) with another input: each saga needs an ID of its own"
             )
         )
-    }
-}
-
-extension SQLTransaction {
-    /// Keeps the plans that the log does not know yet.
-    ///
-    /// - Returns: an error for each plan that the log knows with other steps.
-    func register(_ plans: [SagaPlan]) throws -> [SagaPlan: SagaError] {
-        var conflicts: [SagaPlan: SagaError] = [:]
-        for plan in Set(plans).sorted(by: { $0.version.description < $1.version.description }) {
-            let version = plan.version.description
-            let query: SQL = "SELECT plan FROM saga_definitions WHERE version = \(version)"
-            let found = try row(query)
-            if found == nil {
-                try run(
-                    "INSERT INTO saga_definitions VALUES (\(version), \(StoredJSON.text(of: plan))) ON CONFLICT DO NOTHING"
-                )
-            }
-            let known = try SagaPlan(found ?? requireRow(query, of: "saga_definitions"))
-            guard known != plan else { continue }
-            conflicts[plan] = SagaError(
-                .unknownVersion,
-                "\(version) has changed: give the definition a new version. The log has: \(known.summary). The code has: \(plan.summary)"
-            )
-        }
-        return conflicts
     }
 }

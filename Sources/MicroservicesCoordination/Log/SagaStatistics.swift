@@ -11,7 +11,7 @@ public struct SagaStatistics: Hashable, Sendable {
         public let version: SagaVersion
         /// How many sagas are in each state; a state without sagas is missing.
         public let counts: [SagaState: Int]
-        /// How many are open behind their deadline.
+        /// How many are open after their deadline.
         public let overdueCount: Int
         /// The age of the oldest open saga.
         public let oldestOpen: Duration?

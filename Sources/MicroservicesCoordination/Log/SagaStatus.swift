@@ -55,6 +55,8 @@ public struct SagaStatus: Hashable, Sendable {
     public let result: SagaResult?
     /// Why it has turned back; nil while it goes forward.
     public let abortReason: String?
+    /// Whether it has reached its retriable steps, and only goes forward.
+    public let isPastPivot: Bool
     /// All steps, in the order of their stages.
     public let steps: [Step]
     /// When it was started.
@@ -71,6 +73,7 @@ public struct SagaStatus: Hashable, Sendable {
     init(_ saga: Saga, ended: UnixTime?, now: UnixTime, hasCoordinator: Bool) {
         (id, version, state, result) = (saga.id, saga.plan.version, saga.state, saga.result)
         abortReason = saga.progress.abortReason
+        isPastPivot = saga.role == .retriable
         (started, deadline, self.ended) = (saga.started.date, saga.deadline.date, ended?.date)
         duration = max(.zero, (ended ?? now) - saga.started)
         isOrphaned = ended == nil && !hasCoordinator

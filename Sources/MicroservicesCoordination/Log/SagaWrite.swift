@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import FencedStorage
-import LockCore
 import Redlock
 
 /// The new events of a saga, and its state after them, on their way into the log.
@@ -14,15 +13,15 @@ struct SagaWrite: Sendable {
     let author: String
     /// That of the shard; nil for an operator or a migration, which lock the row.
     var token: FencingToken?
-    /// Tells the participants of calls.
+    /// Has the names of the participants, for the events.
     var definition: AnySagaDefinition?
-    /// Drawn by chance.
+    /// A random number.
     ///
     /// A write whose commit had no answer is sent again, waits for the row, and knows itself by this number.
     var id: Int64?
 
     private var saga: Saga { record.saga }
-    private var shard: String { saga.plan.shard(of: saga.id) }
+    var shard: String { saga.plan.shard(of: saga.id) }
     /// Coordinators of two versions may have writes of one saga in one transaction.
     private var key: [SQLValue] { [saga.id.sqlValue, id.sqlValue] }
 
@@ -40,25 +39,6 @@ struct SagaWrite: Sendable {
         }
         return zip(writes, refusals).map { write, refusal in
             refusal.map { .failure($0) } ?? .success(keys.contains(write.key))
-        }
-    }
-
-    /// Shares the rows of the shards, so that the admission of a successor waits for this transaction.
-    private static func refusalsOfStaleTokens(_ writes: [SagaWrite], in transaction: any SQLTransaction) throws
-        -> [SagaError?]
-    {
-        let dialect = transaction.dialect
-        let shards = Set(writes.filter { $0.token != nil }.map(\.shard))
-        let rows = try transaction.rows(
-            "SELECT shard, token FROM saga_shards WHERE \(sql: dialect.isOne("shard", of: shards)) \(sql: dialect.forShare)"
-        )
-        let tokens = [String: FencingToken](
-            uniqueKeysWithValues: try rows.map { try ($0.get("shard"), $0.get("token")) }
-        )
-        return writes.map { write in
-            let highest = tokens[write.shard] ?? FencingToken(rawValue: 0)
-            guard let token = write.token, token != highest, !isPlanted(.logIgnoresToken) else { return nil }
-            return .staleCoordinator(of: write.shard, token, highest: highest)
         }
     }
 

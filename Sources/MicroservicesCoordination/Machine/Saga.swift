@@ -10,7 +10,7 @@ import Redlock
 package struct Saga: Hashable, Sendable {
     /// What the log keeps as JSON.
     struct Progress: Hashable, Sendable, Codable {
-        /// The stage behind the last one whose answers are logged: its steps may have been called.
+        /// The stage after the last one whose answers are logged: its steps may have been called.
         var stage = 0
         /// Why the saga is compensated.
         ///

@@ -125,11 +125,12 @@ struct SagaTimelineText {
     }
 
     private var advice: [String] {
-        saga.steps.filter { $0.state == .stuck }.flatMap { step in
+        let findings = saga.abortReason != nil ? "undone" : saga.isPastPivot ? "done" : "done|undone"
+        return saga.steps.filter { $0.state == .stuck }.flatMap { step in
             [
                 "to have \(step.name) called again, or to say what became of it:",
                 "  redlock saga retry \(saga.id)",
-                "  redlock saga resolve \(saga.id) --step \(step.name) --as \(saga.abortReason == nil ? "done|undone" : "undone") --note TEXT",
+                "  redlock saga resolve \(saga.id) --step \(step.name) --as \(findings) --note TEXT",
             ]
         }
     }

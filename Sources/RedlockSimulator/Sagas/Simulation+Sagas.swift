@@ -44,7 +44,7 @@ extension Simulation {
             }
             while isAlive, isOpen, version == 2 || world.now < deploy {
                 if world.now < workBegan + scenario.faultsEnd { await start(transfer, in: log, client, sagas) }
-                try? await client.process.sleep(nanoseconds: world.number(in: 0...1_500 * .millisecond))
+                try? await client.process.sleep(nanoseconds: world.number(in: 0...3_000 * .millisecond))
             }
             if isAlive { coordinator.drain() } else { coordinating.cancel() }
             await coordinating.value

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#if GRDB && PostgreSQL && Hummingbird && AsyncHTTPClient && os(Linux)
+#if GRDB && PostgreSQL && Hummingbird && AsyncHTTPClient && os(Linux) && REDLOCK_PLANTED_BUGS
 
     import LockCore
     import MicroservicesCoordination
@@ -85,7 +85,8 @@
             var trial = SagaTrial(sagaCount: 120, length: .seconds(seconds))
             (trial.plan.mistake, trial.plan.shardCount) = (mistake.rawValue, 4)
             adjust(&trial)
-            let outcome = try await trial.run()
+            // The judge asks the same code what the rows of the log mean.
+            let outcome = try await withMistake(mistake, trial.run)
             let findings = SagaAudit.Rule.allCases.filter { outcome.count($0) > 0 }.map {
                 "\(outcome.count($0)) x \($0.rawValue)"
             }

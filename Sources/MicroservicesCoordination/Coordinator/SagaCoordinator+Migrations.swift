@@ -15,7 +15,7 @@ extension SagaCoordinator {
                     SagaMetrics.found(backlog)
                     let count = backlog.hasCoordinator ? 0 : sightings[backlog.version, default: 0] + 1
                     sightings[backlog.version] = count
-                    guard count >= 2, backlog.openCount > 0, try await !migrate(backlog.version) else { continue }
+                    guard count >= 2, backlog.openCount > 0, try await migrate(backlog.version) == 0 else { continue }
                     logger.error(
                         "sagas are orphaned: run a coordinator that has their version, or a migration from it",
                         metadata: ["definition": "\(backlog.version)", "open": "\(backlog.openCount)"]
@@ -28,26 +28,15 @@ extension SagaCoordinator {
         } while await pause(for: configuration.lockTTL)
     }
 
-    /// - Returns: false if no definition has a migration from that version.
-    private func migrate(_ version: SagaVersion) async throws -> Bool {
+    /// - Returns: how many sagas were moved to a newer version, or are stuck now as they cannot be.
+    private func migrate(_ version: SagaVersion) async throws -> Int {
         let newest = definitions.filter { $0.migrations[version] != nil }.max { $0.plan.number < $1.plan.number }
-        guard let newest, let convert = newest.migrations[version] else { return false }
-        _ = try await inPortions { limit in
+        guard let newest, let convert = newest.migrations[version] else { return 0 }
+        return try await inPortions { limit in
             let sagas = try await log.migrate(limit, of: version, to: newest.plan, by: name, convert)
             for saga in sagas { logger.tellEvents(of: saga) }
             return sagas.count
         }
-        return true
     }
 
-    func purgeHourly() async {
-        repeat {
-            do {
-                try await log.removeAbsentCoordinators()
-                if let retention = configuration.retention { try await log.purge(olderThan: retention) }
-            } catch {
-                logger.warn("the log of sagas was not purged", of: error)
-            }
-        } while await pause(for: .seconds(3_600))
-    }
 }

@@ -3,7 +3,7 @@
 import LockCore
 
 /// What a participant knows of one step of one saga, and what that means for the next call.
-struct BarrierRecord: Hashable, Sendable {
+struct BarrierState: Hashable, Sendable {
     enum Phase: String, Sendable {
         /// An external action has begun: its effect may be there.
         case begun
@@ -23,7 +23,7 @@ struct BarrierRecord: Hashable, Sendable {
     /// The answer as JSON, or the reason of the refusal.
     var reply = SagaAnswer.empty.json
 
-    /// What a call gets that finds this record; nil if its code has to run.
+    /// What a call gets that finds this state; nil if its code has to run.
     func verdict(on call: SagaCall) -> Result<BarrierOutcome, any Error>? {
         let duplicate = BarrierOutcome(.duplicate, isPlanted(.answerNotStored) ? .empty : SagaAnswer(stored: reply))
         if call.operation == .compensation {
@@ -44,28 +44,28 @@ struct BarrierRecord: Hashable, Sendable {
     }
 
     /// What a call leaves that comes before the action, and shuts it out; nil for the action itself.
-    static func leftBeforeAction(by operation: SagaCall.Operation) -> BarrierRecord? {
+    static func leftBeforeAction(by operation: SagaCall.Operation) -> BarrierState? {
         switch operation {
         case .action, .retriableAction: nil
-        case .compensation: BarrierRecord(phase: .blocked)
-        case .inquiry: BarrierRecord(phase: .refused, reply: SagaFailure.notArrivedReason)
+        case .compensation: BarrierState(phase: .blocked)
+        case .inquiry: BarrierState(phase: .refused, reply: SagaFailure.notArrivedReason)
         }
     }
 
     /// What follows this intent, now that its external code has ended; nil if it is not known what the code has done.
-    func ending(of call: SagaCall, with result: Result<SagaAnswer, any Error>) -> BarrierRecord? {
+    func ending(of call: SagaCall, with result: Result<SagaAnswer, any Error>) -> BarrierState? {
         switch result {
-        case .success where phase == .refusing: BarrierRecord(phase: .refused, reply: reply)
+        case .success where phase == .refusing: BarrierState(phase: .refused, reply: reply)
         case .success(let answer): .left(by: call.operation, answering: answer)
         case .failure(SagaFailure.abort(let reason)) where phase == .begun && call.operation == .action:
-            BarrierRecord(phase: .refusing, reply: reason.forTimeline)
+            BarrierState(phase: .refusing, reply: reason.forTimeline)
         case .failure(is SagaFailure): self
         case .failure: nil
         }
     }
 
     /// What a call leaves whose code has run.
-    static func left(by operation: SagaCall.Operation, answering answer: SagaAnswer) -> BarrierRecord {
-        BarrierRecord(phase: operation == .compensation ? .undone : .done, reply: answer.json)
+    static func left(by operation: SagaCall.Operation, answering answer: SagaAnswer) -> BarrierState {
+        BarrierState(phase: operation == .compensation ? .undone : .done, reply: answer.json)
     }
 }

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import FencedStorage
+package import Redlock
+
+extension SagaLog {
+    package struct DueSagas: Sendable {
+        package var records: [SagaRecord] = []
+        /// The IDs of rows that cannot be read, with the reason.
+        var damaged: [(id: String, reason: String)] = []
+        /// The clock of the log.
+        package let now: UnixTime
+        /// When the next saga is due, if that is soon.
+        var next: UnixTime?
+    }
+
+    /// The sagas that have something to do, those first that have waited longest.
+    ///
+    /// - Parameter busy: the IDs of the sagas that are being driven.
+    package func dueSagas(of plan: SagaPlan, in shards: [String], except busy: [String], limit: Int) async throws
+        -> DueSagas
+    {
+        try await database.readSagas { transaction in
+            let dialect = transaction.dialect
+            var due = DueSagas(now: try transaction.time())
+            let isOurs: SQL = try """
+            version = \(plan.version.description) AND ended_ms IS NULL
+            AND \(sql: dialect.isOne("shard", of: shards)) AND NOT \(sql: dialect.isOne("id", of: busy))
+            """
+            let rows = try transaction.rows(
+                "SELECT * FROM sagas WHERE due_ms <= \(due.now) AND \(sql: isOurs) ORDER BY due_ms LIMIT \(limit)"
+            )
+            for row in rows {
+                do { due.records.append(try SagaRecord(row, plan: plan)) } catch {
+                    due.damaged.append((try row.get("id"), "\(error)"))
+                }
+            }
+            due.next = try transaction.row(
+                """
+                SELECT due_ms FROM sagas WHERE due_ms > \(due.now) AND due_ms < \(due.now + WakeUpLoop.longestPause)
+                    AND \(sql: isOurs) ORDER BY due_ms LIMIT 1
+                """
+            )?.get("due_ms")
+            return due
+        }
+    }
+
+    /// Keeps a damaged row out of the way of the other sagas for a while.
+    func postpone(_ id: String, until time: UnixTime) async throws {
+        try await database.writeSagas {
+            try $0.run("UPDATE sagas SET due_ms = \(time) WHERE id = \(id) AND due_ms IS NOT NULL")
+        }
+    }
+
+}

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import FencedStorage
+import Redlock
+
+extension SagaLog {
+    /// Tells that a coordinator runs.
+    ///
+    /// - Parameter life: for how long that counts.
+    /// - Returns: for each plan, how its shards are divided.
+    func reportPresence(
+        of coordinator: String,
+        name: String,
+        takesShards: Bool,
+        with plans: [SagaPlan],
+        for life: Duration
+    ) async throws -> [[ShardShare]] {
+        try await database.writeSagas { transaction in
+            let now = try transaction.time()
+            return try plans.map { plan in
+                try transaction.run(
+                    """
+                    INSERT INTO saga_coordinators (version, coordinator, name, takes_shards, until_ms)
+                    VALUES (\(plan.version.description), \(coordinator), \(name), \(takesShards), \(now + life))
+                    ON CONFLICT (version, coordinator) DO UPDATE SET takes_shards = excluded.takes_shards, until_ms = excluded.until_ms
+                    """
+                )
+                return try Self.shares(of: plan, at: now, in: transaction)
+            }
+        }
+    }
+
+    /// Forgets the coordinators that have died, and the coordinator that leaves.
+    func removeAbsentCoordinators(and leaving: String? = nil) async throws {
+        try await database.writeSagas { transaction in
+            try transaction.run(
+                "DELETE FROM saga_coordinators WHERE coordinator = \(leaving) OR until_ms < \(sql: transaction.dialect.clock)"
+            )
+        }
+    }
+
+    static func shares(of plan: SagaPlan, at now: UnixTime, in transaction: any SQLTransaction) throws -> [ShardShare] {
+        let holders = try transaction.rows(
+            "SELECT shard, coordinator FROM saga_shards WHERE \(sql: transaction.dialect.isOne("shard", of: plan.shards)) ORDER BY shard"
+        )
+        return try transaction.rows(
+            "SELECT * FROM saga_coordinators WHERE version = \(plan.version.description) AND until_ms > \(now) ORDER BY coordinator"
+        ).map { row in
+            let coordinator: String = try row.get("coordinator")
+            let shards: [String] = try holders.filter { try $0.get("coordinator") == coordinator }.map {
+                try $0.get("shard")
+            }
+            return try ShardShare(
+                coordinator: coordinator,
+                name: row.get("name"),
+                takesShards: row.get("takes_shards"),
+                shards: shards
+            )
+        }
+    }
+
+    /// Whether a running coordinator has the version of a row.
+    static func hasCoordinator(at now: UnixTime) -> SQL {
+        "(version IN (SELECT version FROM saga_coordinators WHERE until_ms > \(now)))"
+    }
+
+}

@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// What a step throws to tell its decision.
+///
+/// After any other error, the coordinator does not know whether the step had its effect, and calls again.
+@nonexhaustive public enum SagaFailure: Error, Hashable, Sendable {
+    /// Nothing was done; call again by the ``SagaRetryPolicy``, but not before that time (a day at most).
+    case retry(after: Duration? = nil, reason: String = "the participant asks for another attempt")
+    /// The participant refuses.
+    ///
+    /// Up to the pivot, the saga is then compensated. A retriable step or a compensation that refuses is stuck.
+    case abort(reason: String)
+}
