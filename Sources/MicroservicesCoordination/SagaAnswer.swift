@@ -43,8 +43,11 @@ public struct SagaAnswer: Hashable, Sendable, Codable {
 }
 
 /// The answers that the log has of the steps of one saga.
-public struct SagaAnswers: Hashable, Sendable {
+public struct SagaAnswers: Hashable, Sendable, CustomStringConvertible {
     let byStep: [String: SagaAnswer]
+
+    /// Each step with its JSON, by name.
+    public var description: String { byStep.map { "\($0): \($1.json)" }.sorted().joined(separator: ", ") }
 
     /// The answer of a step; nil if the log has none, though the step may have had its effect.
     public subscript(step: String) -> SagaAnswer? { byStep[step] }

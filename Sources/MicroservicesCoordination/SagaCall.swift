@@ -56,6 +56,16 @@ public struct SagaCall: Hashable, Sendable, Codable {
         (self.shard, self.fencingToken, self.deadline) = (shard, fencingToken, deadline)
     }
 
+    /// Throws for a call that was sent to the wrong code: a compensation that runs the action would charge twice.
+    func require(isCompensation: Bool) throws(SagaError) {
+        guard isCompensation != (operation == .compensation) else { return }
+        throw SagaError(
+            .invalidArgument,
+            "the \(operation) of \(step) was sent to the code of \(isCompensation ? "a compensation" : "an action"): "
+                + "an action needs `run` of its barrier, and a compensation needs `compensate`"
+        )
+    }
+
     /// Throws for what no coordinator can have sent.
     package func validate() throws(SagaError) {
         try validateName(step, of: "a step")

@@ -74,6 +74,7 @@ extension SagaError: StorageErrorTranslation {
         case .newerSchema: self.init(.newerSchema, error.message)
         case .outcomeUnknown:
             self.init(.outcomeUnknown, "the database may have made the change; make the same request again: \(error)")
+        case .refused: self.init(.storeUnavailable, "the database has refused a statement: \(error)")
         default: self.init(.storeUnavailable, "the database has failed: \(error)")
         }
     }

@@ -61,7 +61,10 @@
             }
             var barrier = try await SagaBarrier(database, name: name)
             // The time limits of external steps take real time.
-            barrier.runtime = clock.runtime { try await Task.sleep(for: $0) }
+            barrier.runtime = clock.runtime { [clock] time in
+                try await Task.sleep(for: time)
+                clock.skip(time)
+            }
             barrier.witness = SagaEffect.record
             state.withLock { [barrier] in $0.barriers.append(barrier) }
             return barrier

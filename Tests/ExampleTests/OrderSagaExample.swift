@@ -24,7 +24,7 @@
         ) throws -> SagaDefinition<Order> {
             func setState(_ state: String) -> SagaAction<Order> {
                 .transaction(in: orders) { saga, transaction in
-                    try transaction.run("UPDATE orders SET state = \(state) WHERE id = \(saga.id)")
+                    _ = try transaction.run("UPDATE orders SET state = \(state) WHERE id = \(saga.id)")
                 }
             }
             return try SagaDefinition(

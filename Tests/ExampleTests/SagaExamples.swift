@@ -4,6 +4,7 @@
 
     import FencedStorage
     import Foundation
+    import Hummingbird
     import InventoryManagement
     import LocalRedis
     import Logging
@@ -88,7 +89,7 @@
 
         @Test
         func crashPoints() async throws {
-            struct MoneyChanged: Error {}
+            struct MoneyChanged: Error { let total: Int }
 
             try await SagaCrashTester.exhaust(isInPairs: false) { site in
                 let table: SQL = "CREATE TABLE accounts AS SELECT 'ann' AS name, 1000 AS cents"
@@ -100,7 +101,7 @@
                     for bank in [checking, savings] {
                         total += try await bank.database.run("SELECT cents FROM accounts")[0].get("cents", as: Int.self)
                     }
-                    if total != 2_000 { throw MoneyChanged() }
+                    if total != 2_000 { throw MoneyChanged(total: total) }
                 }
             }
         }
@@ -118,6 +119,27 @@
                 .retriable("unmark", unmark),
             ]
             return stages
+        }
+
+        func serveRooms(_ barrier: SagaBarrier) async throws {
+            let router = Router()
+            router.add(middleware: SagaMiddleware())
+            router.post("book") { request, _ in
+                let call = try request.sagaCall
+                return try await barrier.run(call) { _ = try $0.run("INSERT INTO bookings VALUES (\(call.saga))") }
+            }
+            router.post("cancel") { request, _ in
+                let call = try request.sagaCall
+                return try await barrier.compensate(call) {
+                    try $0.run("DELETE FROM bookings WHERE saga = \(call.saga)")
+                }
+            }
+            try await Application(router: router).runService()
+        }
+
+        func bookRoom() throws -> SagaStage<Transfer> {
+            let hotel = try HTTPParticipant("hotel", url: "http://localhost:8080")
+            return .step("room", .post("book", to: hotel), compensation: .post("cancel", to: hotel))
         }
 
         func migrate(_ stages: [SagaStage<Transfer>]) throws -> SagaDefinition<Transfer> {

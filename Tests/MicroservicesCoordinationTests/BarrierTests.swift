@@ -60,7 +60,7 @@
         func aTransactionHasOneEffect(store: Store) async throws {
             try await store.withAccount { account in
                 let run: Run = { call, refuses in
-                    try await account.barrier.run(call) { transaction -> Int in
+                    try await account.barrier.carryOut(call) { transaction -> Int in
                         let cents = try Account.add(call.operation == .compensation ? -1 : 1, in: transaction)
                         if refuses { throw SagaFailure.abort(reason: "no") }
                         return cents
@@ -94,17 +94,15 @@
                 let barrier = try await RedisSagaBarrier(redis[0].url)
                 let script =
                     "if ARGV[2] == 'true' then return abort('no') end return redis.call('INCRBY', KEYS[1], ARGV[1])"
-                let run: Run = {
-                    try await barrier.run(
-                        $0,
-                        script: script,
-                        keys: ["cents"],
-                        arguments: [$0.operation == .compensation ? "-1" : "1", "\($1)"]
-                    )
+                let run: Run = { call, refuses in
+                    let (run, change) =
+                        call.operation == .compensation ? (barrier.compensate, "-1") : (barrier.run, "1")
+                    return try await run(call, script, ["cents"], [change, "\(refuses)"])
                 }
                 try await expectRules(of: run, purge: barrier.purge)
 
                 let call = SagaID().call(token: 9)
+                #expect(try await errorCode { try await barrier.compensate(call, script: script) } == .invalidArgument)
                 await #expect(throws: SagaFailure.retry(reason: "busy")) {
                     try await barrier.run(call, script: "return retry('busy')")
                 }
@@ -211,6 +209,23 @@
                 #expect(try await mark(SagaID(), .refuse) == [])
                 try await database.run("UPDATE saga_marks SET until_ms = until_ms - 361000")
                 #expect(try await marks() == [])
+            }
+        }
+
+        @Test
+        func aCompensationNeverRunsTheCodeOfAnAction() async throws {
+            try await Store.sqlite.withAccount { account in
+                let (id, barrier) = (SagaID(), account.barrier)
+                try await account.run(id.call())
+                #expect(
+                    try await errorCode { try await barrier.run(id.call(.compensation)) { try Account.add(1, in: $0) } }
+                        == .invalidArgument
+                )
+                #expect(
+                    try await errorCode { try await barrier.compensate(SagaID().call()) { try Account.add(5, in: $0) } }
+                        == .invalidArgument
+                )
+                #expect(try await account.cents == 1)
             }
         }
 

@@ -114,7 +114,8 @@ struct Account: Sendable {
     /// An action adds one, and a compensation takes it away.
     @discardableResult
     func run(_ call: SagaCall) async throws -> BarrierOutcome {
-        try await barrier.run(call) { try Self.add(call.operation == .compensation ? -1 : 1, in: $0) }
+        if call.operation == .compensation { return try await barrier.compensate(call) { try Self.add(-1, in: $0) } }
+        return try await barrier.run(call) { try Self.add(1, in: $0) }
     }
 }
 

@@ -99,12 +99,15 @@
                 let site = try await Site(in: folder)
                 let retries = try await site.run("retry --all").output
                 #expect(
-                    retries.hasPrefix("\(site.stuckRefund) is compensating")
+                    retries.hasPrefix("retried: \(site.stuckRefund) is compensating")
                         && retries.contains("skipped: pay of \(site.stuckPayment)")
                 )
                 let resolve = "resolve \(site.stuckPayment) --step pay --as done --note seen --by ann"
                 #expect(try await site.run(resolve + " --answer receipt").exitCode == 64)
-                #expect(try await site.run(resolve + " --answer 42").output == "\(site.stuckPayment) is completed\n")
+                #expect(
+                    try await site.run(resolve + " --answer 42").output
+                        == "resolved: \(site.stuckPayment) is completed\n"
+                )
                 let entry = try await site.list("timeline", of: "show \(site.stuckPayment)").last
                 #expect(["event", "by", "detail"].map { entry?[$0] as? String } == ["resolvedAsDone", "ann", "seen"])
 

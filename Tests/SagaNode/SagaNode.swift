@@ -76,7 +76,7 @@ import Foundation
             router.post("book") { request, context -> BarrierOutcome in
                 let (call, booking) = try await (request.sagaCall, request.decode(as: Booking.self, context: context))
                 do {
-                    let outcome = try await barrier.run(call) { try book(booking, for: call, in: $0) }
+                    let outcome = try await barrier.carryOut(call) { try book(booking, for: call, in: $0) }
                     tell(outcome.kind.rawValue)
                     return outcome
                 } catch {

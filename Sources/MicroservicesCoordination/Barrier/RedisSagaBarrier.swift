@@ -31,7 +31,7 @@ public final class RedisSagaBarrier: Sendable {
         }
     }
 
-    /// Runs a script, unless the call is a repeat or comes too late.
+    /// Runs the script of an action, unless the call is a repeat or comes too late.
     ///
     /// - Parameters:
     ///   - call: what the coordinator has sent.
@@ -43,6 +43,23 @@ public final class RedisSagaBarrier: Sendable {
     /// - Returns: what to send back to the coordinator.
     /// - Throws: ``SagaFailure``; ``SagaError``. After an error in the script, all calls of the step get `partialEffect`.
     public func run(_ call: SagaCall, script: String, keys: [String] = [], arguments: [String] = []) async throws
+        -> BarrierOutcome
+    {
+        try call.require(isCompensation: false)
+        return try await carryOut(call, script, keys, arguments)
+    }
+
+    /// Runs the script of a compensation, if its action has had an effect that is not undone yet.
+    ///
+    /// All else is as for ``run(_:script:keys:arguments:)``.
+    public func compensate(_ call: SagaCall, script: String, keys: [String] = [], arguments: [String] = []) async throws
+        -> BarrierOutcome
+    {
+        try call.require(isCompensation: true)
+        return try await carryOut(call, script, keys, arguments)
+    }
+
+    private func carryOut(_ call: SagaCall, _ script: String, _ keys: [String], _ arguments: [String]) async throws
         -> BarrierOutcome
     {
         try call.validate()

@@ -45,15 +45,44 @@ public struct SagaBarrier: Sendable {
         try await SagaError.translating { try await database.migrate("saga_barrier", BarrierRow.migrations) }
     }
 
-    /// Carries out a call in one transaction with the row of its step, unless it is a repeat or comes too late.
+    /// Carries out an action in one transaction with the row of its step, unless it is a repeat or comes too late.
     ///
     /// - Parameters:
     ///   - call: what the coordinator has sent.
-    ///   - body: the action or the compensation. It must change nothing outside of the transaction; for that, see
-    ///     ``runExternal(_:within:action:compensation:)``. If it throws, nothing of it stays.
+    ///   - body: the action; what it returns is the answer. It must change nothing outside of the transaction: for that, there is
+    ///     `runExternal`. If it throws, nothing of it stays.
     /// - Returns: what to send back to the coordinator.
-    /// - Throws: ``SagaError``; what the body throws. ``SagaFailure/abort(reason:)`` of an action is kept, and thrown for each repeat.
+    /// - Throws: ``SagaError``, with `invalidArgument` if the call is a compensation; what the body throws. Up to the pivot,
+    ///   ``SagaFailure/abort(reason:)`` is kept, and thrown for each repeat.
     public func run<Answer: Encodable & SendableMetatype>(
+        _ call: SagaCall,
+        _ body: @escaping @Sendable (any SQLTransaction) throws -> Answer
+    ) async throws -> BarrierOutcome {
+        try call.require(isCompensation: false)
+        return try await carryOut(call, body)
+    }
+
+    /// Carries out an action that has no answer.
+    public func run(_ call: SagaCall, _ body: @escaping @Sendable (any SQLTransaction) throws -> Void) async throws
+        -> BarrierOutcome
+    {
+        try call.require(isCompensation: false)
+        return try await carryOut(call, body)
+    }
+
+    /// Carries out a compensation in one transaction, if its action has had an effect that is not undone yet.
+    ///
+    /// - Returns: what to send back to the coordinator.
+    /// - Throws: ``SagaError``, with `invalidArgument` if the call is no compensation; what the body throws.
+    public func compensate(_ call: SagaCall, _ body: @escaping @Sendable (any SQLTransaction) throws -> Void)
+        async throws -> BarrierOutcome
+    {
+        try call.require(isCompensation: true)
+        return try await carryOut(call, body)
+    }
+
+    /// For a body that is known to fit the operation of the call.
+    package func carryOut<Answer: Encodable & SendableMetatype>(
         _ call: SagaCall,
         _ body: @escaping @Sendable (any SQLTransaction) throws -> Answer
     ) async throws -> BarrierOutcome {
@@ -73,11 +102,11 @@ public struct SagaBarrier: Sendable {
         }
     }
 
-    /// Carries out a call that has no answer.
-    public func run(_ call: SagaCall, _ body: @escaping @Sendable (any SQLTransaction) throws -> Void) async throws
+    package func carryOut(_ call: SagaCall, _ body: @escaping @Sendable (any SQLTransaction) throws -> Void)
+        async throws
         -> BarrierOutcome
     {
-        try await run(call) { transaction -> SagaAnswer in
+        try await carryOut(call) { transaction -> SagaAnswer in
             try body(transaction)
             return .empty
         }

@@ -107,6 +107,7 @@ package struct SagaDriver: Sendable {
         else {
             throw SagaChanged()
         }
+        log.results.logged(record.saga)
         SagaMetrics.logged(record.saga)
         logger.tellEvents(of: record.saga)
         record.eventCount += record.saga.unloggedEvents.count

@@ -64,7 +64,7 @@ public struct SagaAction<Input: Sendable>: Sendable {
         in barrier: SagaBarrier,
         _ body: @escaping @Sendable (SagaContext<Input>, any SQLTransaction) throws -> Answer
     ) -> SagaAction where Answer: SendableMetatype {
-        SagaAction(participant: barrier.name) { saga in try await barrier.run(saga.call) { try body(saga, $0) } }
+        SagaAction(participant: barrier.name) { saga in try await barrier.carryOut(saga.call) { try body(saga, $0) } }
     }
 
     /// A transaction behind a barrier, without an answer.
@@ -72,6 +72,6 @@ public struct SagaAction<Input: Sendable>: Sendable {
         in barrier: SagaBarrier,
         _ body: @escaping @Sendable (SagaContext<Input>, any SQLTransaction) throws -> Void
     ) -> SagaAction {
-        SagaAction(participant: barrier.name) { saga in try await barrier.run(saga.call) { try body(saga, $0) } }
+        SagaAction(participant: barrier.name) { saga in try await barrier.carryOut(saga.call) { try body(saga, $0) } }
     }
 }

@@ -6,14 +6,16 @@ import Synchronization
 
 /// Asks the log for all tasks of this process that wait for results, in one query.
 final class ResultWatcher: Sendable {
-    private struct Waiter {
-        let saga: SagaID
-        let caller: AsyncStream<Result<SagaResult, any Error>>.Continuation
+    private typealias Answer = Result<SagaResult, any Error>
+
+    private final class Waiter: Sendable {
+        let answers = AsyncStream.makeStream(of: Answer.self)
+
+        func tell(_ answer: Answer) { answers.continuation.yield(answer) }
     }
 
     private struct State {
-        var waiters: [Int: Waiter] = [:]
-        var lastNumber = 0
+        var waiters: [SagaID: [Waiter]] = [:]
         /// Runs while there are waiters.
         var loop: WakeUpLoop?
     }
@@ -22,22 +24,35 @@ final class ResultWatcher: Sendable {
     private let runtime: Runtime
     private let state = Mutex(State())
 
+    /// Under load there is always a reason to look; without a rest, looks would take the time of the sagas.
+    private static let restAfterLook = Duration.milliseconds(25)
+
     init(_ database: any SQLDatabase, _ runtime: Runtime) {
         (self.database, self.runtime) = (database, runtime)
     }
 
     func result(of saga: SagaID) async throws -> SagaResult {
-        let (results, caller) = AsyncStream.makeStream(of: Result<SagaResult, any Error>.self)
-        let (number, loop) = state.withLock { state in
-            state.lastNumber += 1
-            state.waiters[state.lastNumber] = Waiter(saga: saga, caller: caller)
+        let waiter = Waiter()
+        state.withLock { state in
+            state.waiters[saga, default: []].append(waiter)
             state.loop = state.loop ?? beginLoop()
-            return (state.lastNumber, state.loop)
+            return state.loop
+        }?.wake()
+        defer {
+            state.withLock { state in
+                state.waiters[saga]?.removeAll { $0 === waiter }
+                if state.waiters[saga]?.isEmpty == true { state.waiters[saga] = nil }
+            }
         }
-        defer { state.withLock { $0.waiters[number] = nil } }
-        loop?.wake()
-        for await result in results { return try result.get() }
+        for await answer in waiter.answers.stream { return try answer.get() }
         throw CancellationError()
+    }
+
+    /// Spares the waiters a look, if this process has logged the end of their saga.
+    func logged(_ saga: Saga) {
+        // Not a stuck saga: an operator may have retried it by now.
+        guard saga.state.isFinal, let result = saga.result else { return }
+        for waiter in state.withLock({ $0.waiters[saga.id] ?? [] }) { waiter.tell(.success(result)) }
     }
 
     private func beginLoop() -> WakeUpLoop {
@@ -51,40 +66,33 @@ final class ResultWatcher: Sendable {
     private func look() async -> Duration? {
         let waiters = state.withLock { state in
             if state.waiters.isEmpty { state.loop = nil }
-            return state.waiters.sorted { $0.key < $1.key }.map(\.value)
+            return state.waiters
         }
         guard !waiters.isEmpty else { return nil }
-        do {
-            let results = try await results(of: waiters.map(\.saga))
-            for waiter in waiters {
-                if let result = results[waiter.saga.description] { waiter.caller.yield(result) }
+        let rows = await Result(awaiting: { try await self.rows(of: waiters.keys.map(\.description)) })
+        for (saga, waiters) in waiters.sorted(by: { $0.key < $1.key }) {
+            do {
+                guard let row = try rows.get()[saga.description] else { throw SagaError.unknownSaga(saga) }
+                guard try row.get("due_ms") == SQLValue.null, let result = try Saga(row, plan: SagaPlan(row)).result
+                else { continue }
+                for waiter in waiters { waiter.tell(.success(result)) }
+            } catch {
+                for waiter in waiters { waiter.tell(.failure(error)) }
             }
-        } catch {
-            for waiter in waiters { waiter.caller.yield(.failure(error)) }
         }
+        try? await runtime.sleep(for: Self.restAfterLook)
         return WakeUpLoop.longestPause
     }
 
-    /// What to tell, by the IDs of the sagas; those are missing that go on.
-    private func results(of sagas: [SagaID]) async throws -> [String: Result<SagaResult, any Error>] {
-        let rows = try await database.readSagas { transaction in
-            try transaction.rows(
+    private func rows(of sagas: [String]) async throws -> [String: SQLRow] {
+        try await database.readSagas { transaction in
+            let rows = try transaction.rows(
                 """
                 SELECT \(sql: Saga.columns), due_ms, plan FROM sagas JOIN saga_definitions USING (version)
-                WHERE \(sql: transaction.dialect.isOne("id", of: sagas.map(\.description)))
+                WHERE \(sql: transaction.dialect.isOne("id", of: sagas))
                 """
             )
+            return Dictionary(uniqueKeysWithValues: try rows.map { (try $0.get("id"), $0) })
         }
-        let resting = try rows.filter { try $0.get("due_ms") == SQLValue.null }.mapWithPlans { row, plan in
-            let result: Result<SagaResult, any Error>?
-            do { result = try Saga(row, plan: plan).result.map { .success($0) } } catch { result = .failure(error) }
-            return (try row.get("id", as: String.self), result)
-        }
-        var results = Dictionary(uniqueKeysWithValues: resting).compactMapValues { $0 }
-        let known = Set<String>(try rows.map { try $0.get("id") })
-        for saga in sagas where !known.contains(saga.description) {
-            results[saga.description] = .failure(SagaError.unknownSaga(saga))
-        }
-        return results
     }
 }

@@ -80,9 +80,9 @@ extension SagaLog {
             SELECT \(sql: Saga.columns), ended_ms, plan, \(sql: hasCoordinator(at: now)) AS has_coordinator
             FROM sagas JOIN saga_definitions USING (version) WHERE \(sql: selection)
             """
-        ).mapWithPlans { row, plan in
+        ).map { row in
             try SagaStatus(
-                Saga(row, plan: plan),
+                Saga(row, plan: SagaPlan(row)),
                 ended: row.get("ended_ms"),
                 now: now,
                 hasCoordinator: row.get("has_coordinator")

@@ -15,7 +15,7 @@ public final class SagaLog: Sendable {
     let identity: String
     let starts: GroupCommit<SagaStart, Bool>
     let writes: GroupCommit<SagaWrite, Bool>
-    private let results: ResultWatcher
+    let results: ResultWatcher
 
     /// The log in a database; its tables are made if they are not there, and their names begin with `saga`.
     ///

@@ -42,16 +42,3 @@ extension SagaPlan {
         self = try SagaJSON.value(SagaPlan.self, of: row.get("plan"), "a row of saga_definitions")
     }
 }
-
-extension [SQLRow] {
-    /// Reads rows that have a column `plan`; each plan is decoded once.
-    func mapWithPlans<Value>(_ read: (SQLRow, SagaPlan) throws -> Value) throws -> [Value] {
-        var plans: [SQLValue: SagaPlan] = [:]
-        return try map { row in
-            let text: SQLValue = try row.get("plan")
-            let plan = try plans[text] ?? SagaPlan(row)
-            plans[text] = plan
-            return try read(row, plan)
-        }
-    }
-}

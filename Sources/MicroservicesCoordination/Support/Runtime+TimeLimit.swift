@@ -15,7 +15,9 @@ extension Runtime {
         let (results, report) = AsyncStream.makeStream(of: Result<Value, any Error>.self)
         let work = Task(executorPreference: executor) { report.yield(await Result(awaiting: body)) }
         let timer = Task(executorPreference: executor) {
-            try await sleep(for: limit)
+            // In slices: a sleep that is cancelled keeps its memory until its time is over.
+            let end = now() + limit
+            while now() < end { try await sleep(for: min(end - now(), .seconds(1))) }
             report.yield(.failure(SagaError(.unanswered, "no answer within \(limit.briefText)")))
         }
         defer {

@@ -64,7 +64,9 @@ struct SagaRetryCommand: ParsableCommand {
                 }
             }
             return (
-                ids.isEmpty ? ["no saga is stuck"] : retried.map(\.line) + skipped.map { "skipped: \($0.reason)" },
+                ids.isEmpty
+                    ? ["no saga is stuck"]
+                    : retried.map { $0.line(after: "retried") } + skipped.map { "skipped: \($0.reason)" },
                 .object([
                     ("retried", .array(retried.map(\.json))),
                     (
@@ -135,7 +137,7 @@ struct SagaResolveCommand: ParsableCommand {
         }
         try common.run { log in
             let saga = SagaText(saga: try await log.resolve(id, step: step, as: resolution, by: name, note: note))
-            return ([saga.line], saga.json)
+            return ([saga.line(after: "resolved")], saga.json)
         }
     }
 }

@@ -8,7 +8,10 @@ import Redlock
 struct SagaText {
     let saga: SagaStatus
 
-    var line: String { Reporter.inOneLine("\(saga.id) is \(saga.state)" + (summary.isEmpty ? "" : ": \(summary)")) }
+    /// What an operator is told after a decision.
+    func line(after decision: String) -> String {
+        "\(decision): \(saga.id) is \(saga.state)" + (orphanNotice.map { "; \($0)" } ?? "")
+    }
 
     var columns: [String] {
         ["\(saga.id)", "\(saga.version)", "\(saga.state)", saga.duration.briefText, Reporter.inOneLine(summary)]
@@ -19,9 +22,10 @@ struct SagaText {
     /// What an operator wants to know first.
     private var summary: String {
         let problem = saga.steps.first { $0.state == .stuck } ?? saga.steps.first { $0.problem != nil }
+        let operation = saga.abortReason == nil ? "" : "compensation of "
         let running = saga.steps.filter { $0.state == .running }.map(\.name).joined(separator: ", ")
         let text =
-            problem.map { "\($0.name): \($0.problem ?? "")" } ?? saga.abortReason
+            problem.map { "\(operation)\($0.name): \($0.problem ?? "")" } ?? saga.abortReason
             ?? (running.isEmpty ? nil : "at \(running)")
         return [text, orphanNotice].compactMap { $0 }.joined(separator: "; ")
     }
@@ -61,7 +65,10 @@ struct SagaListText {
                 states.isEmpty ? "there are no sagas" : "no saga is \(states.map(\.rawValue).joined(separator: " or "))"
             ]
         }
-        return style.table(["SAGA", "DEFINITION", "STATE", "TIME", ""], sagas.map { ($0.columns, $0.colour) })
+        return style.table(
+            ["SAGA", "DEFINITION", "STATE", "DURATION", "DETAIL"],
+            sagas.map { ($0.columns, $0.colour) }
+        )
             + (hasMore ? ["there are more: see --limit and --state"] : [])
     }
 

@@ -84,7 +84,7 @@ final class SimulatedSagas: @unchecked Sendable {
     private func deliverCallsAgain() async throws {
         for (call, bank) in calls {
             do {
-                let outcome = try await barriers[bank].run(call) { try SagaEffect.record(call, in: $0) }
+                let outcome = try await barriers[bank].carryOut(call) { try SagaEffect.record(call, in: $0) }
                 audit.answered(call, outcome)
             } catch is SagaFailure {
             } catch let error as SagaError

@@ -98,7 +98,7 @@ extension Simulation {
                 sagas.calls.append((call, bank))
                 try await process.sleep(nanoseconds: world.number(in: 0...150 * .millisecond))
                 let (refuses, receipt) = (call.operation == .action && world.happens(perMille: 80), sagas.calls.count)
-                let outcome = try await barriers[bank].run(call) { transaction -> Int in
+                let outcome = try await barriers[bank].carryOut(call) { transaction -> Int in
                     try SagaEffect.record(call, in: transaction)
                     try transaction.run("UPDATE account SET cents = cents + \(factor * saga.input)")
                     if refuses { throw SagaFailure.abort(reason: "not today") }
