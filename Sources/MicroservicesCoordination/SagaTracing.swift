@@ -25,9 +25,10 @@ enum SagaTracing {
         }
     }
 
-    static func withSpan(of prepared: PreparedCall, _ body: () async throws -> BarrierOutcome) async throws
-        -> BarrierOutcome
-    {
+    static func withSpan(
+        of prepared: PreparedCall,
+        _ body: () async throws -> BarrierOutcome
+    ) async throws -> BarrierOutcome {
         guard isEnabled else { return try await body() }
         // Not the context of this task, which is that of the lock of the shard.
         var context = ServiceContext.topLevel

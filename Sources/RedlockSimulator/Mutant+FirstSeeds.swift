@@ -6,12 +6,14 @@ extension Mutant {
     /// The search goes on from there. So a seed whose world has changed since costs time, and hides nothing; `mutants` prints
     /// the new one.
     static let firstSeeds: [String: UInt64] = [
+        "barrierIgnoresToken": 73,
         "endOfFormerWorkerTaken": 309,
         "extensionFromAnswer": 2_147,
         "failoverOverlooked": 403,
         "jumpForgiven": 4_793,
         "lateGrantReturned": 3_181,
         "lateVoteNotTakenBack": 2_218,
+        "logIgnoresToken": 352,
         "maximumTTLIgnored": 487,
         "missingKeyCountsAsExtended": 70,
         "neverLooksForItself in elections": 1_302,

@@ -130,9 +130,9 @@
             ByteBuffer(string: try StoredJSON.text(of: message) + "\n")
         }
 
-        private static func read<Message: Decodable>(_ input: NIOAsyncChannelInboundStream<ByteBuffer>) async throws
-            -> Message
-        {
+        private static func read<Message: Decodable>(
+            _ input: NIOAsyncChannelInboundStream<ByteBuffer>
+        ) async throws -> Message {
             var text = ""
             for try await bytes in input {
                 text += String(buffer: bytes)

@@ -59,9 +59,12 @@
         /// - Returns: what the barrier of the participant has returned.
         /// - Throws: what that barrier has thrown. `SagaError` with `barrierMissing` for a success that came through no barrier, with
         ///   `unanswered` for any other status, with `tooLarge` or `undecodable` for a body; errors of the connection.
-        public func send(_ call: SagaCall, method: String = "POST", _ path: String, body: (any Encodable)? = nil)
-            async throws -> BarrierOutcome
-        {
+        public func send(
+            _ call: SagaCall,
+            method: String = "POST",
+            _ path: String,
+            body: (any Encodable)? = nil
+        ) async throws -> BarrierOutcome {
             var request = HTTPClientRequest(url: url + path.trimmingPrefix("/"))
             request.method = HTTPMethod(rawValue: method)
             if let body {

@@ -30,9 +30,11 @@
 
         /// - Parameter values: answers all values of a header.
         init(headers values: (SagaHeader) -> [String]) throws(SagaError) {
-            func read<Value>(_ header: SagaHeader, _ form: String, _ parse: (String) -> Value?) throws(SagaError)
-                -> Value
-            {
+            func read<Value>(
+                _ header: SagaHeader,
+                _ form: String,
+                _ parse: (String) -> Value?
+            ) throws(SagaError) -> Value {
                 let texts = values(header)
                 guard texts.count == 1, let value = parse(texts[0]) else {
                     throw SagaError(.invalidArgument, "the request needs one header \(header.rawValue), with \(form)")

@@ -32,9 +32,11 @@
         /// Hands on a request that has the headers of a saga; any other gets 400.
         ///
         /// - Throws: what the route throws, but for `SagaFailure` and `SagaError`, which become answers.
-        public func handle(_ request: Request, context: Context, next: (Request, Context) async throws -> Response)
-            async throws -> Response
-        {
+        public func handle(
+            _ request: Request,
+            context: Context,
+            next: (Request, Context) async throws -> Response
+        ) async throws -> Response {
             do {
                 let call = try request.sagaCall
                 return try await withSpan("redlock.saga.participant", context: trace(of: request), ofKind: .server) {

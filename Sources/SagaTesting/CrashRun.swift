@@ -190,9 +190,11 @@
             }
         }
 
-        private func deliver(_ call: PreparedCall, under grant: StageGrant?, lateness: String? = nil) async
-            -> CallResult
-        {
+        private func deliver(
+            _ call: PreparedCall,
+            under grant: StageGrant?,
+            lateness: String? = nil
+        ) async -> CallResult {
             let result: CallResult
             do {
                 let outcome = try await call.perform(under: grant)

@@ -21,9 +21,10 @@
         /// - Returns: how many runs there were.
         /// - Throws: ``SagaCrashStory``: of the runs that fail with the fewest faults, the shortest. What `setUp` throws.
         @discardableResult
-        public static func exhaust(isInPairs: Bool = true, _ setUp: (SagaTestSite) async throws -> SagaTestCase)
-            async throws -> Int
-        {
+        public static func exhaust(
+            isInPairs: Bool = true,
+            _ setUp: (SagaTestSite) async throws -> SagaTestCase
+        ) async throws -> Int {
             var plans: [[PlannedFault]] = [[]]
             var runCount = 0
             var recordedSteps: Set<String> = []

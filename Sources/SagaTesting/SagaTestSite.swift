@@ -49,9 +49,10 @@
         ///   - name: of the participant; another one for each.
         ///   - prepare: makes its tables and its data, without faults.
         /// - Throws: what `prepare` throws.
-        public func barrier(_ name: String, prepare: @escaping @Sendable (any SQLTransaction) throws -> Void = { _ in })
-            async throws -> SagaBarrier
-        {
+        public func barrier(
+            _ name: String,
+            prepare: @escaping @Sendable (any SQLTransaction) throws -> Void = { _ in }
+        ) async throws -> SagaBarrier {
             let database = try await failingDatabase(name) { database in
                 _ = try await SagaBarrier(database)
                 try await database.write { transaction in
@@ -75,9 +76,10 @@
             return try await SagaLog(database, runtime: clock.runtime { [clock] in clock.skip($0) })
         }
 
-        private func failingDatabase(_ name: String, prepare: (any SQLDatabase) async throws -> Void) async throws
-            -> some SQLDatabase
-        {
+        private func failingDatabase(
+            _ name: String,
+            prepare: (any SQLDatabase) async throws -> Void
+        ) async throws -> some SQLDatabase {
             let database = try await SQLiteDatabase.inMemory { [clock] in clock.time.milliseconds }
             try await prepare(database)
             let points = faults.compactMap { if case .transaction(name, let point) = $0 { point } else { nil } }

@@ -208,9 +208,11 @@ struct Account: Sendable {
             return process
         }
 
-        func start(_ definition: SagaDefinition<Int>, _ input: Int = 1, deadline: Duration = .seconds(600)) async throws
-            -> SagaID
-        {
+        func start(
+            _ definition: SagaDefinition<Int>,
+            _ input: Int = 1,
+            deadline: Duration = .seconds(600)
+        ) async throws -> SagaID {
             let id = SagaID()
             try await log.start(definition, id: id, input, deadline: deadline)
             return id

@@ -82,9 +82,10 @@
         }
 
         /// A call through a bad network: one of twenty is doubled, and one of twenty actions is overtaken by its compensation.
-        private func book(mayBeOvertaken: Bool = false, _ booking: @escaping @Sendable (Transfer) -> Booking) throws
-            -> SagaAction<Transfer>
-        {
+        private func book(
+            mayBeOvertaken: Bool = false,
+            _ booking: @escaping @Sendable (Transfer) -> Booking
+        ) throws -> SagaAction<Transfer> {
             let banks = try ports.map {
                 try HTTPParticipant("bank", url: "http://127.0.0.1:\($0)", client: Self.client)
             }

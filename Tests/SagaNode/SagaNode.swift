@@ -92,9 +92,11 @@ import Foundation
         }
 
         /// - Returns: the new balance.
-        private static func book(_ booking: Booking, for call: SagaCall, in transaction: any SQLTransaction) throws
-            -> Int
-        {
+        private static func book(
+            _ booking: Booking,
+            for call: SagaCall,
+            in transaction: any SQLTransaction
+        ) throws -> Int {
             try SagaEffect.record(call, in: transaction)
             let rows = try transaction.rows(
                 "UPDATE accounts SET cents = cents + \(booking.cents) WHERE id = \(booking.account) RETURNING cents"

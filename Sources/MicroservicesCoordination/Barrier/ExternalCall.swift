@@ -74,9 +74,11 @@ struct ExternalCall: Sendable {
     ///
     /// - Parameter ending: nil if the effect may still be on its way; the step then stays occupied until its time is over.
     /// - Returns: the state as it was before.
-    private func finish(_ intent: BarrierState, with ending: BarrierState?, occupiedUntil end: UnixTime) async throws
-        -> BarrierState
-    {
+    private func finish(
+        _ intent: BarrierState,
+        with ending: BarrierState?,
+        occupiedUntil end: UnixTime
+    ) async throws -> BarrierState {
         try await barrier.decide(call) { row in
             let found = try row.lock()
             if let ending {
@@ -88,8 +90,9 @@ struct ExternalCall: Sendable {
     }
 
     /// Tries for about a minute, in a task that is not cancelled: after the time limit, no coordinator hears of a failure.
-    private func insisting<Value: Sendable>(on body: @escaping @Sendable () async throws -> Value) async throws -> Value
-    {
+    private func insisting<Value: Sendable>(
+        on body: @escaping @Sendable () async throws -> Value
+    ) async throws -> Value {
         try await Task(executorPreference: runtime.executor) {
             for pause: Duration in [.zero, .milliseconds(10), .seconds(1), .seconds(10), .seconds(50)] {
                 do { return try await body() } catch { try await runtime.sleep(for: pause) }

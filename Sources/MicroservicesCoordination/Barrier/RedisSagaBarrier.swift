@@ -42,9 +42,12 @@ public final class RedisSagaBarrier: Sendable {
     ///   - arguments: its `ARGV`.
     /// - Returns: what to send back to the coordinator.
     /// - Throws: ``SagaFailure``; ``SagaError``. After an error in the script, all calls of the step get `partialEffect`.
-    public func run(_ call: SagaCall, script: String, keys: [String] = [], arguments: [String] = []) async throws
-        -> BarrierOutcome
-    {
+    public func run(
+        _ call: SagaCall,
+        script: String,
+        keys: [String] = [],
+        arguments: [String] = []
+    ) async throws -> BarrierOutcome {
         try call.require(isCompensation: false)
         return try await carryOut(call, script, keys, arguments)
     }
@@ -52,16 +55,22 @@ public final class RedisSagaBarrier: Sendable {
     /// Runs the script of a compensation, if its action has had an effect that is not undone yet.
     ///
     /// All else is as for ``run(_:script:keys:arguments:)``.
-    public func compensate(_ call: SagaCall, script: String, keys: [String] = [], arguments: [String] = []) async throws
-        -> BarrierOutcome
-    {
+    public func compensate(
+        _ call: SagaCall,
+        script: String,
+        keys: [String] = [],
+        arguments: [String] = []
+    ) async throws -> BarrierOutcome {
         try call.require(isCompensation: true)
         return try await carryOut(call, script, keys, arguments)
     }
 
-    private func carryOut(_ call: SagaCall, _ script: String, _ keys: [String], _ arguments: [String]) async throws
-        -> BarrierOutcome
-    {
+    private func carryOut(
+        _ call: SagaCall,
+        _ script: String,
+        _ keys: [String],
+        _ arguments: [String]
+    ) async throws -> BarrierOutcome {
         try call.validate()
         let ownArguments = [
             "\(call.saga)/\(call.step)", call.operation.rawValue, call.shard, "\(call.fencingToken)",

@@ -63,9 +63,10 @@ public struct SagaBarrier: Sendable {
     }
 
     /// Carries out an action that has no answer.
-    public func run(_ call: SagaCall, _ body: @escaping @Sendable (any SQLTransaction) throws -> Void) async throws
-        -> BarrierOutcome
-    {
+    public func run(
+        _ call: SagaCall,
+        _ body: @escaping @Sendable (any SQLTransaction) throws -> Void
+    ) async throws -> BarrierOutcome {
         try call.require(isCompensation: false)
         return try await carryOut(call, body)
     }
@@ -74,9 +75,10 @@ public struct SagaBarrier: Sendable {
     ///
     /// - Returns: what to send back to the coordinator.
     /// - Throws: ``SagaError``, with `invalidArgument` if the call is no compensation; what the body throws.
-    public func compensate(_ call: SagaCall, _ body: @escaping @Sendable (any SQLTransaction) throws -> Void)
-        async throws -> BarrierOutcome
-    {
+    public func compensate(
+        _ call: SagaCall,
+        _ body: @escaping @Sendable (any SQLTransaction) throws -> Void
+    ) async throws -> BarrierOutcome {
         try call.require(isCompensation: true)
         return try await carryOut(call, body)
     }
@@ -102,10 +104,10 @@ public struct SagaBarrier: Sendable {
         }
     }
 
-    package func carryOut(_ call: SagaCall, _ body: @escaping @Sendable (any SQLTransaction) throws -> Void)
-        async throws
-        -> BarrierOutcome
-    {
+    package func carryOut(
+        _ call: SagaCall,
+        _ body: @escaping @Sendable (any SQLTransaction) throws -> Void
+    ) async throws -> BarrierOutcome {
         try await carryOut(call) { transaction -> SagaAnswer in
             try body(transaction)
             return .empty

@@ -38,5 +38,4 @@ extension SagaCoordinator {
             return sagas.count
         }
     }
-
 }

@@ -25,8 +25,10 @@ public struct SagaAction<Input: Sendable>: Sendable {
     let participant: String
     let perform: @Sendable (SagaContext<Input>) async throws -> BarrierOutcome
 
-    package init(participant: String, perform: @escaping @Sendable (SagaContext<Input>) async throws -> BarrierOutcome)
-    {
+    package init(
+        participant: String,
+        perform: @escaping @Sendable (SagaContext<Input>) async throws -> BarrierOutcome
+    ) {
         (self.participant, self.perform) = (participant, perform)
     }
 

@@ -18,7 +18,6 @@ extension SagaLog {
             )
         )
     }
-
 }
 
 extension SQLTransaction {

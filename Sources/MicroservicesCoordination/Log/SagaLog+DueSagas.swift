@@ -17,9 +17,12 @@ extension SagaLog {
     /// The sagas that have something to do, those first that have waited longest.
     ///
     /// - Parameter busy: the IDs of the sagas that are being driven.
-    package func dueSagas(of plan: SagaPlan, in shards: [String], except busy: [String], limit: Int) async throws
-        -> DueSagas
-    {
+    package func dueSagas(
+        of plan: SagaPlan,
+        in shards: [String],
+        except busy: [String],
+        limit: Int
+    ) async throws -> DueSagas {
         try await database.readSagas { transaction in
             let dialect = transaction.dialect
             var due = DueSagas(now: try transaction.time())
@@ -51,5 +54,4 @@ extension SagaLog {
             try $0.run("UPDATE sagas SET due_ms = \(time) WHERE id = \(id) AND due_ms IS NOT NULL")
         }
     }
-
 }

@@ -31,14 +31,14 @@ extension SagaLog {
             throw SagaError.staleCoordinator(of: shard, token, highest: try kept.get("token"))
         }
     }
-
 }
 
 extension SagaWrite {
     /// Shares the rows of the shards, so that the admission of a successor waits for this transaction.
-    static func refusalsOfStaleTokens(_ writes: [SagaWrite], in transaction: any SQLTransaction) throws
-        -> [SagaError?]
-    {
+    static func refusalsOfStaleTokens(
+        _ writes: [SagaWrite],
+        in transaction: any SQLTransaction
+    ) throws -> [SagaError?] {
         let dialect = transaction.dialect
         let shards = Set(writes.filter { $0.token != nil }.map(\.shard))
         let rows = try transaction.rows(
@@ -53,5 +53,4 @@ extension SagaWrite {
             return .staleCoordinator(of: write.shard, token, highest: highest)
         }
     }
-
 }

@@ -19,9 +19,10 @@ extension SagaLog {
     ///   - states: which to tell.
     ///   - limit: how many at most.
     /// - Throws: ``SagaError``.
-    public func sagas(in states: Set<SagaState> = Set(SagaState.allCases), limit: Int = 100) async throws
-        -> [SagaStatus]
-    {
+    public func sagas(
+        in states: Set<SagaState> = Set(SagaState.allCases),
+        limit: Int = 100
+    ) async throws -> [SagaStatus] {
         guard limit >= 0 else { throw SagaError(.invalidArgument, "the limit of a list cannot be below 0") }
         return try await database.readSagas { transaction in
             let isWanted = try transaction.dialect.isOne("state", of: states.map(\.rawValue))
@@ -104,9 +105,12 @@ extension SagaLog {
     /// - Returns: where the saga stands now.
     /// - Throws: ``SagaError``, with `notStuck` or `unknownSaga`.
     @discardableResult
-    public func retry(_ id: SagaID, step: String? = nil, by person: String, note: String? = nil) async throws
-        -> SagaStatus
-    {
+    public func retry(
+        _ id: SagaID,
+        step: String? = nil,
+        by person: String,
+        note: String? = nil
+    ) async throws -> SagaStatus {
         try await intervene(in: id, by: person) { saga, _ in try saga.retry(step, note: note) }
     }
 
@@ -123,9 +127,13 @@ extension SagaLog {
     /// - Returns: where the saga stands now.
     /// - Throws: ``SagaError``, with `notStuck` or `unknownSaga`; with `invalidArgument` if the saga cannot go that way any more.
     @discardableResult
-    public func resolve(_ id: SagaID, step: String, as resolution: StepResolution, by person: String, note: String)
-        async throws -> SagaStatus
-    {
+    public func resolve(
+        _ id: SagaID,
+        step: String,
+        as resolution: StepResolution,
+        by person: String,
+        note: String
+    ) async throws -> SagaStatus {
         guard !note.allSatisfy(\.isWhitespace) else {
             throw SagaError(.invalidArgument, "a resolution needs a note that says why")
         }

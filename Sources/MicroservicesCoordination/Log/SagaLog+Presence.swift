@@ -63,5 +63,4 @@ extension SagaLog {
     static func hasCoordinator(at now: UnixTime) -> SQL {
         "(version IN (SELECT version FROM saga_coordinators WHERE until_ms > \(now)))"
     }
-
 }

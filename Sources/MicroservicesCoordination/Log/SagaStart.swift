@@ -31,9 +31,11 @@ struct SagaStart: Sendable {
     /// Inserts the sagas that are new.
     ///
     /// - Returns: for each, whether it is new.
-    static func insert(_ starts: [SagaStart], intoLog identity: String, _ transaction: any SQLTransaction) throws
-        -> [Result<Bool, SagaError>]
-    {
+    static func insert(
+        _ starts: [SagaStart],
+        intoLog identity: String,
+        _ transaction: any SQLTransaction
+    ) throws -> [Result<Bool, SagaError>] {
         let log = try transaction.row(
             "SELECT \(sql: transaction.dialect.clock) AS now FROM saga_log WHERE identity = \(identity)"
         )
@@ -61,9 +63,11 @@ struct SagaStart: Sendable {
         )
     }
 
-    private static func insertRows(_ starts: [SagaStart], at now: UnixTime, _ transaction: any SQLTransaction) throws
-        -> Set<SagaID>
-    {
+    private static func insertRows(
+        _ starts: [SagaStart],
+        at now: UnixTime,
+        _ transaction: any SQLTransaction
+    ) throws -> Set<SagaID> {
         let given = transaction.given(
             ["id": "text", "version": "text", "shard": "text", "input": "text", "trace": "text", "deadline": "bigint"],
             // In one order, so that two processes with the same IDs do not wait for each other.

@@ -29,9 +29,12 @@ extension Saga {
         }
     }
 
-    mutating func resolve(_ step: String, as resolution: StepResolution, note: String, at now: UnixTime)
-        throws(SagaError)
-    {
+    mutating func resolve(
+        _ step: String,
+        as resolution: StepResolution,
+        note: String,
+        at now: UnixTime
+    ) throws(SagaError) {
         try requireStuck(step)
         switch resolution {
         case .done where isCompensating:
@@ -68,5 +71,4 @@ extension Saga {
         }
         return [name]
     }
-
 }

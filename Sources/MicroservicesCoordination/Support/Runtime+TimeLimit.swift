@@ -8,9 +8,10 @@ extension Runtime {
     /// Code that ignores its cancellation is left behind, so that it holds up nothing.
     ///
     /// - Throws: what the code throws; ``SagaError`` with `unanswered`; `CancellationError`.
-    func withTimeLimit<Value: Sendable>(_ limit: Duration, _ body: @escaping @Sendable () async throws -> Value)
-        async throws -> Value
-    {
+    func withTimeLimit<Value: Sendable>(
+        _ limit: Duration,
+        _ body: @escaping @Sendable () async throws -> Value
+    ) async throws -> Value {
         try Task.checkCancellation()
         let (results, report) = AsyncStream.makeStream(of: Result<Value, any Error>.self)
         let work = Task(executorPreference: executor) { report.yield(await Result(awaiting: body)) }

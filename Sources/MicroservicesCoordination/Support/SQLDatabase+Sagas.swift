@@ -4,17 +4,17 @@ import FencedStorage
 
 extension SQLDatabase {
     /// Reads, and tells errors of the database as ``SagaError``.
-    func readSagas<Value: Sendable>(_ body: @escaping @Sendable (any SQLTransaction) throws -> Value) async throws
-        -> Value
-    {
+    func readSagas<Value: Sendable>(
+        _ body: @escaping @Sendable (any SQLTransaction) throws -> Value
+    ) async throws -> Value {
         try await SagaError.translating { try await read(body) }
     }
 
     /// Writes, and tells errors of the database as ``SagaError``.
     @discardableResult
-    func writeSagas<Value: Sendable>(_ body: @escaping @Sendable (any SQLTransaction) throws -> Value) async throws
-        -> Value
-    {
+    func writeSagas<Value: Sendable>(
+        _ body: @escaping @Sendable (any SQLTransaction) throws -> Value
+    ) async throws -> Value {
         try await SagaError.translating { try await write(body) }
     }
 }

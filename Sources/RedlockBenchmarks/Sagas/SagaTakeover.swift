@@ -69,9 +69,10 @@
         @Option(help: "How many sagas it ends. Without it, its calls hang, so that it hands over no shard.")
         var ends: Int?
 
-        static func definition(_ name: String, _ step: @escaping @Sendable (SagaContext<Int>) async throws -> Void)
-            throws -> SagaDefinition<Int>
-        {
+        static func definition(
+            _ name: String,
+            _ step: @escaping @Sendable (SagaContext<Int>) async throws -> Void
+        ) throws -> SagaDefinition<Int> {
             try SagaDefinition(name, version: 1, stages: [.retriable("step", .call("nothing", step))])
         }
 

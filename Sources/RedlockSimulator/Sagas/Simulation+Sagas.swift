@@ -88,9 +88,12 @@ extension Simulation {
     }
 
     /// A saga whose steps add up to nothing.
-    private func transfer(version: Int, _ barriers: [SagaBarrier], _ process: SimulatedProcess, _ sagas: SimulatedSagas)
-        throws -> SagaDefinition<Int>
-    {
+    private func transfer(
+        version: Int,
+        _ barriers: [SagaBarrier],
+        _ process: SimulatedProcess,
+        _ sagas: SimulatedSagas
+    ) throws -> SagaDefinition<Int> {
         func book(_ factor: Int, at bank: Int) -> SagaAction<Int> {
             .call("bank-\(bank)") { [unowned self] saga -> BarrierOutcome in
                 let call = saga.call

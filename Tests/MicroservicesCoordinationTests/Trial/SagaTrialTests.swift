@@ -79,9 +79,11 @@
             #expect(outcome.audit.findings.isEmpty)
         }
 
-        private static func control(_ mistake: PlantedBug, seconds: Int, adjust: (inout SagaTrial) -> Void = { _ in })
-            async throws -> SagaTrial.Outcome
-        {
+        private static func control(
+            _ mistake: PlantedBug,
+            seconds: Int,
+            adjust: (inout SagaTrial) -> Void = { _ in }
+        ) async throws -> SagaTrial.Outcome {
             var trial = SagaTrial(sagaCount: 120, length: .seconds(seconds))
             (trial.plan.mistake, trial.plan.shardCount) = (mistake.rawValue, 4)
             adjust(&trial)
