@@ -100,7 +100,7 @@ public struct LockStatus: Hashable, Sendable {
     /// the same client that it is handed over to.
     public let lastFencingToken: FencingToken?
 
-    /// The highest token that is known to the nodes that show the holder; nil if no client has the lock alone.
+    /// The counter of a quorum of the nodes that show the holder, or else their highest; nil if no client has the lock alone.
     ///
     /// It does not change while the lock is held, as failed attempts do not raise it on these nodes.
     /// With ``LockOptions/allowsHandOver`` set to false, the token of the holder.

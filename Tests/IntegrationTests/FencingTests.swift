@@ -94,6 +94,27 @@ struct FencingTests {
     }
 
     @Test
+    func oneNodeThatCountsHigherDoesNotChangeTheTokenThatIsShown() async throws {
+        try await Layout.three.withClient { client, redis in
+            try await client.waitUntilAllNodesAnswer()
+            try await client.withLock("shown", options: LockOptions(allowsHandOver: false)) { lease in
+                // As if the third had begun its counter after the others had confirmed the grant.
+                _ = try await client.inspect("shown")
+                let token = lease.fencingToken.rawValue
+                for (node, counter) in zip(redis.servers, [token, token, token + 100]) {
+                    _ = try await node.send("SET", "shown".fenceKey, "\(counter)")
+                }
+                try await eventually {
+                    let status = try await client.inspect("shown")
+                    let isEverywhere = !status.nodes.contains { $0.state == .free }
+                    return isEverywhere && status.holderFencingToken == lease.fencingToken
+                        && status.lastFencingToken?.rawValue == token + 100
+                }
+            }
+        }
+    }
+
+    @Test
     func disagreeingCountersTakeTwoRoundTripsOnce() async throws {
         try await Layout.three.withClient { client, redis in
             try await client.waitUntilAllNodesAnswer()

@@ -125,6 +125,9 @@ final class ReadExchange: ScriptSender {
         }
         let owner = ownersOfQuorum(readings.values).first
         let holdingNodes = readings.filter { $0.value.value == owner?.value }.keys
+        let counters = holdingNodes.compactMap { lastTokens[$0] }
+        // A quorum has confirmed the grant. A node that voted after that may count higher.
+        let confirmed = counters.first { counter in counters.count { $0 == counter } >= engine.quorum.votesNeeded }
         return LockStatus(
             resource: name.text,
             slot: name.slot,
@@ -132,7 +135,7 @@ final class ReadExchange: ScriptSender {
             holder: owner.map(Self.holder),
             sharers: ownersOfQuorum(shares.values.joined()).map(Self.holder),
             lastFencingToken: lastTokens.values.max(),
-            holderFencingToken: holdingNodes.compactMap { lastTokens[$0] }.max(),
+            holderFencingToken: confirmed ?? counters.max(),
             waitingClients: waitingClients,
             ownerTokens: ownerNumbers.sorted { $0.value < $1.value }.compactMap { Self.ownerToken($0.key) },
             sharerTokens: Set(shares.values.joined().map(\.value)).compactMap(Self.ownerToken),
