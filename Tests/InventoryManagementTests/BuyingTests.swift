@@ -55,12 +55,16 @@
             try await DatabaseKind.postgreSQL.withShop { _, database in
                 try await database.write { try $0.run("CREATE TABLE shelf (units bigint)") }
                 try await database.write { try $0.run("INSERT INTO shelf VALUES (10)") }
+                let lookCount = Shared(0)
                 let sold = try await withThrowingTaskGroup(of: Int.self) { group in
                     for _ in 0..<60 {
                         group.addTask {
                             let units = try await database.read {
                                 try $0.row("SELECT units FROM shelf")?.get("units") ?? 0
                             }
+                            // On a busy machine, buyers may come one after the other by themselves.
+                            lookCount.change { $0 += 1 }
+                            try await eventually("two buyers have looked") { lookCount.value >= 2 }
                             guard units > 0 else { return 0 }
                             try await database.write { try $0.run("UPDATE shelf SET units = \(units - 1)") }
                             return 1
