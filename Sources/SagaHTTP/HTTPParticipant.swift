@@ -73,7 +73,10 @@
             }
             for (name, value) in try await headers() { request.headers.replaceOrAdd(name: name, value: value) }
             for (header, value) in call.headers { request.headers.replaceOrAdd(name: header.rawValue, value: value) }
-            InstrumentationSystem.instrument.inject(.current ?? .topLevel, into: &request.headers, using: Headers())
+            // A client with a tracer adds these headers itself, and two of them would break the trace.
+            if client.tracer == nil || client.tracer is NoOpTracer {
+                InstrumentationSystem.instrument.inject(.current ?? .topLevel, into: &request.headers, using: Headers())
+            }
             return try await reply(in: client.execute(request, deadline: .distantFuture)).outcome(from: name)
         }
 

@@ -2,6 +2,7 @@
 
 #if SQLite && Hummingbird && AsyncHTTPClient
 
+    import AsyncHTTPClient
     import FencedStorage
     import Hummingbird
     import InMemoryTracing
@@ -17,6 +18,13 @@
 
     /// What operators see of sagas.
     extension ObservabilityTests {
+        /// A client that traces by itself, and a client that was made before there was a tracer.
+        private static let httpClients = ([tracer, NoOpTracer()] as [any Tracer]).map { tracer in
+            var configuration = HTTPClient.Configuration()
+            configuration.tracing.tracer = tracer
+            return HTTPClient(configuration: configuration)
+        }
+
         @Test("Each saga has one trace, from its start to its participants; calls, results and orphans are counted")
         func tracesAndCountsSagas() async throws {
             let (metrics, tracer) = (Self.metrics, Self.tracer)
@@ -28,8 +36,10 @@
             try await withService(router) { url in
                 try await withLocalRedis(nodes: 1) { redis in
                     try await RedlockClient.enrolNewSet(nodes: redis.urls)
-                    let (redlock, service) = try (RedlockClient(nodes: redis.urls), HTTPParticipant("traced", url: url))
-                    let stages: [SagaStage<Int>] = ["a", "b"].map { .retriable($0, .post("step", to: service)) }
+                    let redlock = try RedlockClient(nodes: redis.urls)
+                    let stages: [SagaStage<Int>] = try zip(["a", "b"], Self.httpClients).map {
+                        .retriable($0, .post("step", to: try HTTPParticipant("traced", url: url, client: $1)))
+                    }
                     let definition = try SagaDefinition("traced", version: 2, shards: 1, stages: stages)
                     try await log.start(SagaDefinition("traced", version: 1, stages: stages), id: SagaID(), 1)
                     for id in ids { try await log.start(definition, id: id, 1) }

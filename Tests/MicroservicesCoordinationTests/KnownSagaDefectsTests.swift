@@ -257,8 +257,30 @@
         }
 
         @Test(
+            "A retry that hangs is given up and made again, and its locks are free meanwhile",
+            .bug("https://github.com/restatedev/restate/issues/5196")
+        )
+        func hangingRetry() async throws {
+            try await Store.sqlite.withSite { site in
+                let (gate, attempts) = (Gate(), Shared(0))
+                defer { gate.open() }
+                let work = SagaAction<Int>.call("worker") { _ in
+                    attempts.change { $0 += 1 }
+                    if attempts.value == 1 { throw SagaError(.unanswered, "down") }
+                    if attempts.value == 2 { await gate.pass() }
+                }
+                let definition = try quickSaga(attempts: 100, [.retriable("a", work).locking { _ in ["key"] }])
+                try await site.coordinate(definition) { $0.callTimeout = .milliseconds(500) }
+                let first = try await site.start(definition)
+                try await gate.awaitArrivals()
+                for id in [try await site.start(definition), first] {
+                    #expect(try await site.end(of: id) == .completed)
+                }
+            }
+        }
+
+        @Test(
             "A compensation that fails for ever is stuck with its reason, and an operator ends it",
-            .bug("https://github.com/restatedev/restate/issues/5196"),
             arguments: Store.allCases
         )
         func stuckForEver(store: Store) async throws {
