@@ -7,6 +7,7 @@ extension Mutant {
     /// the new one.
     static let firstSeeds: [String: UInt64] = [
         "barrierIgnoresToken": 73,
+        "cleanMarkWithoutToken": 795,
         "endOfFormerWorkerTaken": 309,
         "extensionFromAnswer": 2_147,
         "failoverOverlooked": 403,
