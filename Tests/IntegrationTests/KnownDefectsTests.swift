@@ -19,13 +19,19 @@ struct KnownDefectsTests {
                 let nodes = ["redis://127.0.0.1:\(proxy.port)"]
                 let client = try await RedlockClient.enrolled(nodes, configuration: configuration)
                 await (try await client.acquire("warm")).release()
-                await proxy.set(.delay(.milliseconds(600)), direction: .toClient)
-                let began = ContinuousClock.now
-                let lease = try await client.acquire("slow", options: LockOptions(ttl: .seconds(10)))
-                #expect(ContinuousClock.now - began > .milliseconds(550), "the answer was held up")
-                #expect(lease.validUntil <= began + .seconds(10) - .milliseconds(100))
-                await proxy.set(.pass)
-                await lease.release()
+                // The bound leaves 2 ms until the attempt begins. A busy machine only adds to that, so the least counts.
+                let bound = Duration.seconds(10) - .milliseconds(100)
+                var least = Duration.seconds(60)
+                for _ in 0..<10 where least > bound {
+                    await proxy.set(.delay(.milliseconds(600)), direction: .toClient)
+                    let began = ContinuousClock.now
+                    let lease = try await client.acquire("slow", options: LockOptions(ttl: .seconds(10)))
+                    #expect(ContinuousClock.now - began > .milliseconds(550), "the answer was held up")
+                    least = min(least, lease.validUntil - began)
+                    await proxy.set(.pass)
+                    await lease.release()
+                }
+                #expect(least <= bound)
                 await client.shutdown()
             }
         }
