@@ -37,6 +37,8 @@
         package var longestDelay = Duration.milliseconds(300)
         /// The name of a planted mistake.
         package var mistake: String?
+        /// A mistake of the banks: their barriers know a step by a number that grows with each call.
+        package var numbersCalls = false
 
         package static let lockTTL = Duration.seconds(2)
         private static let client = HTTPClient(configuration: .init(timeout: .init(connect: .seconds(1))))

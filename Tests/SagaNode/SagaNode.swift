@@ -13,6 +13,7 @@ import Foundation
     import SagaHTTP
     import SagaTesting
     import ServiceLifecycle
+    import Synchronization
     import UnixSignals
 
     /// A bank or a coordinator of transfers, for trials, which kill and stop it.
@@ -76,7 +77,9 @@ import Foundation
             router.post("book") { request, context -> BarrierOutcome in
                 let (call, booking) = try await (request.sagaCall, request.decode(as: Booking.self, context: context))
                 do {
-                    let outcome = try await barrier.carryOut(call) { try book(booking, for: call, in: $0) }
+                    let outcome = try await barrier.carryOut(plan.numbersCalls ? numbered(call) : call) {
+                        try book(booking, for: call, in: $0)
+                    }
                     tell(outcome.kind.rawValue)
                     return outcome
                 } catch {
@@ -89,6 +92,23 @@ import Foundation
                 configuration: .init(address: .hostname("127.0.0.1", port: plan.ports[number])),
                 logger: logger
             ).runService()
+        }
+
+        private static let callCounts = Mutex<[String: Int]>([:])
+
+        private static func numbered(_ call: SagaCall) -> SagaCall {
+            let number = callCounts.withLock { counts in
+                counts[call.idempotencyKey, default: 0] += 1
+                return counts[call.idempotencyKey, default: 0]
+            }
+            return SagaCall(
+                saga: call.saga,
+                step: "\(call.step)-\(number)",
+                operation: call.operation,
+                shard: call.shard,
+                fencingToken: call.fencingToken,
+                deadline: call.deadline
+            )
         }
 
         /// - Returns: the new balance.

@@ -80,19 +80,21 @@
         }
 
         private static func control(
-            _ mistake: PlantedBug,
+            _ mistake: PlantedBug?,
             seconds: Int,
             adjust: (inout SagaTrial) -> Void = { _ in }
         ) async throws -> SagaTrial.Outcome {
             var trial = SagaTrial(sagaCount: 120, length: .seconds(seconds))
-            (trial.plan.mistake, trial.plan.shardCount) = (mistake.rawValue, 4)
+            (trial.plan.mistake, trial.plan.shardCount) = (mistake?.rawValue, 4)
             adjust(&trial)
             // The judge asks the same code what the rows of the log mean.
             let outcome = try await withMistake(mistake, trial.run)
             let findings = SagaAudit.Rule.allCases.filter { outcome.count($0) > 0 }.map {
                 "\(outcome.count($0)) x \($0.rawValue)"
             }
-            print("control \(mistake): \(outcome.missingCents) cents missing; \(findings.joined(separator: "; "))")
+            print(
+                "control \(mistake?.rawValue ?? "of the banks"): \(outcome.missingCents) cents missing; \(findings.joined(separator: "; "))"
+            )
             return outcome
         }
 
@@ -100,6 +102,12 @@
         func withoutBarriersMoneyIsLost() async throws {
             let outcome = try await Self.control(.noBarrier, seconds: 4)
             #expect(outcome.missingCents != 0 && outcome.count(.effectTwice) > 0 && outcome.count(.hangingAction) > 0)
+        }
+
+        @Test(.enabled(if: isFull || Repetition.isFull))
+        func withABarrierIDThatGrowsEffectsAreDoubled() async throws {
+            let outcome = try await Self.control(nil, seconds: 4) { $0.plan.numbersCalls = true }
+            #expect(outcome.count(.effectTwice) > 0)
         }
 
         @Test(.enabled(if: isFull || Repetition.isFull))
