@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import LocalRedis
-import Redlock
 import RedlockTesting
 import TestSupport
 import Testing
+
+@testable import Redlock
 
 /// Votes that come late, not at all, or from nodes that were away: nothing stays locked without a holder.
 @Suite(.serialized)
@@ -211,16 +212,21 @@ extension LockClient {
 /// Extends a lease until every server has its key.
 ///
 /// A quorum grants a lock; another node may be a moment behind, or has given back a vote that came late. A test that takes the
-/// key from one node begins here.
+/// key from one node begins here. It is not enough that the key exists: a node that is behind may have it for another attempt.
 func spread(
     _ lease: Lease<some LeaseFencing>,
     to redis: LocalRedisSet,
     as key: String,
     sourceLocation: SourceLocation = #_sourceLocation
 ) async throws {
+    let held = lease.held
+    let ownerTokens = await held.engine.onLoop { _ in [held.ownerToken, held.attempt.spareToken].map(\.secretText) }
     try await eventually("\(key) on every node", sourceLocation: sourceLocation) {
         try await lease.extend()
-        return try await redis.all(have: key)
+        let values = try await redis.servers.asyncMap { server in
+            try await held.claim.isShared ? server.send("ZRANGE", key, "0", "-1") : server.send("GET", key)
+        }
+        return values.allSatisfy { value in ownerTokens.contains { value?.contains($0) == true } }
     }
 }
 

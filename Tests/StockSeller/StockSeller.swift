@@ -156,6 +156,7 @@ import Foundation
                 let options = LockOptions(ttl: plan.lockTTL, wait: .atMost(plan.duration))
                 try await redlock.withLock(line.sku, options: options) { _ in
                     let units = try await unitsBeforePayment(of: line)
+                    if line.sku == SellerPlan.article(0) { try await standStillOnce() }
                     try await set("\(units - line.quantity)", of: line)
                     isSold = true
                 }
@@ -163,6 +164,18 @@ import Foundation
                 // It was lost, and the work did not notice.
                 guard isSold else { throw Refusal.soldOut }
             }
+        }
+
+        /// Stops the first process of the shop that comes here, until the trial lets it go on.
+        ///
+        /// A stop at a random moment may miss every holder until the stock is sold out.
+        private func standStillOnce() async throws {
+            let count = try await database.write {
+                try $0.run("INSERT INTO makeshift_stock VALUES ('stood still', 0, 0) ON CONFLICT DO NOTHING")
+            }
+            guard count == 1 else { return }
+            Self.tell("standing still")
+            raise(SIGSTOP)
         }
 
         private func sellLinesCheckedAlone(_ cart: [StockLine]) async throws {

@@ -163,6 +163,19 @@
             }
         }
 
+        /// Lets the holder that stopped itself go on, when its successor has sold units that it had counted.
+        func resumeFormerHolder() async throws {
+            let stop = "SELECT heard_ns FROM other WHERE line = 'standing still'"
+            try await eventually("another process sells", within: .seconds(60)) {
+                // Later than the lock can have lived: earlier sales may be told late.
+                try log.count(
+                    "SELECT * FROM sold WHERE article = ? AND heard_ns > (\(stop)) + ?",
+                    [SellerPlan.article(0), Int64(scale.stop / .nanoseconds(1))]
+                ) > 0
+            }
+            for process in fleet.processes { process.resume() }
+        }
+
         /// Has buyers come, and processes stand still, until something shows.
         func run(until isShown: () async throws -> Bool) async throws {
             let plan = TrialPlan(

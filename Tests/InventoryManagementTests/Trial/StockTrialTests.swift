@@ -85,6 +85,7 @@
             try await withTrialSite(maximumTTL: scale.lockTTL, databaseSettings: ["max_connections=200"]) { site in
                 let trial = try await StockTrial(scale, on: site, mistake: mistake)
                 defer { trial.end() }
+                if mistake == .lockAlone { try await trial.resumeFormerHolder() }
                 try await trial.run {
                     // As many as one buyer asks for are enough.
                     mistake == .rowsNotAdded ? try await trial.stranded() >= 2 : try trial.oversold() > 0
