@@ -72,7 +72,12 @@ struct ProfileTests {
             let acquire = try await Executable.run(["acquire", "--compatible", "--json", "a"], redis: redis.urls)
             let object = try acquire.object()
             #expect(object["fencingToken"] is NSNull)
-            #expect(try await redis[0].send("GET", "a") == object["token"] as? String)
+            // A quorum has it; the command may have ended before it reached the third server.
+            var holding = 0
+            for server in redis.servers where try await server.send("GET", "a") == object["token"] as? String {
+                holding += 1
+            }
+            #expect(holding >= 2)
             let status = try await Executable.run(["status", "--compatible", "--json", "a"], redis: redis.urls).object()
             let nodes = try #require(status["nodes"] as? [[String: Any]])
             #expect(status["held"] as? Bool == true && status["lastFencingToken"] is NSNull)

@@ -111,7 +111,7 @@ struct ScriptCommandTests {
                 ["run", "a", "-c", "echo $REDLOCK_FENCING_TOKEN"],
                 redis: redis.urls
             )
-            try await eventually("it waits") { try await redis[0].send("ZCARD", "redlock:queue:a") == "1" }
+            try await eventually("it waits") { try await redis.hasWaiter(for: "a") }
             let forced = try await Executable.run(["release", "--force", "--json", "a"], redis: redis.urls)
             #expect(forced.exitCode == 0 && forced.output.contains("\"released\":true"), "\(forced.errors)")
             let next = try await waiter.result()
@@ -146,7 +146,7 @@ struct ScriptCommandTests {
                 ["run", "jobs/b", "--", "true"],
                 redis: redis.urls
             )
-            try await eventually("it waits") { try await redis[0].send("ZCARD", "redlock:queue:jobs/b") == "1" }
+            try await eventually("it waits") { try await redis.hasWaiter(for: "jobs/b") }
             let jobs = try await Executable.run(["list", "jobs/*"], redis: redis.urls)
             let lines = jobs.output.split(separator: "\n")
             #expect(lines.count == 2 && jobs.exitCode == 0)
@@ -231,5 +231,15 @@ struct ScriptCommandTests {
             #expect(outage.event("error")?["code"] as? String == "quorumUnavailable")
             #expect(outage.event("error")?["resource"] as? String == "a")
         }
+    }
+}
+
+extension LocalRedisSet {
+    /// Whether a client has a place in the queue of a lock.
+    ///
+    /// A server that the holder did not reach keeps none: the lock is free there.
+    fileprivate func hasWaiter(for name: String) async throws -> Bool {
+        for server in servers where try await server.send("ZCARD", "redlock:queue:" + name) == "1" { return true }
+        return false
     }
 }

@@ -19,7 +19,8 @@ struct SellerPlan: Codable {
         /// What a buyer asks for, so that the mistake shows.
         func order(from cart: [StockLine]) -> [StockLine] {
             switch self {
-            case .lockAlone, .checkedFirst: cart
+            // One line: what is sold of an order whose next line is sold out is never told, and would hide the mistake.
+            case .lockAlone, .checkedFirst: [cart[0]]
             // Together more than half of what there is.
             case .linesCheckedAlone: [10, 9].map { StockLine(cart[0].sku, $0) }
             // One unit is left in each row, as their number is odd.
