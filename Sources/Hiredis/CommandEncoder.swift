@@ -41,6 +41,8 @@ package struct CommandEncoder: ~Copyable {
     /// The arguments as a server expects them, behind room for their number.
     private var bytes = Scratch()
     private var argumentCount = 0
+    /// Where the blank ends that is filled in for each server; nil if the command has none.
+    private var blankEnd: Int?
 
     /// Creates an encoder without arguments.
     package init() {
@@ -51,6 +53,18 @@ package struct CommandEncoder: ~Copyable {
     package mutating func begin() {
         bytes.removeAll(butFor: CommandEncoder.headerCapacity)
         argumentCount = 0
+        blankEnd = nil
+    }
+
+    /// Notes that the argument that was added last ends with a blank, which differs from server to server.
+    package mutating func markBlank() {
+        blankEnd = bytes.count - 2
+    }
+
+    /// Has `fill` write the blank, which has so many bytes; does nothing if the command has none.
+    package mutating func fillBlank(byteCount: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) {
+        guard let blankEnd else { return }
+        fill(UnsafeMutableRawBufferPointer(rebasing: bytes.all[(blankEnd - byteCount)..<blankEnd]))
     }
 
     /// Adds an argument: the text as UTF-8.
@@ -116,8 +130,9 @@ package struct CommandEncoder: ~Copyable {
     }
 
     /// Notes that an argument of so many bytes follows, and makes room for it and its line end.
+    @inline(__always)
     private mutating func beginArgument(byteCount: Int) {
-        argumentCount += 1
+        argumentCount &+= 1
         bytes.reserve(CommandEncoder.lengthCapacity + byteCount + 2)
         bytes.appendLength(byteCount, behind: UInt8(ascii: "$"))
     }
@@ -152,8 +167,8 @@ extension Int64 {
         // Ten to the power of 19, which is more than any magnitude, is no more than an unsigned number can be.
         var limit: UInt64 = 10
         while magnitude >= limit {
-            limit *= 10
-            count += 1
+            limit &*= 10
+            count &+= 1
         }
         return count
     }
@@ -171,7 +186,7 @@ struct Scratch: ~Copyable {
 
     /// What an idle scratch keeps at most: one huge command must not hold its memory for ever.
     private static let keptCapacity = 64 * 1024
-    private static let lineEnd = (UInt16(UInt8(ascii: "\r")) << 8 | UInt16(UInt8(ascii: "\n"))).bigEndian
+    private static var lineEnd: UInt16 { (UInt16(UInt8(ascii: "\r")) << 8 | UInt16(UInt8(ascii: "\n"))).bigEndian }
     private static let initialCapacity = 512
 
     init() {
@@ -199,29 +214,43 @@ struct Scratch: ~Copyable {
         if byteCount > capacity - count { move(toCapacity: max(count + byteCount, 2 * capacity)) }
     }
 
+    // The room is reserved, so that no count can overflow.
+
+    @inline(__always)
     mutating func append(_ byte: UInt8) {
         start.storeBytes(of: byte, toByteOffset: count, as: UInt8.self)
-        count += 1
+        count &+= 1
     }
 
+    @inline(__always)
     mutating func append(_ bytes: UnsafeRawBufferPointer) {
         guard let first = bytes.baseAddress else { return }
         (start + count).copyMemory(from: first, byteCount: bytes.count)
-        count += bytes.count
+        count &+= bytes.count
     }
 
+    @inline(__always)
     mutating func append(_ text: String) {
+        guard !text.isEmpty else { return }
         let appended: Void? = text.utf8.withContiguousStorageIfAvailable { append(UnsafeRawBufferPointer($0)) }
-        if appended == nil { for byte in text.utf8 { append(byte) } }
+        if appended == nil { append(Array(text.utf8)) }
+    }
+
+    /// For a text that is not stored as UTF-8.
+    @inline(never)
+    private mutating func append(_ bytes: [UInt8]) {
+        bytes.withUnsafeBytes { append($0) }
     }
 
     /// Adds a sign of the protocol, a length and a line end.
+    @inline(__always)
     mutating func appendLength(_ length: Int, behind sign: UInt8) {
         append(sign)
         // Nearly all of them have one digit or two.
         if length < 100 {
-            if length >= 10 { append(UInt8(ascii: "0") + UInt8(length / 10)) }
-            append(UInt8(ascii: "0") + UInt8(length % 10))
+            let short = UInt8(truncatingIfNeeded: length)
+            if short >= 10 { append(UInt8(ascii: "0") &+ short / 10) }
+            append(UInt8(ascii: "0") &+ short % 10)
         } else {
             append(decimal: Int64(length))
         }
@@ -229,22 +258,21 @@ struct Scratch: ~Copyable {
     }
 
     mutating func append(decimal number: Int64) {
-        let end = count + number.decimalByteCount
-        var place = end
-        var rest = number.magnitude
+        let (first, end) = (start + count, count &+ number.decimalByteCount)
+        var (place, rest) = (start + end, number.magnitude)
         repeat {
             place -= 1
-            let digit = UInt8(ascii: "0") + UInt8(truncatingIfNeeded: rest % 10)
-            start.storeBytes(of: digit, toByteOffset: place, as: UInt8.self)
+            place.storeBytes(of: UInt8(ascii: "0") &+ UInt8(truncatingIfNeeded: rest % 10), as: UInt8.self)
             rest /= 10
         } while rest > 0
-        if number < 0 { start.storeBytes(of: UInt8(ascii: "-"), toByteOffset: place - 1, as: UInt8.self) }
+        if number < 0 { first.storeBytes(of: UInt8(ascii: "-"), as: UInt8.self) }
         count = end
     }
 
+    @inline(__always)
     mutating func appendLineEnd() {
         start.storeBytes(of: Scratch.lineEnd, toByteOffset: count, as: UInt16.self)
-        count += 2
+        count &+= 2
     }
 
     /// Writes over bytes that are there.

@@ -41,8 +41,16 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case neverLooksForItself
     /// A waiter counts on a place in a queue that was taken for it to wake it, as the answer about the place came later.
     case lostPlaceCountedOn
-    /// After a holder or a waiter went away, its client does not ask for the tasks that waited behind it.
+    /// After a waiter went away, its client does not ask for the tasks that waited behind it.
     case lineForgotten
+    /// After a holder went away, its client does not ask for the tasks that waited for it.
+    case holderForgetsWaiters
+    /// A client that no longer wants the lock stays in the queues.
+    case placeNotGivenUp
+    /// A client that is woken sleeps on until its timer fires.
+    case wakeUpIgnored
+    /// A message that asks a client to look is forgotten if the client is busy with the nodes.
+    case hintForgotten
 
     // MARK: Kinds of locks
 
@@ -50,10 +58,6 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case sharerCountedTwice
     /// Grants of different slots count together.
     case slotsCountedTogether
-    /// Of several locks, only the first is extended.
-    case onlyFirstOfSeveralExtended
-    /// Of several locks, only the first is released.
-    case onlyFirstOfSeveralReleased
 
     // MARK: Admission
 

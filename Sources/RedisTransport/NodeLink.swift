@@ -80,7 +80,7 @@ package final class NodeLink {
     @exclusivity(unchecked) package private(set) var failure: NodeFailure?
 
     /// Whether commands can be sent now.
-    package var isUsable: Bool { failure == nil }
+    package var isUsable: Bool { if case .none = failure { true } else { false } }
 
     /// The place of the node in the client's list.
     package let node: Int
@@ -97,7 +97,11 @@ package final class NodeLink {
     private let handshake: Handshake
     private let tlsContext: TLSContext?
     private let logger: Logger
-    @exclusivity(unchecked) private var state = State.idle
+    @exclusivity(unchecked) private var state = State.idle {
+        didSet { if case .ready(let connection, _) = state { ready = connection } else { ready = nil } }
+    }
+    /// The connection of the state `ready`, for every command: taking it out of the state takes longer than sending.
+    @exclusivity(unchecked) private var ready: RedisConnection?
     private var attempts = 0
     private var backoff = Backoff(firstNanoseconds: 50_000_000, longestNanoseconds: 2_000_000_000)
 
@@ -145,7 +149,7 @@ package final class NodeLink {
         receiver: any ReplyReceiver,
         inheritsDeadline: Bool = false
     ) {
-        guard case .ready(let connection, _) = state else {
+        guard let connection = ready else {
             receiver.failed(failure ?? NodeFailure(.closed, "not connected"), at: node)
             return
         }
@@ -159,7 +163,7 @@ package final class NodeLink {
 
     /// Writes what was appended since the last flush, in one write.
     package func flush() {
-        if case .ready(let connection, _) = state { connection.flush() }
+        ready?.flush()
     }
 
     // MARK: Connecting

@@ -3,7 +3,12 @@
 extension String {
     /// Whether the text has characters that would tear a line of a log or a terminal apart, or turn it round.
     package var containsControlCharacters: Bool {
-        unicodeScalars.contains(where: \.isControlCharacter)
+        !isPrintableASCII && unicodeScalars.contains(where: \.isControlCharacter)
+    }
+
+    /// As nearly all texts are, and quick to tell.
+    private var isPrintableASCII: Bool {
+        utf8.withContiguousStorageIfAvailable { $0.allSatisfy { (0x20..<0x7F).contains($0) } } ?? false
     }
 
     /// An error text of a server without the arguments of the command, which some errors repeat and which may be secret.
@@ -14,8 +19,7 @@ extension String {
 
     /// The text with control characters replaced, at most `limit` Unicode scalars of it.
     package func printable(limit: Int = 200) -> String {
-        // Nearly always.
-        if utf8.count <= limit, utf8.allSatisfy({ (0x20..<0x7F).contains($0) }) { return self }
+        if utf8.count <= limit, isPrintableASCII { return self }
         var scalars = UnicodeScalarView()
         for scalar in unicodeScalars.prefix(limit) { scalars.append(scalar.isControlCharacter ? "?" : scalar) }
         return String(scalars)

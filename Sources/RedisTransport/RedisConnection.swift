@@ -31,6 +31,13 @@ final class RedisConnection: ChannelInboundHandler {
         let timeout: TimeAmount
         let deadline: NIODeadline
         var replyCount = 1
+
+        /// Counts one more reply, if it is one of these.
+        mutating func add(_ receiver: any ReplyReceiver, _ deadline: NIODeadline) -> Bool {
+            guard self.deadline == deadline, self.receiver === receiver else { return false }
+            replyCount += 1
+            return true
+        }
     }
 
     private enum State {
@@ -46,9 +53,12 @@ final class RedisConnection: ChannelInboundHandler {
     /// Not weak, as that makes every use of the link slower; given up at the end.
     private var link: NodeLink?
     private weak var messageReceiver: (any MessageReceiver)?
+    private let carriesMessages: Bool
     private let reader: ReplyReader
     @exclusivity(unchecked) private var replies: [RESPValue] = []
     @exclusivity(unchecked) private var awaited = Deque<Awaited>()
+    /// How many replies that is.
+    @exclusivity(unchecked) private var awaitedCount = 0
     @exclusivity(unchecked) private var outgoing: ByteBuffer
     @exclusivity(unchecked) private var context: ChannelHandlerContext?
     @exclusivity(unchecked) private var deadlineTimer: Scheduled<Void>?
@@ -71,6 +81,7 @@ final class RedisConnection: ChannelInboundHandler {
         self.node = node
         self.link = link
         self.messageReceiver = messageReceiver
+        self.carriesMessages = messageReceiver != nil
         self.reader = ReplyReader(limits: replyLimits)
         self.outgoing = allocator.buffer(capacity: 4096)
     }
@@ -93,26 +104,20 @@ final class RedisConnection: ChannelInboundHandler {
             return
         }
         outgoing.writeBytes(command)
-        guard let replyTimeout else {
-            return expect(Awaited(receiver: receiver, timeout: .zero, deadline: .distantFuture))
-        }
+        awaitedCount += 1
+        guard let replyTimeout else { return expect(from: receiver, timeout: .zero, deadline: .distantFuture) }
         let inherited = inheritsDeadline ? deadlineAtHand : nil
         let deadline = inherited ?? deadlineOfWrite ?? .now() + replyTimeout
         if inherited == nil { deadlineOfWrite = deadline }
-        expect(Awaited(receiver: receiver, timeout: replyTimeout, deadline: deadline))
+        expect(from: receiver, timeout: replyTimeout, deadline: deadline)
         // It may be due before what stands in front of it.
         if inherited != nil { deadlineTimer?.cancel() }
         if deadlineTimer == nil || inherited != nil { scheduleDeadlineTimer() }
     }
 
-    private func expect(_ reply: Awaited) {
-        if let last = awaited.indices.last, awaited[last].receiver === reply.receiver,
-            awaited[last].deadline == reply.deadline
-        {
-            awaited[last].replyCount += 1
-        } else {
-            awaited.append(reply)
-        }
+    private func expect(from receiver: any ReplyReceiver, timeout: TimeAmount, deadline: NIODeadline) {
+        if !awaited.isEmpty, awaited[awaited.count - 1].add(receiver, deadline) { return }
+        awaited.append(Awaited(receiver: receiver, timeout: timeout, deadline: deadline))
     }
 
     /// Writes what was appended, in one write.
@@ -173,6 +178,7 @@ final class RedisConnection: ChannelInboundHandler {
     private func failAwaited(_ failure: NodeFailure) {
         let inDoubt = awaited
         awaited.removeAll()
+        awaitedCount = 0
         for replies in inDoubt {
             for _ in 0..<replies.replyCount { replies.receiver.failed(failure, at: node) }
         }
@@ -196,23 +202,23 @@ final class RedisConnection: ChannelInboundHandler {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard state == .open else { return }
         do {
-            let buffer = unwrapInboundIn(data)
-            guard !isTLSAlert(buffer) else {
-                end(NodeFailure(.tls, "the server speaks TLS on this port; write rediss:// for redis://"))
-                return
+            let isTLS = try unwrapInboundIn(data).withUnsafeReadableBytes { bytes throws(ReplyError) in
+                if Self.isTLSAlert(bytes) { return true }
+                try reader.read(bytes, into: &replies)
+                return false
             }
-            try buffer.withUnsafeReadableBytes { bytes throws(ReplyError) in try reader.feed(bytes) }
-            while let reply = try reader.next() { replies.append(reply) }
+            if isTLS {
+                return end(NodeFailure(.tls, "the server speaks TLS on this port; write rediss:// for redis://"))
+            }
         } catch {
-            end(NodeFailure(.protocolViolation, "not a Redis server, or a broken one: \(error)"))
-            return
+            return end(NodeFailure(.protocolViolation, "not a Redis server, or a broken one: \(error)"))
         }
         deliver()
     }
 
     /// Whether a server that wanted TLS says that it got something else: two bytes that begin no reply of Redis.
-    private func isTLSAlert(_ buffer: ByteBuffer) -> Bool {
-        buffer.readableBytesView.starts(with: [0x15, 0x03])
+    private static func isTLSAlert(_ bytes: UnsafeRawBufferPointer) -> Bool {
+        bytes.count >= 2 && bytes[0] == 0x15 && bytes[1] == 0x03
     }
 
     /// Hands out the replies of one read, or none of them if there are more than were asked for: then it is unknown
@@ -220,9 +226,9 @@ final class RedisConnection: ChannelInboundHandler {
     ///
     /// Messages answer no command and do not count.
     private func deliver() {
-        let messageReceiver = self.messageReceiver
+        let messageReceiver = carriesMessages ? self.messageReceiver : nil
         let messageCount = messageReceiver == nil ? 0 : replies.count { PublishedMessage($0) != nil }
-        guard replies.count - messageCount <= awaited.reduce(0, { $0 + $1.replyCount }) else {
+        guard replies.count - messageCount <= awaitedCount else {
             replies.removeAll()
             end(NodeFailure(.protocolViolation, "the server sent more replies than were asked for"))
             return
@@ -237,12 +243,13 @@ final class RedisConnection: ChannelInboundHandler {
             receiverOfNextReply()?.received(reply, from: node)
         }
         deadlineAtHand = nil
-        replies.removeAll(keepingCapacity: true)
+        while replies.popLast() != nil {}
     }
 
     private func receiverOfNextReply() -> (any ReplyReceiver)? {
         guard let first = awaited.first else { return nil }
         deadlineAtHand = first.deadline
+        awaitedCount -= 1
         if first.replyCount > 1 { awaited[0].replyCount -= 1 } else { awaited.removeFirst() }
         return first.receiver
     }

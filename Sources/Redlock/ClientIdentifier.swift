@@ -45,5 +45,5 @@ public struct ClientIdentifier: Hashable, Sendable, Codable, CustomStringConvert
 
 extension RedlockClient {
     /// What other clients know this one by.
-    public var identifier: ClientIdentifier { engine.identifier }
+    public var identifier: ClientIdentifier { engine.context.identifier }
 }

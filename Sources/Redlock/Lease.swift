@@ -46,7 +46,7 @@ public final class Lease<Fencing: LeaseFencing>: LeaseOfAnyKind {
     deinit {
         let held = self.held
         guard held.terms.renewal == .automatic, !held.state.withLock({ $0.isReleased }) else { return }
-        held.engine.submit { engine in engine.keeper.stopRenewing(held) }
+        held.context.inbox.submit { held.keeper.stopRenewing(held) }
     }
 
     /// The name of what is locked.
@@ -55,10 +55,10 @@ public final class Lease<Fencing: LeaseFencing>: LeaseOfAnyKind {
     public var resource: String { held.resource }
 
     /// The number of the slot, from 0; nil for a lock.
-    public var slot: Int? { held.claim.slot }
+    public var slot: Int? { held.lock.slotNumber }
 
     /// The names of all that is locked, sorted by their bytes.
-    public var resources: [String] { held.claim.names.map(\.text) }
+    public var resources: [String] { held.lock.names.map(\.text) }
 
     /// What the key holds in Redis; a secret.
     ///
@@ -72,7 +72,7 @@ public final class Lease<Fencing: LeaseFencing>: LeaseOfAnyKind {
         }
         // A process that has the token may end the lease without this client: the waiters of this client ask the nodes.
         let held = self.held
-        held.engine.submit { $0.vacate(held) }
+        held.context.inbox.submit { held.observer.leaseEnded(held) }
         return held.ownerToken
     }
 
@@ -81,7 +81,7 @@ public final class Lease<Fencing: LeaseFencing>: LeaseOfAnyKind {
 
     /// Until when the holder may count on the lease, as far as is known now; an extension moves it.
     public var validUntil: ContinuousClock.Instant {
-        held.engine.surroundings.clockInstant(of: held.validUntil)
+        held.context.surroundings.clockInstant(of: held.validUntil)
     }
 
     /// How long the holder may still count on the lease; zero when it ended.
@@ -117,7 +117,7 @@ public final class Lease<Fencing: LeaseFencing>: LeaseOfAnyKind {
     public func ended() async -> Bool {
         let held = self.held
         await withCheckedContinuation { continuation in
-            held.engine.submit { _ in
+            held.context.inbox.submit {
                 if held.isKept {
                     held.endHandlers.append { continuation.resume() }
                 } else {
@@ -139,20 +139,20 @@ public final class Lease<Fencing: LeaseFencing>: LeaseOfAnyKind {
     public func extend(ttl: Duration? = nil) async throws {
         let timing: LeaseTiming
         if let ttl {
-            timing = try LeaseTerms.timing(ttl: ttl, configuration: held.engine.configuration)
+            timing = try LeaseTerms.timing(ttl: ttl, configuration: held.context.configuration)
         } else {
             timing = held.terms.timing
         }
         let held = self.held
         try await withCheckedThrowingContinuation { (continuation: CheckedContinuation<Void, any Error>) in
-            held.engine.submit { engine in
-                engine.keeper.extend(held, timing: timing) { decision, problems in
+            held.context.inbox.submit {
+                held.keeper.extend(held, timing: timing) { decision, problems in
                     switch decision {
                     case .extended: continuation.resume()
                     case .lost, .tooLate: continuation.resume(throwing: held.lossError())
                     case .inconclusive:
                         let message = "too few nodes answered to extend \"\(held.resource)\""
-                        let nodes = engine.report(problems)
+                        let nodes = held.context.report(problems)
                         continuation.resume(
                             throwing: RedlockError(.quorumUnavailable, resource: held.resource, message, nodes: nodes)
                         )
@@ -170,7 +170,7 @@ public final class Lease<Fencing: LeaseFencing>: LeaseOfAnyKind {
     /// short when the task is cancelled.
     public func release() async {
         await held.release()
-        held.engine.wakeLoop()
+        held.context.inbox.wakeLoop()
     }
 
     /// What came of the release, once a quorum of nodes has answered or no more answers can come; nil before that, and of a
@@ -214,10 +214,10 @@ public final class Lease<Fencing: LeaseFencing>: LeaseOfAnyKind {
     public func detach() async {
         let held = self.held
         await withCheckedContinuation { continuation in
-            held.engine.submit { engine in
-                engine.detach(held)
+            held.context.inbox.submit {
+                held.keeper.detach(held)
                 continuation.resume()
-                engine.callIdleWaiters()
+                held.keeper.callIdleWaiters()
             }
         }
     }

@@ -19,7 +19,7 @@ struct LeaseTerms: Sendable {
     /// Who waits in order with a higher one has the lock first.
     let priority: Int
     /// How many of the last grants the nodes keep a record of.
-    let recordCount: Int
+    let recordedGrantCount: Int
     /// How long the nodes keep a counter that is not raised.
     let counterLifeMilliseconds: Int64
 
@@ -33,7 +33,10 @@ struct LeaseTerms: Sendable {
             throw RedlockError(.invalidArgument, "the maximum hold must be longer than 0")
         }
         try Self.validateMinimumHold(of: options, configuration: configuration)
-        try Self.validate(counterLife: options.counterLife, configuration: configuration)
+        counterLifeMilliseconds = options.counterLife.milliseconds
+        if counterLifeMilliseconds != TokenCounter.lifeMilliseconds {
+            try Self.validate(counterLife: options.counterLife, configuration: configuration)
+        }
         let margin = options.cancellationMargin?.nanoseconds
         if let margin, margin < 0 || margin > timing.ttlNanoseconds / 2 {
             throw RedlockError(.invalidArgument, "the cancellation margin must lie between 0 and half the TTL")
@@ -43,8 +46,8 @@ struct LeaseTerms: Sendable {
         guard Self.priorities.contains(options.priority) else {
             throw RedlockError(.invalidArgument, "the priority must lie between -100 and 100")
         }
-        guard (0...Self.mostRecords).contains(options.recordedGrants) else {
-            throw RedlockError(.invalidArgument, "records of 0 to \(Self.mostRecords) grants can be kept")
+        guard (0...Self.mostRecordedGrants).contains(options.recordedGrants) else {
+            throw RedlockError(.invalidArgument, "records of 0 to \(Self.mostRecordedGrants) grants can be kept")
         }
         maximumHoldNanoseconds = options.maximumHold?.nanoseconds
         minimumHoldNanoseconds = options.minimumHold?.nanoseconds
@@ -54,8 +57,7 @@ struct LeaseTerms: Sendable {
         // Others may not have the lock before the minimum hold is over, and the tasks of this client are no exception.
         allowsHandOver = options.allowsHandOver && options.minimumHold == nil
         priority = options.priority
-        recordCount = options.recordedGrants
-        counterLifeMilliseconds = options.counterLife.milliseconds
+        recordedGrantCount = options.recordedGrants
         label = options.label ?? configuration.label
         note = options.note
     }
@@ -88,7 +90,7 @@ struct LeaseTerms: Sendable {
         counterLife: Duration,
         configuration: RedlockConfiguration
     ) throws(RedlockError) {
-        let longest = NodeCommand.counterLifeMilliseconds
+        let longest = TokenCounter.lifeMilliseconds
         let shortest = shortestCounterLife(configuration)
         guard (shortest...longest).contains(counterLife.milliseconds) else {
             throw RedlockError(
@@ -105,7 +107,7 @@ struct LeaseTerms: Sendable {
             maximumTTLMilliseconds: configuration.maximumTTL.milliseconds,
             drift: configuration.drift.lockCore
         )
-        return min(quarantine + 60_000, NodeCommand.counterLifeMilliseconds)
+        return min(quarantine + 60_000, TokenCounter.lifeMilliseconds)
     }
 
     /// Until when a lock stays at least that is granted now; nil without a minimum hold.
@@ -115,12 +117,12 @@ struct LeaseTerms: Sendable {
 
     private static let priorities = -100...100
     /// So many fit into one reply.
-    static let mostRecords = 32
+    static let mostRecordedGrants = 32
 
     /// Whether a lock that was asked for under one serves the other as well: it lives as long and tells people the same.
     func areAlike(_ other: LeaseTerms) -> Bool {
         timing == other.timing && label == other.label && note == other.note && allowsHandOver == other.allowsHandOver
-            && recordCount == other.recordCount
+            && recordedGrantCount == other.recordedGrantCount
     }
 
     private static func validate(note: String) throws(RedlockError) {
@@ -142,14 +144,15 @@ struct LeaseTerms: Sendable {
                 "the TTL (\(ttl)) is longer than the maximum TTL of this client (\(configuration.maximumTTL))"
             )
         }
-        guard ttl >= configuration.nodeTimeout * 10 else {
+        let nanoseconds = ttl.nanoseconds
+        guard nanoseconds / 10 >= configuration.nodeTimeout.nanoseconds else {
             throw RedlockError(
                 .invalidArgument,
                 "the TTL (\(ttl)) is shorter than ten times the node timeout (\(configuration.nodeTimeout)): "
                     + "one slow node would use it up"
             )
         }
-        let milliseconds = (ttl.nanoseconds + 999_999) / 1_000_000
+        let milliseconds = (nanoseconds + 999_999) / 1_000_000
         return LeaseTiming(ttlMilliseconds: milliseconds, drift: configuration.drift.lockCore)
     }
 }
@@ -157,9 +160,11 @@ struct LeaseTerms: Sendable {
 extension LockClient {
     /// Throws unless locks of this client can have the TTL: for use cases whose first lock comes much later.
     package func validate(ttl: Duration) throws(RedlockError) {
-        _ = try LeaseTerms.timing(ttl: ttl, configuration: engine.configuration)
+        _ = try LeaseTerms.timing(ttl: ttl, configuration: engine.context.configuration)
     }
 
     /// The least that `LockOptions.counterLife` may be for this client.
-    package var shortestCounterLife: Duration { .milliseconds(LeaseTerms.shortestCounterLife(engine.configuration)) }
+    package var shortestCounterLife: Duration {
+        .milliseconds(LeaseTerms.shortestCounterLife(engine.context.configuration))
+    }
 }

@@ -9,21 +9,22 @@ extension LockClient {
     /// - Throws: `RedlockError` with `notHeld` if the token does not hold the lock on a quorum of nodes, and
     ///   `quorumUnavailable` if too few answered.
     public func extend(_ resource: String, ownerToken: OwnerToken, ttl: Duration) async throws -> Duration {
-        try ResourceName.validate(resource)
-        return try await extend(.exclusive(ResourceName(resource)), ownerToken: ownerToken, ttl: ttl)
+        try await extend(.exclusive(named: resource), ownerToken: ownerToken, ttl: ttl)
     }
 
-    func extend(_ claim: Claim, ownerToken: OwnerToken, ttl: Duration) async throws -> Duration {
-        let resource = claim.resource
-        let timing = try LeaseTerms.timing(ttl: ttl, configuration: engine.configuration)
+    func extend(_ lock: LockKind, ownerToken: OwnerToken, ttl: Duration) async throws -> Duration {
+        let resource = lock.resource
+        let timing = try LeaseTerms.timing(ttl: ttl, configuration: engine.context.configuration)
         engine.submit { $0.admission.votesAreWanted() }
         try await engine.waitUntilConnected()
         return try await withCheckedThrowingContinuation { continuation in
             engine.submit { engine in
-                engine.extend(claim, ownerToken: ownerToken, timing: timing) { decision, outcomes in
+                ExtendExchange(of: lock, ownerToken: ownerToken, timing: timing, nodes: engine.nodes) {
+                    decision,
+                    outcomes in
                     switch decision {
                     case .extended(let validUntil):
-                        let remaining = engine.surroundings.now.nanoseconds(until: validUntil)
+                        let remaining = engine.context.now.nanoseconds(until: validUntil)
                         continuation.resume(returning: .nanoseconds(remaining))
                     case .lost:
                         let message = "\"\(resource)\" is not held under this owner token"
@@ -32,15 +33,15 @@ extension LockClient {
                                 .notHeld,
                                 resource: resource,
                                 message,
-                                nodes: engine.report(outcomes)
+                                nodes: engine.context.report(outcomes)
                             )
                         )
                     case .inconclusive, .tooLate:
                         continuation.resume(
-                            throwing: RedlockError.noQuorum(resource, "extend", engine.report(outcomes))
+                            throwing: RedlockError.noQuorum(resource, "extend", engine.context.report(outcomes))
                         )
                     }
-                }
+                }.send()
             }
         }
     }
@@ -50,27 +51,27 @@ extension LockClient {
     /// - Returns: whether a quorum of nodes still held it.
     /// - Throws: `RedlockError` with `quorumUnavailable` if too few nodes answered.
     public func release(_ resource: String, ownerToken: OwnerToken) async throws -> Bool {
-        try ResourceName.validate(resource)
-        return try await release(.exclusive(ResourceName(resource)), ownerToken: ownerToken)
+        try await release(.exclusive(named: resource), ownerToken: ownerToken)
     }
 
-    func release(_ claim: Claim, ownerToken: OwnerToken) async throws -> Bool {
-        let resource = claim.resource
+    func release(_ lock: LockKind, ownerToken: OwnerToken) async throws -> Bool {
+        let resource = lock.resource
         // The TTL that the lock was acquired with is unknown; no key outlives the longest one.
-        let timing = try LeaseTerms.timing(ttl: engine.configuration.maximumTTL, configuration: engine.configuration)
+        let timing = try LeaseTerms.timing(
+            ttl: engine.context.configuration.maximumTTL,
+            configuration: engine.context.configuration
+        )
         try await engine.waitUntilConnected()
         return try await withCheckedThrowingContinuation { continuation in
             engine.submit { engine in
-                engine.release(claim, ownerToken: ownerToken, timing: timing, from: engine.allNodes) {
-                    decision,
-                    outcomes,
-                    _ in
-                    engine.vacateIfHeld(claim, under: ownerToken)
-                    switch decision {
+                let order = ReleaseOrder(lock: lock, ownerToken: ownerToken, timing: timing)
+                engine.releaser.release(order, from: engine.context.allNodes) { result in
+                    engine.waitingRoom.released(lock, under: ownerToken)
+                    switch result.decision {
                     case .released(let wasHeld):
                         continuation.resume(returning: wasHeld)
                     case .incomplete:
-                        let nodes = engine.report(outcomes)
+                        let nodes = engine.context.report(result.outcomes)
                         continuation.resume(throwing: RedlockError.noQuorum(resource, "release", nodes))
                     }
                 }
@@ -83,16 +84,15 @@ extension LockClient {
     /// - Throws: `RedlockError` with `invalidArgument` for a name that cannot be used. Nodes that do not answer are
     ///   part of the status.
     public func inspect(_ resource: String) async throws -> LockStatus {
-        try ResourceName.validate(resource)
-        return try await inspect(ResourceName(resource))
+        try await inspect(.exclusive(named: resource))
     }
 
-    func inspect(_ name: ResourceName) async throws -> LockStatus {
+    func inspect(_ lock: LockKind) async throws -> LockStatus {
         try await engine.waitUntilConnected()
         return await withCheckedContinuation { continuation in
             engine.submit { engine in
                 // Every node ends by its own deadline; this one is only a net below them.
-                engine.read(name, within: engine.nodeTimeoutNanoseconds * 2) { status in
+                engine.nodes.read(lock, within: engine.context.nodeTimeoutNanoseconds * 2) { status in
                     continuation.resume(returning: status)
                 }
             }

@@ -27,29 +27,29 @@ extension LockClient {
         isolation: isolated (any Actor)? = #isolation,
         _ body: (Lease<Fencing>) async throws -> Result
     ) async throws -> Result {
-        try await withLock(Claim.one(resource), options: options, body)
+        try await withLock(LockKind.exclusive(named: resource), options: options, body)
     }
 
-    /// The same for whatever is claimed.
+    /// The same for any kind of lock.
     func withLock<Kind, Result>(
-        _ claim: Claim,
+        _ lock: LockKind,
         options: LockOptions,
         isolation: isolated (any Actor)? = #isolation,
         _ body: (Lease<Kind>) async throws -> Result
     ) async throws -> Result {
-        if options.isReentrant, let lease = leaseOfTask(for: claim, Lease<Kind>.self) {
+        if options.isReentrant, let lease = leaseOfTask(for: lock, Lease<Kind>.self) {
             let outcome: Swift.Result<Result, any Error>
             do { outcome = .success(try await body(lease)) } catch { outcome = .failure(error) }
             if lease.held.isLost { throw lease.held.lossError() }
             return try outcome.get()
         }
-        let operation = try core.operation(claim, options, .automatic)
+        let operation = try core.operation(lock, options, .automatic)
         let canceller = BodyCanceller()
         operation.canceller = canceller
         // Even without a tracer, a span takes a tenth of the time of a lock nearby.
         if InstrumentationSystem.tracer is NoOpTracer { return try await runInChild(body, operation, canceller).get() }
         return try await withSpan("redlock.withLock") { span in
-            span.attributes["redlock.resource"] = claim.resource
+            span.attributes["redlock.resource"] = lock.resource
             return try await runInChild(body, operation, canceller).get()
         }
     }
@@ -70,7 +70,7 @@ extension LockClient {
             async let outcome = scope.run()
             let value = await outcome.value
             // If the child has handed the lock over, the next one is on its way by now.
-            core.engine.wakeLoop()
+            core.engine.context.inbox.wakeLoop()
             return value
         }
     }

@@ -57,13 +57,13 @@ extension LockClient {
     public var configurationWarnings: [String] { core.configurationWarnings }
 
     /// What happens to the locks and the nodes of this client, from the moment of listening.
-    public var events: EventSequence<RedlockEvent> { EventSequence(engine.events) }
+    public var events: EventSequence<RedlockEvent> { EventSequence(engine.context.reporter.events) }
 
     /// What use cases on this client need besides it: real, or simulated as the client is.
     package var runtime: Runtime { core.runtime }
 
     /// What stands in the owner tokens of this client for people to read, where a call says nothing else.
-    package var label: String { engine.configuration.label }
+    package var label: String { engine.context.configuration.label }
 
     var engine: LockEngine { core.engine }
 }
@@ -130,7 +130,7 @@ public final class LockClientCore: Sendable {
             taskExecutor: EventLoopTaskExecutor(eventLoop),
             logger: logger
         )
-        try surroundings.makeLinks(delegate: engine)
+        try surroundings.makeLinks(delegate: linkDelegate, listener: listener)
         connect()
     }
 
@@ -149,21 +149,25 @@ public final class LockClientCore: Sendable {
         configurationWarnings = RedlockConfiguration.warnings(nodeCount: nodeNames.count)
         for warning in configurationWarnings { logger.warning("\(warning)") }
         engine = LockEngine(
-            profile: profile,
-            quorum: configuration.quorum(nodeCount: nodeNames.count),
-            configuration: configuration,
-            nodeNames: nodeNames,
-            surroundings: surroundings,
-            logger: logger
+            context: EngineContext(
+                profile: profile,
+                configuration: configuration,
+                nodeNames: nodeNames,
+                surroundings: surroundings,
+                logger: logger
+            )
         )
     }
 
     /// Who is to be told about the nodes.
-    package var delegate: any NodeLinkDelegate & SubscriptionLinkDelegate { engine }
+    package var linkDelegate: any NodeLinkDelegate { engine }
+
+    /// Who is to be told their messages.
+    package var listener: any SubscriptionLinkDelegate { engine.waitingRoom.wakeUps }
 
     /// Begins to connect to the nodes.
     package func connect() {
-        engine.submit { $0.surroundings.connect() }
+        engine.submit { $0.context.surroundings.connect() }
     }
 
     deinit {
@@ -190,7 +194,7 @@ extension LockClient {
         options: LockOptions = LockOptions(),
         renewal: Renewal = .manual
     ) async throws -> Lease<Fencing> {
-        try await core.acquire(core.operation(.one(resource), options, renewal))
+        try await core.acquire(core.operation(.exclusive(named: resource), options, renewal))
     }
 
     /// Acquires the lock if it is free, without waiting for a holder; see ``WaitPolicy/never``.
@@ -203,44 +207,43 @@ extension LockClient {
         options: LockOptions = LockOptions(),
         renewal: Renewal = .manual
     ) async throws -> Lease<Fencing>? {
-        try await core.tryAcquire(core.operation(.one(resource), options, renewal, waits: false))
+        try await core.tryAcquire(core.operation(.exclusive(named: resource), options, renewal, waits: false))
     }
 }
 
 extension LockClientCore {
     /// What a call to acquire is to do, if its arguments can be used.
     ///
-    /// Everything large is worked out here, claim included, and not where the call waits: an async function keeps the
+    /// Everything large is worked out here, the kind of lock included, and not where the call waits: an async function keeps the
     /// room for all that it ever works with.
     ///
     /// - Parameter waits: whether to wait as the options say, and to tell who holds the lock if that was in vain.
     @inline(never)
     func operation(
-        _ claim: @autoclosure () throws -> Claim,
+        _ lock: @autoclosure () throws -> LockKind,
         _ options: LockOptions,
         _ renewal: Renewal,
         waits: Bool = true
     ) throws -> AcquireOperation {
-        let claim = try claim()
+        let lock = try lock()
         let wait = waits ? options.wait : .never
-        if wait != .never { try refuseIfHeldByTask(claim) }
-        if options.isFair { try claim.refuseUnlessFair(in: engine.profile) }
-        if options.recordedGrants > 0 { try claim.refuseUnlessRecorded(in: engine.profile) }
-        let terms = try LeaseTerms(options, renewal: renewal, configuration: engine.configuration)
-        return AcquireOperation(claim, terms: terms, wait: wait, namesHolder: waits, engine: engine)
+        if wait != .never { try refuseIfHeldByTask(lock) }
+        try lock.validate(options, in: engine.context.profile)
+        let terms = try LeaseTerms(options, renewal: renewal, configuration: engine.context.configuration)
+        return AcquireOperation(lock, terms: terms, wait: wait, namesHolder: waits)
     }
 
     /// Waits for the lease, as a part of its caller: each async function has a frame for as long as it waits.
     @inline(__always)
-    func acquire<Kind>(_ operation: AcquireOperation) async throws -> Lease<Kind> {
+    nonisolated(nonsending) func acquire<Kind>(_ operation: AcquireOperation) async throws -> Lease<Kind> {
         let held = try await withTaskCancellationHandler {
             // Unsafe only in name: the engine completes every operation exactly once, and this is the hot path.
             try await withUnsafeThrowingContinuation { continuation in
                 operation.completion = continuation
-                operation.engine.submit { $0.begin(operation) }
+                engine.context.inbox.submit { [engine] in engine.begin(operation) }
             }
         } onCancel: {
-            operation.engine.submit { $0.cancel(operation) }
+            engine.submit { $0.waitingRoom.cancel(operation) }
         }
         return Lease(held, of: self)
     }

@@ -29,8 +29,8 @@ extension LockMode where Self == SharedMode {
 }
 
 extension LockMode {
-    static func claim(_ resource: String) throws(RedlockError) -> Claim {
-        Self.self == SharedMode.self ? try .shared(resource) : try .one(resource)
+    static func lock(named resource: String) throws(RedlockError) -> LockKind {
+        Self.self == SharedMode.self ? try .shared(named: resource) : try .exclusive(named: resource)
     }
 }
 
@@ -57,7 +57,7 @@ extension RedlockClient {
         isolation: isolated (any Actor)? = #isolation,
         _ body: (Lease<Mode.Fencing>) async throws -> Result
     ) async throws -> Result {
-        try await withLock(Mode.claim(resource), options: options, body)
+        try await withLock(Mode.lock(named: resource), options: options, body)
     }
 
     /// Acquires the lock, alone or together with others, waiting for it as the options say.
@@ -75,7 +75,7 @@ extension RedlockClient {
         options: LockOptions = LockOptions(),
         renewal: Renewal = .manual
     ) async throws -> Lease<Mode.Fencing> {
-        try await core.acquire(core.operation(Mode.claim(resource), options, renewal))
+        try await core.acquire(core.operation(Mode.lock(named: resource), options, renewal))
     }
 
     /// Acquires the lock if it can be had now, alone or together with others.
@@ -88,7 +88,7 @@ extension RedlockClient {
         options: LockOptions = LockOptions(),
         renewal: Renewal = .manual
     ) async throws -> Lease<Mode.Fencing>? {
-        try await core.tryAcquire(core.operation(Mode.claim(resource), options, renewal, waits: false))
+        try await core.tryAcquire(core.operation(Mode.lock(named: resource), options, renewal, waits: false))
     }
 
     /// Extends a lock that is held under the owner token in the given mode; see `extend(_:ownerToken:ttl:)`.
@@ -98,11 +98,11 @@ extension RedlockClient {
         ownerToken: OwnerToken,
         ttl: Duration
     ) async throws -> Duration {
-        try await extend(Mode.claim(resource), ownerToken: ownerToken, ttl: ttl)
+        try await extend(Mode.lock(named: resource), ownerToken: ownerToken, ttl: ttl)
     }
 
     /// Releases a lock that is held under the owner token in the given mode; see `release(_:ownerToken:)`.
     public func release<Mode: LockMode>(_ resource: String, mode: Mode, ownerToken: OwnerToken) async throws -> Bool {
-        try await release(Mode.claim(resource), ownerToken: ownerToken)
+        try await release(Mode.lock(named: resource), ownerToken: ownerToken)
     }
 }

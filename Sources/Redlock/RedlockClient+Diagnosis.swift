@@ -13,6 +13,6 @@ extension RedlockClient {
     public func diagnose() async throws -> Diagnosis {
         try await engine.waitUntilConnected()
         await engine.waitForStragglers()
-        return await Examination(engine: engine).diagnosis()
+        return await NodeDiagnoser(engine: engine).diagnosis()
     }
 }

@@ -106,27 +106,28 @@ extension RedlockClient {
     /// - Returns: the highest token that the nodes have granted or must not grant any more.
     /// - Throws: `RedlockError` with `quorumUnavailable` if too few nodes answered.
     public func raiseFence(of resource: String, toAtLeast token: FencingToken) async throws -> FencingToken {
-        try ResourceName.validate(resource)
-        return try await raiseFence(of: ResourceName(resource), toAtLeast: token)
+        try await raiseFence(of: .exclusive(named: resource), toAtLeast: token)
     }
 
-    func raiseFence(of name: ResourceName, toAtLeast token: FencingToken) async throws -> FencingToken {
+    func raiseFence(of lock: LockKind, toAtLeast token: FencingToken) async throws -> FencingToken {
         guard (1...FencingToken.highest).contains(token.rawValue) else {
             throw RedlockError(.invalidArgument, "a fencing token lies between 1 and \(FencingToken.highest)")
         }
         engine.submit { $0.admission.votesAreWanted() }
         try await engine.waitUntilConnected()
         let (voting, life) = await engine.onLoop { engine in
-            engine.closeBlocks(of: name)
-            return (engine.votingNodes, engine.lifeMilliseconds(ofCounterAt: token.rawValue))
+            engine.waitingRoom.discardReservedTokens(of: lock)
+            return (engine.admission.votingNodes, engine.nodes.counterLifeMilliseconds(raisedTo: token.rawValue))
         }
         let engine = self.engine
         let command = NodeCommand.raiseByHand(
-            fence: engine.profile.keys(of: name).fence,
-            atLeast: token.rawValue,
-            lifeMilliseconds: life
+            RaiseByHand(
+                keys: engine.context.profile.keys(of: lock),
+                atLeast: token.rawValue,
+                counterLifeMilliseconds: life
+            )
         )
-        var problems = await engine.onLoop { $0.problems(ofNodesOutside: voting) }
+        var problems = await engine.onLoop { $0.nodes.problems(ofNodesOutside: voting) }
         var counters: [Int64] = []
         for node in voting {
             switch await engine.ask(node, [command]) {
@@ -139,13 +140,13 @@ extension RedlockClient {
             case .failure(let failure): problems[node] = failure.message
             }
         }
-        guard counters.count >= engine.quorum.votesNeeded, let highest = counters.max() else {
-            let report = engine.report(problems, otherwise: "raised")
-            let message = "too few nodes raised the fence of \"\(name.text)\""
-            throw RedlockError(.quorumUnavailable, resource: name.text, message, nodes: report)
+        guard counters.count >= engine.context.quorum.votesNeeded, let highest = counters.max() else {
+            let report = engine.context.report(problems, otherwise: "raised")
+            let message = "too few nodes raised the fence of \"\(lock.resource)\""
+            throw RedlockError(.quorumUnavailable, resource: lock.resource, message, nodes: report)
         }
         // Once more, as an attempt may have been under way, which the nodes answered before.
-        await engine.onLoop { $0.closeBlocks(of: name) }
+        await engine.onLoop { $0.waitingRoom.discardReservedTokens(of: lock) }
         return FencingToken(rawValue: highest)
     }
 }

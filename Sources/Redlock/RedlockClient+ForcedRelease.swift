@@ -23,10 +23,10 @@ extension RedlockClient {
     ///   raise the fence, in which case nothing was released, or a node did not delete what it has in place of the lock.
     public func releaseByForce(_ status: LockStatus) async throws -> Bool {
         guard status.isQuorumReachable else { throw RedlockError.noQuorum(status.resource, "release", status.reports) }
-        if let last = status.lastFencingToken { _ = try await raiseFence(of: status.name, toAtLeast: last) }
+        if let last = status.lastFencingToken { _ = try await raiseFence(of: status.lock, toAtLeast: last) }
         var wasHeld = try await removeForeignKeys(of: status)
         for ownerToken in status.ownerTokens {
-            if try await release(status.claim, ownerToken: ownerToken) { wasHeld = true }
+            if try await release(status.lock, ownerToken: ownerToken) { wasHeld = true }
         }
         // A picture tells of some of many who share, so that a full one is followed by another.
         var sharers = Set(status.sharerTokens)
@@ -37,7 +37,7 @@ extension RedlockClient {
             }
             released.formUnion(sharers)
             guard status.sharerTokens.count >= LockStatus.mostSharers else { break }
-            sharers = Set(try await inspect(status.name).sharerTokens).subtracting(released)
+            sharers = Set(try await inspect(status.lock).sharerTokens).subtracting(released)
         }
         return wasHeld
     }
@@ -45,7 +45,7 @@ extension RedlockClient {
     /// Deletes what is no lock where it was seen; tells whether a quorum had such.
     private func removeForeignKeys(of status: LockStatus) async throws -> Bool {
         let nodes = status.nodes.indices.filter { status.nodes[$0].state == .notALock }
-        let command = NodeCommand.removeForeign(engine.profile.keys(of: status.name))
+        let command = NodeCommand.removeForeign(engine.context.profile.keys(of: status.lock))
         var problems: [Int: String] = [:]
         for node in nodes {
             switch await engine.ask(node, [command]) {
@@ -58,24 +58,17 @@ extension RedlockClient {
                 .quorumUnavailable,
                 resource: status.resource,
                 "not every node deleted what it has in place of \"\(status.title)\"",
-                nodes: engine.report(problems, otherwise: "has nothing else in its place any more")
+                nodes: engine.context.report(problems, otherwise: "has nothing else in its place any more")
             )
         }
-        return nodes.count >= engine.quorum.votesNeeded
+        return nodes.count >= engine.context.quorum.votesNeeded
     }
 }
 
 extension LockStatus {
-    var name: ResourceName { ResourceName(resource, kind: slot.map { .slot($0) } ?? .lock) }
+    var lock: LockKind { slot.map { .slot($0, of: ResourceName(resource)) } ?? .exclusive(ResourceName(resource)) }
 
-    /// The claim of a client that holds it alone.
-    fileprivate var claim: Claim {
-        guard let slot else { return .exclusive(name) }
-        // That one slot, and no more of them than are needed for it to be one.
-        return .slot(slot, of: ResourceName(resource, kind: .slots), count: slot + 1)
-    }
-
-    /// What each node said, as an error tells it.
+    /// What each node has.
     package var reports: [RedlockError.NodeReport] {
         nodes.map { node in
             let outcome =

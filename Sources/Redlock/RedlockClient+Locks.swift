@@ -35,7 +35,7 @@ extension RedlockClient {
     /// What the nodes say about each lock of a matching name that any node has a key for, and about others.
     ///
     /// - Throws: as `locks(matching:)`.
-    func statuses(matching pattern: String, and others: Set<ResourceName> = []) async throws -> [LockStatus] {
+    func statuses(matching pattern: String, and others: Set<LockKind> = []) async throws -> [LockStatus] {
         try await engine.waitUntilConnected()
         return try await statuses(of: try await names(matching: pattern).union(others))
     }
@@ -43,7 +43,7 @@ extension RedlockClient {
     /// What the nodes say about each of some locks.
     ///
     /// - Throws: `RedlockError` with `quorumUnavailable` if too few nodes answered for any of them.
-    func statuses(of names: Set<ResourceName>) async throws -> [LockStatus] {
+    func statuses(of names: Set<LockKind>) async throws -> [LockStatus] {
         let locks = try await inspect(names)
         if let silent = locks.first, !locks.contains(where: \.isQuorumReachable) {
             throw RedlockError.noQuorum(silent.resource, "look at", silent.reports)
@@ -52,7 +52,7 @@ extension RedlockClient {
     }
 
     /// Looks at some locks side by side; tells what was seen of each in no order.
-    func inspect(_ names: Set<ResourceName>) async throws -> [LockStatus] {
+    func inspect(_ names: Set<LockKind>) async throws -> [LockStatus] {
         var locks: [LockStatus] = []
         try await withThrowingTaskGroup(of: LockStatus.self) { group in
             for (place, name) in names.enumerated() {
@@ -65,24 +65,24 @@ extension RedlockClient {
     }
 
     /// The names of all that any node has a key for.
-    private func names(matching pattern: String) async throws -> Set<ResourceName> {
-        let profile = engine.profile
-        var names: Set<ResourceName> = []
-        let nodes = await engine.onLoop(\.nodesWithLocks)
-        var problems = await engine.onLoop { $0.problems(ofNodesOutside: nodes) }
+    private func names(matching pattern: String) async throws -> Set<LockKind> {
+        let profile = engine.context.profile
+        var names: Set<LockKind> = []
+        let nodes = await engine.onLoop(\.nodes.nodesWithLocks)
+        var problems = await engine.onLoop { $0.nodes.problems(ofNodesOutside: nodes) }
         for node in nodes {
             do throws(NodeFailure) {
                 for pattern in profile.holdingPatterns(matching: pattern) {
                     let keys = try await engine.keys(matching: pattern, on: node)
-                    names.formUnion(keys.compactMap(profile.holding(ofKey:)))
+                    names.formUnion(keys.compactMap(profile.lock(heldBy:)))
                 }
             } catch {
                 problems[node] = error.message
             }
         }
-        guard engine.quorum.nodeCount - problems.count >= engine.quorum.votesNeeded else {
+        guard engine.context.quorum.nodeCount - problems.count >= engine.context.quorum.votesNeeded else {
             let message = "too few nodes let their locks be listed"
-            throw RedlockError(.quorumUnavailable, message, nodes: engine.report(problems, otherwise: "listed"))
+            throw RedlockError(.quorumUnavailable, message, nodes: engine.context.report(problems, otherwise: "listed"))
         }
         return names
     }

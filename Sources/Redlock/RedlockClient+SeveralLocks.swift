@@ -22,7 +22,7 @@ extension RedlockClient {
         isolation: isolated (any Actor)? = #isolation,
         _ body: (Lease<Fenced>) async throws -> Result
     ) async throws -> Result {
-        try await withLock(Claim.exclusive(resources), options: options, body)
+        try await withLock(LockKind.exclusive(named: resources), options: options, body)
     }
 
     /// Acquires several locks, together or not at all, waiting for them as the options say.
@@ -38,7 +38,7 @@ extension RedlockClient {
         options: LockOptions = LockOptions(),
         renewal: Renewal = .manual
     ) async throws -> Lease<Fenced> {
-        try await core.acquire(core.operation(.exclusive(resources), options, renewal))
+        try await core.acquire(core.operation(.exclusive(named: resources), options, renewal))
     }
 
     /// Acquires several locks if all of them are free.
@@ -50,6 +50,6 @@ extension RedlockClient {
         options: LockOptions = LockOptions(),
         renewal: Renewal = .manual
     ) async throws -> Lease<Fenced>? {
-        try await core.tryAcquire(core.operation(.exclusive(resources), options, renewal, waits: false))
+        try await core.tryAcquire(core.operation(.exclusive(named: resources), options, renewal, waits: false))
     }
 }

@@ -26,7 +26,7 @@ extension RedlockClient {
         isolation: isolated (any Actor)? = #isolation,
         _ body: (Lease<Fenced>) async throws -> Result
     ) async throws -> Result {
-        try await withLock(Claim.slot(of: resource, count: limit), options: options, body)
+        try await withLock(LockKind.slot(named: resource, count: limit), options: options, body)
     }
 
     /// Acquires one of several slots, waiting for it as the options say.
@@ -44,7 +44,7 @@ extension RedlockClient {
         options: LockOptions = LockOptions(),
         renewal: Renewal = .manual
     ) async throws -> Lease<Fenced> {
-        try await core.acquire(core.operation(.slot(of: resource, count: limit), options, renewal))
+        try await core.acquire(core.operation(.slot(named: resource, count: limit), options, renewal))
     }
 
     /// What the nodes say about one slot now, as `inspect(_:)` does about a lock.
@@ -55,10 +55,10 @@ extension RedlockClient {
     /// - Throws: `RedlockError` with `invalidArgument` for a name or a number that cannot be used.
     public func inspect(_ resource: String, slot: Int) async throws -> LockStatus {
         try ResourceName.validate(resource)
-        guard (0..<Claim.maximumSlotCount).contains(slot) else {
-            throw RedlockError(.invalidArgument, "slots have numbers from 0 to \(Claim.maximumSlotCount - 1)")
+        guard (0..<LockKind.maximumSlotCount).contains(slot) else {
+            throw RedlockError(.invalidArgument, "slots have numbers from 0 to \(LockKind.maximumSlotCount - 1)")
         }
-        return try await inspect(ResourceName(resource, kind: .slot(slot)))
+        return try await inspect(.slot(slot, of: ResourceName(resource)))
     }
 
     /// What the nodes say about every slot of a name; empty if there are none, as far as the nodes remember.
@@ -68,15 +68,15 @@ extension RedlockClient {
     public func inspectSlots(of resource: String) async throws -> [LockStatus] {
         try ResourceName.validate(resource)
         try await engine.waitUntilConnected()
-        let key = engine.profile.slots(of: ResourceName(resource), count: 1).agreement
+        let key = engine.context.profile.keys(of: .slot(ResourceName(resource), count: 1))[.agreement]
         var count = 0
-        for node in await engine.onLoop(\.nodesWithLocks) {
+        for node in await engine.onLoop(\.nodes.nodesWithLocks) {
             guard case .success(let replies) = await engine.ask(node, [.plain(["GET", key])]),
                 let agreed = replies[0].string.flatMap({ Int($0) })
             else { continue }
             count = max(count, agreed)
         }
-        let slots = (0..<min(count, Claim.maximumSlotCount)).map { ResourceName(resource, kind: .slot($0)) }
+        let slots = (0..<min(count, LockKind.maximumSlotCount)).map { LockKind.slot($0, of: ResourceName(resource)) }
         return try await inspect(Set(slots)).sorted { ($0.slot ?? 0) < ($1.slot ?? 0) }
     }
 
@@ -90,6 +90,6 @@ extension RedlockClient {
         options: LockOptions = LockOptions(),
         renewal: Renewal = .manual
     ) async throws -> Lease<Fenced>? {
-        try await core.tryAcquire(core.operation(.slot(of: resource, count: limit), options, renewal, waits: false))
+        try await core.tryAcquire(core.operation(.slot(named: resource, count: limit), options, renewal, waits: false))
     }
 }

@@ -6,39 +6,31 @@ internal import RedisTransport
 ///
 /// Two names are one if their bytes are, as the nodes have it. Texts of Swift are also equal if they look alike: an accented
 /// letter, and the same letter followed by its accent.
-struct ResourceName: Hashable {
+package struct ResourceName: Hashable, Comparable, Sendable {
     static let maximumByteCount = 512
 
-    /// What is named: names of different kinds have nothing to do with each other.
-    enum Kind: Hashable {
-        case lock
-        /// All slots of one name.
-        case slots
-        case slot(Int)
-    }
+    package let text: String
 
-    let text: String
-    let kind: Kind
-
-    /// The name, and the number of the slot if it is one.
-    var title: String { slot.map { "\(text) slot \($0)" } ?? text }
-
-    /// The number of the slot; nil for what is none.
-    var slot: Int? {
-        if case .slot(let slot) = kind { slot } else { nil }
-    }
-
-    init(_ text: String, kind: Kind = .lock) {
+    /// A name that was checked before, or that no caller gave.
+    package init(_ text: String) {
         self.text = text
-        self.kind = kind
     }
 
-    static func == (one: ResourceName, other: ResourceName) -> Bool {
-        one.kind == other.kind && one.text.hasSameBytes(as: other.text)
+    /// A name that a caller gave.
+    init(validating text: String) throws(RedlockError) {
+        try Self.validate(text)
+        self.text = text
     }
 
-    func hash(into hasher: inout Hasher) {
-        hasher.combine(kind)
+    package static func == (one: ResourceName, other: ResourceName) -> Bool {
+        one.text.hasSameBytes(as: other.text)
+    }
+
+    package static func < (one: ResourceName, other: ResourceName) -> Bool {
+        one.text.utf8.lexicographicallyPrecedes(other.text.utf8)
+    }
+
+    package func hash(into hasher: inout Hasher) {
         text.hashBytes(into: &hasher)
     }
 
@@ -62,7 +54,11 @@ extension String {
         guard utf8.count == other.utf8.count else { return false }
         var (one, other) = (self, other)
         // As memory: comparing the views of two texts takes many times as long.
-        return one.withUTF8 { one in other.withUTF8 { other in one.elementsEqual(other) } }
+        return one.withUTF8 { one in
+            other.withUTF8 { other in
+                one.baseAddress == other.baseAddress || one.indices.allSatisfy { one[$0] == other[$0] }
+            }
+        }
     }
 
     /// Hashes the bytes, so that texts which are alike by `hasSameBytes(as:)` have one hash.

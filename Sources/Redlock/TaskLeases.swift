@@ -14,18 +14,15 @@ enum TaskLeases {
 
     /// Those of a client that still are held, the innermost first.
     static func held(of engine: LockEngine) -> [any LeaseOfAnyKind] {
-        all.reversed().filter { $0.held.engine === engine && $0.held.remaining > .zero }
+        all.reversed().filter { $0.held.context === engine.context && $0.held.remaining > .zero }
     }
 }
 
 extension LockClient {
-    /// The lease of this client that the task runs under and that gives all that is claimed; nil if there is none.
-    func leaseOfTask<Kind>(for claim: Claim, _ kind: Lease<Kind>.Type) -> Lease<Kind>? {
+    /// The lease of this client that the task runs under and that gives all that is asked for; nil if there is none.
+    func leaseOfTask<Kind>(for lock: LockKind, _ kind: Lease<Kind>.Type) -> Lease<Kind>? {
         for lease in TaskLeases.held(of: engine) {
-            guard let lease = lease as? Lease<Kind>, lease.held.claim.isShared == claim.isShared,
-                claim.names.allSatisfy(lease.held.claim.names.contains)
-            else { continue }
-            return lease
+            if let lease = lease as? Lease<Kind>, lease.held.lock.covers(lock) { return lease }
         }
         return nil
     }
@@ -33,16 +30,16 @@ extension LockClient {
 
 extension LockClientCore {
     /// Throws if the task would wait for itself.
-    func refuseIfHeldByTask(_ claim: Claim) throws(RedlockError) {
+    func refuseIfHeldByTask(_ lock: LockKind) throws(RedlockError) {
         guard !TaskLeases.all.isEmpty else { return }
         for lease in TaskLeases.held(of: engine) {
-            guard let name = claim.names.first(where: lease.held.claim.names.contains) else { continue }
-            let message = Self.reason(lease.held.claim, name.text, claim)
+            guard let name = lock.commonName(with: lease.held.lock) else { continue }
+            let message = Self.reason(lease.held.lock, name.text, lock)
             throw RedlockError(.heldByTask, resource: name.text, message)
         }
     }
 
-    private static func reason(_ held: Claim, _ name: String, _ wanted: Claim) -> String {
+    private static func reason(_ held: LockKind, _ name: String, _ wanted: LockKind) -> String {
         if case .slot = held {
             return "this task already holds a slot of \"\(name)\", and would wait for itself if no other is free: "
                 + "use the slot that it has, or ask without waiting"
@@ -52,7 +49,7 @@ extension LockClientCore {
                 + "take it alone from the start, or end the shared lease first"
         }
         let start = "this task already runs under the lock \"\(name)\", and would wait for itself: "
-        let isCovered = held.isShared == wanted.isShared && wanted.names.allSatisfy(held.names.contains)
-        return start + "use the lease that it has" + (isCovered ? ", or withLock with the option isReentrant" : "")
+        return start + "use the lease that it has"
+            + (held.covers(wanted) ? ", or withLock with the option isReentrant" : "")
     }
 }

@@ -64,7 +64,7 @@ struct AcquireCommand: ResourceCommand {
             }
             defer { noticeTask?.cancel() }
             let options = Self.options(settings)
-            let wish = LockWish(names: [name], isShared: sharing != nil)
+            let wish = try LockWish(names: [name], isShared: sharing != nil)
             try await settings.finishing(client) {
                 try await OuterLocks().guarding(wish, client) { _ in
                     if let sharing {

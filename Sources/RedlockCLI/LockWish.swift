@@ -2,58 +2,38 @@
 
 import Redlock
 
-/// What a command locks, and how.
+/// What a command locks, and whether in turn.
 struct LockWish: Sendable {
-    /// Two or more are locked together.
-    let names: [String]
-    var isShared = false
+    /// With the names as the user gave them; the library checks and sorts them.
+    let lock: LockKind
     var isFair = false
-    /// One of how many slots; nil for a lock.
-    var slotCount: Int?
 
-    /// Whether the nodes can keep a record of who had it.
-    var isRecordable: Bool { names.count == 1 && !isShared && slotCount == nil }
+    var names: [String] { lock.names.map(\.text) }
 
-    /// The names, for people to read.
-    var text: String { names.joined(separator: ", ") }
-
-    /// Which of the kinds that only the standard profile has is asked for; nil for a single lock to be had alone.
+    /// The option that asks for what only the standard profile has; nil for a single lock to be had alone.
     private var special: String? {
-        if isShared { return "--shared" }
-        if slotCount != nil { return "--slots" }
-        if isFair { return "--fair" }
-        return names.count > 1 ? "several names" : nil
-    }
-
-    /// - Throws: `UsageError` for what does not go together.
-    func validate() throws(UsageError) {
-        if isShared, names.count > 1 {
-            throw UsageError("only one lock can be shared at a time; --shared goes with one name")
-        }
-        if slotCount != nil, names.count > 1 || isShared {
-            throw UsageError("--slots goes with one name, and not with --shared")
-        }
-        if isFair, names.count > 1 || isShared {
-            throw UsageError("--fair goes with one name, and not with --shared")
+        switch lock {
+        case .exclusive: isFair ? "--fair" : nil
+        case .shared: "--shared"
+        case .several: "several names"
+        case .slot: "--slots"
         }
     }
 
-    /// Runs the body under what is wished for.
+    /// Runs the body under the lock.
     func hold(
         _ client: some LockClient,
         _ options: LockOptions,
         _ body: @Sendable (any HeldLock) async -> Void
     ) async throws {
-        if let client = client as? RedlockClient, special != nil {
-            if isShared {
-                try await client.withLock(names[0], mode: .shared, options: options) { await body($0) }
-            } else if let slotCount {
-                try await client.withSlot(of: names[0], limit: slotCount, options: options) { await body($0) }
-            } else {
-                try await client.withLock(names, options: options) { await body($0) }
-            }
-        } else {
-            try await client.withLock(names[0], options: options) { await body($0) }
+        guard let client = client as? RedlockClient else {
+            return try await client.withLock(names[0], options: options) { await body($0) }
+        }
+        switch lock {
+        case .exclusive, .several: try await client.withLock(names, options: options) { await body($0) }
+        case .shared(let name): try await client.withLock(name.text, mode: .shared, options: options) { await body($0) }
+        case .slot(let name, let count, _):
+            try await client.withSlot(of: name.text, limit: count, options: options) { await body($0) }
         }
     }
 
@@ -63,6 +43,35 @@ struct LockWish: Sendable {
         throw UsageError(
             "\(special) and --compatible exclude each other: the published algorithm knows one lock for one holder alone"
         )
+    }
+}
+
+extension LockWish {
+    /// One name or several, for one holder alone.
+    init(names: [String]) {
+        let names = names.map { ResourceName($0) }
+        self.init(lock: names.count == 1 ? .exclusive(names[0]) : .several(names))
+    }
+
+    /// What the options of a command ask for.
+    ///
+    /// - Throws: `UsageError` for options that do not go together.
+    init(names: [String], isShared: Bool, isFair: Bool = false, slotCount: Int? = nil) throws(UsageError) {
+        if isShared, names.count > 1 {
+            throw UsageError("only one lock can be shared at a time; --shared goes with one name")
+        }
+        if let slotCount {
+            guard names.count == 1, !isShared else {
+                throw UsageError("--slots goes with one name, and not with --shared")
+            }
+            lock = .slot(ResourceName(names[0]), count: slotCount)
+        } else {
+            lock = isShared ? .shared(ResourceName(names[0])) : LockWish(names: names).lock
+        }
+        guard !isFair || lock.supportsFairness else {
+            throw UsageError("--fair goes with one name, and not with --shared")
+        }
+        self.isFair = isFair
     }
 }
 

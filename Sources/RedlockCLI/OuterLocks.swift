@@ -80,7 +80,7 @@ struct OuterLocks: Sendable {
         _ client: any LockClient,
         isWaiting: Bool
     ) async throws -> [LockStatus.Holder] {
-        if let slotCount = wish.slotCount, let client = client as? RedlockClient {
+        if let slotCount = wish.lock.slotCount, let client = client as? RedlockClient {
             var holders: [LockStatus.Holder] = []
             for slot in 0..<slotCount {
                 guard let holder = try await client.inspect(name, slot: slot).holder, isAbove(holder, of: name) else {
@@ -93,7 +93,7 @@ struct OuterLocks: Sendable {
         let status = try await client.inspect(name)
         // This client waits as well.
         let isOtherWaiting = isWaiting && (status.waitingClients ?? 0) > 1
-        let inTheWay = [status.holder].compactMap { $0 } + (wish.isShared && !isOtherWaiting ? [] : status.sharers)
+        let inTheWay = [status.holder].compactMap { $0 } + (wish.lock.isShared && !isOtherWaiting ? [] : status.sharers)
         return inTheWay.filter { isAbove($0, of: name) }
     }
 

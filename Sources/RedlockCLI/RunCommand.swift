@@ -159,21 +159,22 @@ struct RunCommand: ResourceCommand {
                 throw UsageError("--priority lies between -100 and 100, and is \(priority)")
             }
         }
-        if record != nil, !wish.isRecordable {
-            throw UsageError("--record goes with one name, and not with --shared or --slots")
-        }
     }
 
-    private var wish: LockWish {
-        LockWish(names: names, isShared: mode.shared, isFair: fair, slotCount: slots)
+    private func lockWish() throws(UsageError) -> LockWish {
+        let wish = try LockWish(names: names, isShared: mode.shared, isFair: fair, slotCount: slots)
+        if record != nil, !wish.lock.supportsGrantRecords {
+            throw UsageError("--record goes with one name, and not with --shared or --slots")
+        }
+        return wish
     }
 
     func run() throws {
         try requireUsage()
-        try wish.validate()
+        let wish = try lockWish()
         // Before anything that starts a thread.
         let mailbox = try Supervisor.startWatchingSignals()
-        let reporter = output.reporter(resource: wish.text)
+        let reporter = output.reporter(resource: wish.lock.resource)
         let settings = try settings()
         try wish.requireProfile(settings)
         try requireProfileForRecord(settings)

@@ -31,7 +31,7 @@ struct RunTiming {
 
     func lockOptions(_ settings: PartialSettings, _ wish: LockWish, priority: Int) -> LockOptions {
         // The option is refused for what no record can be kept of; the configuration file is for all commands.
-        let mayRecord = wish.isRecordable && settings.isCompatible != true
+        let mayRecord = wish.lock.supportsGrantRecords && settings.isCompatible != true
         let recordedGrants = mayRecord ? settings.recordedGrants ?? 0 : 0
         return LockOptions(
             ttl: ttl,

@@ -38,16 +38,16 @@ struct WaitingNotice: Sendable {
         do {
             try await Task.sleep(for: delay)
             var obstacle = Obstacle(outerNames: OuterLocks().names(among: wish.names))
-            if let count = wish.slotCount, let client = client as? RedlockClient {
+            if let count = wish.lock.slotCount, let client = client as? RedlockClient {
                 let holders = try await Self.holders(ofSlots: count, of: wish.names[0], client)
                 obstacle.holder = holders.first
                 obstacle.otherHolders = Array(holders.dropFirst())
             }
-            for name in wish.names where wish.slotCount == nil && obstacle.holder == nil {
+            for name in wish.names where wish.lock.slotCount == nil && obstacle.holder == nil {
                 let status = try await client.inspect(name)
                 // Readers do not keep other readers from sharing the lock.
-                obstacle.holder = status.holder ?? (wish.isShared ? nil : status.sharers.first)
-                obstacle.isKeptForWriter = wish.isShared && status.holder == nil && !status.sharers.isEmpty
+                obstacle.holder = status.holder ?? (wish.lock.isShared ? nil : status.sharers.first)
+                obstacle.isKeptForWriter = wish.lock.isShared && status.holder == nil && !status.sharers.isEmpty
                 if status.isNotALock { obstacle.notALock = "\"\(name)\" is \(StatusText.notALockText(status))" }
             }
             if obstacle.holder == nil, !obstacle.isKeptForWriter, let client = client as? RedlockClient {

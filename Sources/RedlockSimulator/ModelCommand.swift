@@ -11,6 +11,9 @@ struct ModelCommand: ParsableCommand {
             The rounds of the protocol are driven through every order of messages, of expiries and of a bounded number of \
             faults, breadth first. With every guard in place, no run may find a violation; without one of them, its run \
             must, and the shortest way there is printed. A run that does not end within its limits has failed.
+
+            The waiting line is driven in the same way: two clients whose tasks come, hand over, are cancelled and meet \
+            their deadlines, while wake-ups are lost, doubled and late.
             """
     )
 
@@ -31,6 +34,9 @@ struct ModelCommand: ParsableCommand {
 
     @Option(help: "How many ticks may pass, at most 6; without this, there is no bound.")
     var ticks: Int?
+
+    @Flag(help: "Only the runs of the waiting line.")
+    var waiting = false
 
     @Option(help: "The most worlds of a run.")
     var maximumWorlds = ExplorerLimits().worlds
@@ -72,14 +78,25 @@ struct ModelCommand: ParsableCommand {
             transitions += exploration.transitions
             report(run, exploration, isPassed: isPassed)
         }
+        for run in waitingRuns {
+            let began = clock.now
+            let result = run.explore(limits: limits)
+            if !run.isPassed(result) { failures += 1 }
+            worlds += result.states
+            transitions += result.transitions
+            report(run, result, time: clock.now - began)
+        }
         let seconds = Self.seconds(clock.now - start)
         print(
-            "\n\(runs.count) runs, \(failures) failed; \(worlds) worlds, \(transitions) transitions, \(seconds) s"
+            "\n\(runs.count + waitingRuns.count) runs, \(failures) failed; \(worlds) worlds, \(transitions) transitions, \(seconds) s"
         )
         if failures > 0 { throw ExitCode.failure }
     }
 
+    private var waitingRuns: [WaitingRun] { attempts == nil ? WaitingRun.sound + WaitingRun.mistaken : [] }
+
     private var runs: [ModelRun] {
+        guard !waiting else { return [] }
         guard let attempts else { return ModelRun.all }
         let bounds = ModelBounds(
             attempts: attempts,
@@ -107,6 +124,19 @@ struct ModelCommand: ParsableCommand {
             """
         )
         for (index, step) in steps.enumerated() { print("      \(index + 1). \(step)") }
+    }
+
+    private func report(_ run: WaitingRun, _ result: WaitingRun.Result, time: Duration) {
+        let verdict =
+            result.violation?.0.rawValue ?? (result.isFinished ? "no violation" : "not finished within the limits")
+        print("\(run.isPassed(result) ? "pass" : "FAIL")  waiting: \(run.name): \(verdict)")
+        print(
+            """
+                  \(result.states) worlds, \(result.transitions) transitions, depth \(result.depth), \
+            \(result.calmEnds) calm ends, \(Self.seconds(time)) s
+            """
+        )
+        for (index, step) in (result.violation?.steps ?? []).enumerated() { print("      \(index + 1). \(step)") }
     }
 
     private static func seconds(_ duration: Duration) -> String {

@@ -155,10 +155,10 @@ extension Mutant {
     ]
 
     /// Mistakes that show where clients ask for a lock at the same moment.
-    private static let bursts = [mistake(of: .bursts, .lostPlaceCountedOn), keptLockTellsNobody]
+    private static let bursts = [mistake(of: .bursts, .lostPlaceCountedOn), keptLockTellsNoWaiter]
 
-    private static let keptLockTellsNobody: Mutant = {
-        var mutant = Mutant(mistake: .script(.keptLockTellsNobody))
+    private static let keptLockTellsNoWaiter: Mutant = {
+        var mutant = Mutant(mistake: .script(.keptLockTellsNoWaiter))
         mutant.useCase = .bursts
         return mutant
     }()
@@ -216,13 +216,12 @@ extension Mutant {
             scenario.isCrowded()
             scenario.judgesLiveness = true
         },
+        Mutant(mistake: .client(.holderForgetsWaiters), faults: network) { scenario in
+            scenario.isCrowded()
+            scenario.judgesLiveness = true
+        },
         Mutant(mistake: .client(.sharerCountedTwice)) { $0.isForSharers() },
         Mutant(mistake: .client(.slotsCountedTogether)) { $0.isForSlots() },
-        Mutant(mistake: .client(.onlyFirstOfSeveralExtended)) { $0.isForSeveral() },
-        Mutant(mistake: .client(.onlyFirstOfSeveralReleased), faults: [.wallClock]) { scenario in
-            scenario.isForSeveral()
-            scenario.maximumTTL = 60 * .second
-        },
         Mutant(mistake: .client(.quarantineSkipped), faults: [.restart, .flush]) { $0.isDurable = false },
         Mutant(mistake: .client(.restartOverlooked), faults: [.restart]) { $0.isDurable = false },
         Mutant(mistake: .client(.durabilityAssumed), faults: [.restart]) { $0.isDurable = false },
@@ -291,8 +290,13 @@ extension Mutant {
         script(.oneSharerReleasesAll) { $0.isForSharers() },
         script(.slotIgnoresHeldKey) { $0.isForSlots() },
         script(.slotIgnoresAgreement) { $0.isForSlots() },
-        script(.acquireAllLooksAtFirst) { $0.isForSeveral() },
-        script(.acquireAllRaisesHighestOnly) { $0.isForSeveral() },
+        script(.acquireSeveralLooksAtFirst) { $0.isForSeveral() },
+        script(.acquireSeveralRaisesHighestOnly) { $0.isForSeveral() },
+        script(.onlyFirstOfSeveralExtended) { $0.isForSeveral() },
+        script(.onlyFirstOfSeveralReleased, [.wallClock]) { scenario in
+            scenario.isForSeveral()
+            scenario.maximumTTL = 60 * .second
+        },
     ]
 
     private static func script(

@@ -17,7 +17,9 @@ struct MutantsCommand: ParsableCommand {
 
     func run() throws {
         let mutants = Mutant.all.filter { named.map($0.name.contains) ?? true }
-        guard !mutants.isEmpty else { throw ValidationError("there is no mistake \(named ?? "")") }
+        let inWaiting = WaitingRun.mistaken.filter { named.map($0.name.contains) ?? true }
+        let count = mutants.count + inWaiting.count
+        guard count > 0 else { throw ValidationError("there is no mistake \(named ?? "")") }
         var missed = 0
         print("\("mistake".padded(to: 40)) \("worlds".padded(to: 8)) \("seed".padded(to: 8)) found by")
         for mutant in mutants {
@@ -37,7 +39,13 @@ struct MutantsCommand: ParsableCommand {
                 "\(mutant.name.padded(to: 40)) \("\(found.worlds)".padded(to: 8)) \("\(found.seed)".padded(to: 8)) \(rule)"
             )
         }
-        print("\(mutants.count) mistakes planted, \(mutants.count - missed) found")
+        for run in inWaiting {
+            let result = run.explore()
+            if !run.isPassed(result) { missed += 1 }
+            let (name, rule) = ("\(run.name) in the model", result.violation?.0.rawValue ?? "not found")
+            print("\(name.padded(to: 40)) \("\(result.states)".padded(to: 8)) \("-".padded(to: 8)) \(rule)")
+        }
+        print("\(count) mistakes planted, \(count - missed) found")
         if missed > 0 { throw ExitCode.failure }
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Hiredis
+import Testing
 
 /// What a reader made of some bytes: the replies, and the error that ended them if there was one.
 struct Outcome: Equatable {
@@ -10,23 +11,36 @@ struct Outcome: Equatable {
 
 /// Feeds `bytes` to a new reader in pieces of the given lengths (what is left over in one last piece) and takes all
 /// replies after every piece.
+///
+/// It reads them twice: with hiredis alone, and as connections do, which read short replies without it. Both must agree.
 func read(
     _ bytes: some Collection<UInt8>,
     pieces lengths: [Int] = [],
     limits: ReplyLimits = .lockTraffic
 ) -> Outcome {
-    let reader = ReplyReader(limits: limits)
-    var outcome = Outcome()
     var rest = Array(bytes)[...]
+    let pieces = (lengths + [rest.count]).map { length in
+        defer { rest = rest.dropFirst(length) }
+        return rest.prefix(length)
+    }
+    var (outcome, ofConnection) = (Outcome(), Outcome())
     do throws(ReplyError) {
-        for length in lengths {
-            try reader.take(rest.prefix(length), into: &outcome)
-            rest = rest.dropFirst(length)
-        }
-        try reader.take(rest, into: &outcome)
+        let reader = ReplyReader(limits: limits)
+        for piece in pieces { try reader.take(piece, into: &outcome) }
     } catch {
         outcome.error = error
     }
+    do throws(ReplyError) {
+        let reader = ReplyReader(limits: limits)
+        for piece in pieces {
+            try piece.withUnsafeBufferPointer { (bytes) throws(ReplyError) in
+                try reader.read(UnsafeRawBufferPointer(bytes), into: &ofConnection.replies)
+            }
+        }
+    } catch {
+        ofConnection.error = error
+    }
+    #expect(ofConnection == outcome, "\(Array(bytes.prefix(200)))")
     return outcome
 }
 

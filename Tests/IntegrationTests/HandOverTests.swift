@@ -191,7 +191,7 @@ struct HandOverTests {
             #expect(book.entries.map(\.task) == Array(0..<12))
             let tokens = [lease.fencingToken] + book.entries.map(\.token)
             #expect(zip(tokens, tokens.dropFirst()).allSatisfy { $0 < $1 })
-            #expect(await client.engine.onLoop { ($0.keeper.count, $0.bodyCount) } == (0, 0))
+            #expect(await client.engine.onLoop { ($0.keeper.count, $0.keeper.unfinished.bodyCount) } == (0, 0))
             return try #require(book.entries.last).entered - released
         }
     }
@@ -292,9 +292,9 @@ struct HandOverTests {
             #expect(try await client.release("line", ownerToken: token))
             try await eventually { inside.isSet }
             await lease.release()
-            #expect(await client.engine.onLoop { ($0.keeper.count, $0.bodyCount) } == (1, 1))
+            #expect(await client.engine.onLoop { ($0.keeper.count, $0.keeper.unfinished.bodyCount) } == (1, 1))
             try await waiter.value
-            #expect(await client.engine.onLoop { ($0.keeper.count, $0.bodyCount) } == (0, 0))
+            #expect(await client.engine.onLoop { ($0.keeper.count, $0.keeper.unfinished.bodyCount) } == (0, 0))
         }
     }
 
@@ -621,6 +621,6 @@ struct HandOverTests {
 extension LockClient {
     /// How many tasks of this client wait for a lock now.
     fileprivate func waiting(for resource: String) async -> Int {
-        await engine.onLoop { $0.lines[.exclusive(ResourceName(resource))]?.operations.count ?? 0 }
+        await engine.onLoop { $0.waitingRoom.lines[.exclusive(ResourceName(resource))]?.waiters.count ?? 0 }
     }
 }

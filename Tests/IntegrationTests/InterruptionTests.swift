@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import LocalRedis
+import LockCore
 import RedlockTesting
 import TestSupport
 import Testing
@@ -220,13 +221,20 @@ func spread(
     sourceLocation: SourceLocation = #_sourceLocation
 ) async throws {
     let held = lease.held
-    let ownerTokens = await held.engine.onLoop { _ in [held.ownerToken, held.attempt.spareToken].map(\.secretText) }
     try await eventually("\(key) on every node", sourceLocation: sourceLocation) {
         try await lease.extend()
         let values = try await redis.servers.asyncMap { server in
-            try await held.claim.isShared ? server.send("ZRANGE", key, "0", "-1") : server.send("GET", key)
+            try await held.lock.isShared ? server.send("ZRANGE", key, "0", "-1") : server.send("GET", key)
         }
-        return values.allSatisfy { value in ownerTokens.contains { value?.contains($0) == true } }
+        let ownerTokens = await withCheckedContinuation { continuation in
+            held.context.inbox.submit {
+                let context = held.context
+                continuation.resume(
+                    returning: context.allNodes.map { held.footprint.ownerToken(on: $0, in: context.surroundings) }
+                )
+            }
+        }
+        return zip(values, ownerTokens).allSatisfy { $0?.contains($1.secretText) == true }
     }
 }
 

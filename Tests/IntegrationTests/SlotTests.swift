@@ -57,6 +57,24 @@ struct SlotTests {
         }
     }
 
+    /// The grant to one task does not keep the next from a slot or a share: each gets an attempt of its own.
+    @Test(arguments: [false, true])
+    func tasksThatDoNotWaitAllGetWhatIsFree(isShared: Bool) async throws {
+        try await Layout.three.withClient { client, redis in
+            let leases = try await withThrowingTaskGroup(of: (any LeaseOfAnyKind)?.self) { group in
+                for _ in 0..<8 {
+                    group.addTask {
+                        if isShared { return try await client.tryAcquire("gpu", mode: .shared) }
+                        return try await client.tryAcquireSlot(of: "gpu", limit: 8)
+                    }
+                }
+                return try await group.reduce(into: []) { $0.append($1) }
+            }
+            #expect(leases.compactMap { $0 }.count == 8)
+            for lease in leases { await lease?.held.release() }
+        }
+    }
+
     /// One attempt is enough where no other client asks.
     @Test
     func takesOneRoundTripWhereNoOtherClientAsks() async throws {

@@ -9,19 +9,15 @@ import Testing
 /// A lease as the engine keeps it, acquired nowhere.
 func heldLease(_ ownerToken: OwnerToken, engine: LockEngine) throws -> HeldLease {
     let terms = try LeaseTerms(LockOptions(label: "host:7"), renewal: .manual, configuration: RedlockConfiguration())
-    let line = WaitingLine(.exclusive(ResourceName("a")))
-    let start = Instant(nanoseconds: 0)
-    let round = AcquireRound(quorum: engine.quorum, timing: terms.timing, start: start)
-    let attempt = AcquireAttempt(for: line, terms, ownerToken: ownerToken, round: round, engine: engine)
-    let validUntil = terms.timing.validUntil(start: start)
-    return HeldLease(
-        attempt: attempt,
-        terms: terms,
-        validUntil: validUntil,
-        fencingToken: nil,
-        canceller: nil,
-        engine: engine
+    let (lock, start) = (LockKind.exclusive(ResourceName("a")), Instant(nanoseconds: 0))
+    let grant = QuorumGrant(
+        footprint: Footprint(lock: lock, ownerToken: ownerToken, timing: terms.timing, start: start),
+        validUntil: terms.timing.validUntil(start: start),
+        tokens: nil,
+        counterLifeMilliseconds: 0
     )
+    let operation = AcquireOperation(lock, terms: terms, wait: .never, namesHolder: false)
+    return HeldLease(grant, for: operation, keeper: engine.keeper, observer: LineDriver(lock, room: engine.waitingRoom))
 }
 
 @Suite
@@ -30,7 +26,7 @@ struct LeaseHeapTests {
     @Test(arguments: 0..<20)
     func agreesWithASearchedArray(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
-        let engine = stillEngine()
+        let engine = LockEngine(context: .still())
         var heap = LeaseHeap()
         var kept: [HeldLease] = []
         for step in 0..<500 {
@@ -71,7 +67,7 @@ struct LeaseHeapTests {
 
     @Test
     func leaseThatIsNotKeptIsLeftAlone() throws {
-        let lease = try heldLease(OwnerToken(highBits: 1, lowBits: 2, label: ""), engine: stillEngine())
+        let lease = try heldLease(OwnerToken(highBits: 1, lowBits: 2, label: ""), engine: LockEngine(context: .still()))
         var heap = LeaseHeap()
         heap.remove(lease)
         heap.update(lease)

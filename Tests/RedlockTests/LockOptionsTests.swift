@@ -113,7 +113,7 @@ struct LockOptionsTests {
     func countersNeverLagByMoreThanTwoLives() {
         let life: Int64 = 604_800_000
         func lifeOfCounter(ahead milliseconds: Int64) -> Int64 {
-            NodeCommand.lifeMilliseconds(ofCounterAt: milliseconds * 1_000, microseconds: 0, life: life)
+            TokenCounter.lifeMilliseconds(raisedTo: milliseconds * 1_000, at: 0, life: life)
         }
         #expect(lifeOfCounter(ahead: 0) == life)
         #expect(lifeOfCounter(ahead: 5_000) == life + 5_000)

@@ -149,7 +149,7 @@ struct OwnerTokenTests {
     @Test
     func isNeverShownByWhatCarriesIt() throws {
         let token = OwnerToken(highBits: 0xFEED_FACE_CAFE_BEEF, lowBits: 3, label: "host:7")
-        let lease = try heldLease(token, engine: stillEngine())
+        let lease = try heldLease(token, engine: LockEngine(context: .still()))
         for text in allTexts(of: lease) + allTexts(of: lease.lossError()) {
             #expect(!text.contains("feedface"), "\(text)")
         }
@@ -160,9 +160,9 @@ struct OwnerTokenTests {
 struct RedlockErrorTests {
     @Test
     func isOneLineWhateverAServerSays() {
-        let engine = stillEngine(nodeNames: ["a:6379", "b:6379", "c:6379"])
+        let context = EngineContext.still(nodeNames: ["a:6379", "b:6379", "c:6379"])
         let evil = "ERR \r\n\u{1B}[2J\u{0}\u{85}\u{9B}31m" + String(repeating: "x", count: 10_000)
-        let error = RedlockError(.quorumUnavailable, "too few nodes", nodes: engine.report([0: evil, 2: "fine"]))
+        let error = RedlockError(.quorumUnavailable, "too few nodes", nodes: context.report([0: evil, 2: "fine"]))
         #expect(error.nodes.map(\.node) == ["a:6379", "b:6379", "c:6379"])
         #expect(error.description.hasPrefix("too few nodes (a:6379: ERR ??"))
         #expect(error.description.hasSuffix("; b:6379: no answer; c:6379: fine)"))

@@ -13,6 +13,9 @@ final class StandingStill: Surroundings {
         func cancel() {}
     }
 
+    /// Why connections were abandoned.
+    private(set) var abandonments: [NodeFailure] = []
+
     var now: Instant { Instant(nanoseconds: 0) }
     func clockInstant(of instant: Instant) -> ContinuousClock.Instant { .now }
     var wallMicroseconds: Int64 { 0 }
@@ -24,29 +27,28 @@ final class StandingStill: Surroundings {
     func disconnect() {}
     func listen(on channel: String) {}
     func stopListening() {}
-    func abandonConnection(to node: Int, _ failure: NodeFailure) {}
+    func abandonConnection(to node: Int, _ failure: NodeFailure) { abandonments.append(failure) }
     func usable(of nodes: NodeSet) -> NodeSet { nodes }
     func failure(of node: Int) -> NodeFailure? { nil }
-    func append(
-        _ command: NodeCommand,
-        form: ScriptForm,
-        recordIDs: [RecordID],
-        to nodes: NodeSet,
-        receivers: [NodeReplies]
-    ) {}
+    func append(_ command: NodeCommand, form: ScriptForm, to nodes: NodeSet, receiver: any ReplyReceiver) {}
     func flush(_ nodes: NodeSet) {}
 }
 
-/// An engine in surroundings in which nothing happens.
-func stillEngine(nodeNames: [String] = ["a:6379"]) -> LockEngine {
-    LockEngine(
-        profile: .compatible,
-        quorum: Quorum(majorityOf: nodeNames.count),
-        configuration: RedlockConfiguration(),
-        nodeNames: nodeNames,
-        surroundings: StandingStill(),
-        logger: Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() })
-    )
+extension EngineContext {
+    /// The context of a client in surroundings in which nothing happens.
+    static func still(
+        _ profile: LockProfile = .compatible,
+        nodeNames: [String] = ["a:6379"],
+        in surroundings: StandingStill = StandingStill()
+    ) -> EngineContext {
+        EngineContext(
+            profile: profile,
+            configuration: RedlockConfiguration(),
+            nodeNames: nodeNames,
+            surroundings: surroundings,
+            logger: Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() })
+        )
+    }
 }
 
 /// Everything that a value may end up as in a log, a test failure or a debugger.

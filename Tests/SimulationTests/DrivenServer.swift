@@ -2,8 +2,9 @@
 
 import Hiredis
 import LockCore
-import Redlock
 import RedlockSimulation
+
+@testable import Redlock
 
 /// A simulated server with the clock that drives it, and short words for what clients ask.
 struct Driven {
@@ -28,36 +29,26 @@ struct Driven {
         return token
     }
 
-    static func queue(_ name: String) -> NodeCommand.WaitingQueue {
-        NodeCommand.WaitingQueue(prefix: "", name: name)
-    }
+    static func keys(_ lock: LockKind) -> LockKeys { LockProfile.standard(prefix: "").keys(of: lock) }
 
-    static func keys(_ name: String) -> NodeCommand.LockKeys {
-        NodeCommand.LockKeys(prefix: "", name: name)
-    }
-
-    static func release(_ names: String..., by ownerToken: OwnerToken) -> NodeCommand {
-        let releases = names.map { NodeCommand.Release(keys: keys($0), queue: queue($0)) }
-        return .release(releases, ownerToken: ownerToken, turnMilliseconds: 50, first: nil)
-    }
+    static func keys(_ name: String) -> LockKeys { keys(.exclusive(ResourceName(name))) }
 
     func enrol() {
-        let command = NodeCommand.enrol(record: "node", expected: "", before: "\(recordID)", after: "reason=new")
-        _ = server.execute(command, wholeScript: true)
+        let command = Enrol(recordKey: "node", expected: "", before: "\(recordID)", after: "reason=new")
+        _ = server.execute(.enrol(command), wholeScript: true)
     }
 
     func acquisition(by name: String, ttlMilliseconds: Int64 = 10_000) -> NodeCommand {
-        let seeding = NodeCommand.Seeding(
-            proposedMicroseconds: clock.microseconds,
-            toleranceMicroseconds: 7_500_000
-        )
-        return .acquire(
-            NodeCommand.Acquisition(
-                record: "node",
-                locks: [Self.keys("a")],
+        .acquire(
+            Acquire(
+                keys: Self.keys("a"),
                 ownerToken: Self.token(name),
                 ttlMilliseconds: ttlMilliseconds,
-                seeding: seeding
+                recordIDs: [recordID],
+                seeding: TokenCounter.Seeding(
+                    proposedMicroseconds: clock.microseconds,
+                    toleranceMicroseconds: 7_500_000
+                )
             )
         )
     }
@@ -69,7 +60,9 @@ struct Driven {
     }
 
     func release(by name: String) -> Int64 {
-        let command = Self.release("a", by: Self.token(name))
+        let command = NodeCommand.release(
+            Release(keys: Self.keys("a"), ownerToken: Self.token(name), turnMilliseconds: 50)
+        )
         return server.execute(command, wholeScript: true).integer ?? .min
     }
 }

@@ -74,7 +74,7 @@
                 #expect(missing == [], "only \(comparison.outcomes.sorted())")
                 let others = Script.all.filter { !comparison.scripts.contains($0.digest) }
                 // `LuaAgainstRedisTests` compares these.
-                #expect(Set(others.map(\.text)) == [Script.probe.text, Script.rehearse.text])
+                #expect(Set(others.map(\.text)) == [Script.probe.text, CommandScript.rehearse.script.text])
             }
         }
 

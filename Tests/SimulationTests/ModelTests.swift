@@ -43,8 +43,20 @@ struct ModelTests {
         #expect(steps.count > 2)
     }
 
+    /// The controls are planted mistakes, which `mutants` runs.
+    @Test(arguments: [
+        WaitingBounds(tasks: [[.init(), .init()], [.init()]], earlyTimers: 1, departures: 1, lostWakeUps: 1),
+        WaitingBounds(nodeCount: 3, areCommandsInstant: true, doubledWakeUps: 1),
+    ])
+    func everyWaiterGetsTheLock(_ bounds: WaitingBounds) {
+        let result = WaitingRun(name: "", bounds: bounds).explore()
+        #expect(result.violation == nil, "\(String(describing: result.violation))")
+        #expect(result.isFinished && result.calmEnds > 0)
+    }
+
     @Test
     func aRunThatMeetsItsLimitIsUnfinished() {
+        #expect(!WaitingRun.sound[0].explore(limits: ExplorerLimits(worlds: 100)).isFinished)
         var explorer = Explorer(rules: ModelRules(bounds: ModelBounds()), limits: ExplorerLimits(worlds: 100))
         guard case .unfinished = explorer.explore().outcome else {
             Issue.record("the limit was passed over")

@@ -2,9 +2,10 @@
 
 import Hiredis
 import LockCore
-import Redlock
 import RedlockSimulation
 import RedlockTesting
+
+@testable import Redlock
 
 /// Steps at random, of a kind that often meet in the same keys.
 struct RandomSteps {
@@ -124,156 +125,98 @@ struct RandomSteps {
         switch Int.random(in: 0..<100, using: &random) {
         case 0..<35:
             let recordID = chance(85) ? Self.recordIDs[0] : one(of: Self.recordIDs[1], RecordID(bits: 0))
-            return try .command(acquisition(at: microseconds), isWhole: isWhole, recordID: recordID)
+            return try .command(
+                acquisition(of: Driven.keys(lock()), at: microseconds),
+                isWhole: isWhole,
+                recordID: recordID
+            )
         case 35..<80: return try .command(stepOfHolder(at: microseconds), isWhole: isWhole)
         case 80..<86: return try recordStep(isWhole: isWhole, at: microseconds)
-        case 86..<90:
-            let command = NodeCommand.setIfAbsent(
-                key: Driven.keys(resource()).lock,
-                ownerToken: ownerToken(),
-                ttlMilliseconds: ttlMilliseconds()
-            )
-            return try .command(command)
+        case 86..<90: return try .command(acquisition(of: plainKeys(), at: microseconds))
         default:
             let keys = Driven.keys(resource())
-            return try plainStep(one(of: keys.lock, keys.fence, "node", "none"))
+            return try plainStep(one(of: keys[.lock], keys[.fence], "node", "none"))
         }
     }
 
     /// What a holder sends, a client that believes it is one, or a waiter.
     private mutating func stepOfHolder(at microseconds: Int64) -> NodeCommand {
-        let name = resource()
-        let keys = Driven.keys(name)
-        let queue = Driven.queue(name)
+        let (keys, token, ttl) = (Driven.keys(lock()), ownerToken(), ttlMilliseconds())
+        // The same, or the one key of the compatible profile.
+        let anyKeys = chance(80) ? keys : plainKeys()
+        let (counter, life) = (counter(around: microseconds), ttlMilliseconds())
         switch Int.random(in: 0..<96, using: &random) {
-        case 0..<12: return release(name)
-        case 12..<34: return queueStep(name, at: microseconds)
-        case 34..<43: return .extend(locks(), ownerToken: ownerToken(), ttlMilliseconds: ttlMilliseconds())
-        case 43..<49: return .extendShared(keys, ownerToken: ownerToken(), ttlMilliseconds: ttlMilliseconds())
+        case 0..<11:
+            let heir = chance(30) ? member() : nil
+            return .release(Release(keys: anyKeys, ownerToken: token, turnMilliseconds: turnMilliseconds(), heir: heir))
+        case 11..<12: return .removeForeign(keys.part(0))
+        case 12..<34: return queueStep(keys.part(0), at: microseconds)
+        case 34..<49: return .extend(Extend(keys: anyKeys, ownerToken: token, ttlMilliseconds: ttl))
         case 49..<60:
-            return .raise(
-                locks(),
-                ownerToken: ownerToken(),
-                blockEnd: counter(around: microseconds),
-                lifeMilliseconds: ttlMilliseconds()
+            return .raise(Raise(keys: keys, ownerToken: token, blockEnd: counter, counterLifeMilliseconds: life))
+        case 60..<73:
+            return .repair(
+                Repair(
+                    keys: keys,
+                    ownerToken: token,
+                    ttlMilliseconds: ttl,
+                    blockEnd: counter,
+                    counterLifeMilliseconds: life
+                )
             )
-        case 60..<70:
-            let repair = NodeCommand.Repair(
-                locks: locks(),
-                ownerToken: ownerToken(),
-                ttlMilliseconds: ttlMilliseconds(),
-                blockEnd: counter(around: microseconds),
-                counterLifeMilliseconds: ttlMilliseconds()
-            )
-            return .repair(repair)
-        case 70..<73: return .repairShared(keys, ownerToken: ownerToken(), ttlMilliseconds: ttlMilliseconds())
-        case 73..<84: return .read(keys, waiting: chance(70) ? queue : nil)
-        case 90..<93:
-            let (locks, life) = (locks(), ttlMilliseconds())
-            // Where there are no queues, no waiter is told.
-            let queues = life.isMultiple(of: 5) ? [] : locks.map { _ in queue }
-            return .setLife(locks, queues, ownerToken: ownerToken(), lifeMilliseconds: life)
-        case 93..<96: return .setLifeShared(keys, queue, ownerToken: ownerToken(), lifeMilliseconds: ttlMilliseconds())
-        default:
-            return .raiseByHand(
-                fence: keys.fence,
-                atLeast: counter(around: microseconds),
-                lifeMilliseconds: ttlMilliseconds()
-            )
+        case 73..<84: return .read(anyKeys.part(0))
+        case 84..<90:
+            return .raiseByHand(RaiseByHand(keys: keys.part(0), atLeast: counter, counterLifeMilliseconds: life))
+        default: return .keep(Keep(keys: anyKeys, ownerToken: token, lifeMilliseconds: life))
         }
     }
 
-    private mutating func release(_ name: String) -> NodeCommand {
-        let one = NodeCommand.Release(keys: Driven.keys(name), queue: Driven.queue(name))
-        switch Int.random(in: 0..<10, using: &random) {
-        case 0..<3: return .releaseShared(one, ownerToken: ownerToken(), turnMilliseconds: turnMilliseconds())
-        case 6..<9:
-            return .releaseSlot(
-                slots(name),
-                Driven.queue("slots-" + name),
-                ownerToken: ownerToken(),
-                turnMilliseconds: turnMilliseconds(),
-                first: chance(30) ? member() : nil
-            )
-        case 3..<5: return .releasePlain(lock: one.keys.lock, ownerToken: ownerToken())
-        case 5: return Driven.release("a", "b", by: ownerToken())
-        case 9: return .removeForeign(one.keys)
-        default:
-            return .release(
-                [one],
-                ownerToken: ownerToken(),
-                turnMilliseconds: turnMilliseconds(),
-                first: chance(30) ? member() : nil
-            )
+    private mutating func lock() -> LockKind {
+        let name = ResourceName(resource())
+        switch Int.random(in: 0..<100, using: &random) {
+        case 0..<20: return .shared(name)
+        case 20..<35: return .several(one(of: ["a", "b"], ["a", "b", "c"], ["b", "c"]).map { ResourceName($0) })
+        case 35..<55: return .slot(name, count: one(of: 2, 2, 2, 2, 1, 3, 12), number: one(of: 0, 0, 1))
+        default: return .exclusive(name)
         }
     }
 
-    /// One lock, or several.
-    private mutating func locks() -> [NodeCommand.LockKeys] {
-        (chance(80) ? [resource()] : one(of: ["a", "b"], ["a", "b", "c"], ["b", "c"])).map(Driven.keys)
+    /// A lock of the compatible profile whose name is the key of a lock of the standard profile.
+    private mutating func plainKeys() -> LockKeys {
+        LockProfile.compatible.keys(of: .exclusive(ResourceName(Driven.keys(resource())[.lock])))
     }
 
-    private mutating func acquisition(at microseconds: Int64) -> NodeCommand {
+    private mutating func acquisition(of keys: LockKeys, at microseconds: Int64) -> NodeCommand {
         let distance: Int64 = one(of: 0, 1, -1, 1_000, 7_500_000, -7_500_000, 7_500_001, 86_400_000_000)
-        let seeding = NodeCommand.Seeding(
-            proposedMicroseconds: chance(5) ? 1 << 53 : microseconds + distance,
-            toleranceMicroseconds: 7_500_000
-        )
-        let name = resource()
-        let kind = Int.random(in: 0..<100, using: &random)
-        if kind < 20 {
-            let acquisition = NodeCommand.SharedAcquisition(
-                record: "node",
-                keys: Driven.keys(name),
-                ownerToken: ownerToken(),
-                ttlMilliseconds: ttlMilliseconds()
-            )
-            return .acquireShared(acquisition, turn(name, at: microseconds))
-        }
-        let acquisition = NodeCommand.Acquisition(
-            record: "node",
-            locks: kind < 35 ? locks() : [Driven.keys(name)],
-            ownerToken: ownerToken(),
-            ttlMilliseconds: ttlMilliseconds(),
-            seeding: seeding,
-            // Of several locks and of slots, always the same.
-            tokenCount: kind < 50 ? NodeCommand.tokensPerGrant : one(of: NodeCommand.tokensPerGrant, 64, 256)
-        )
-        if kind < 35 { return .acquireAll(acquisition) }
-        if kind < 50 {
-            return .acquireSlot(
-                acquisition,
-                slots(name),
-                turn("slots-" + name, at: microseconds),
-                first: one(of: 0, 0, 0, 1, 2)
-            )
-        }
-        return kind < 65 ? .acquireInTurn(acquisition, turn(name, at: microseconds)) : .acquire(acquisition)
-    }
-
-    private mutating func slots(_ name: String) -> NodeCommand.Slots {
-        NodeCommand.Slots(
-            agreement: "slots:\(name)",
-            lockStart: "slot:",
-            fenceStart: "slot-fence:",
-            end: ":\(name)",
-            count: one(of: 2, 2, 2, 2, 1, 3, 12)
-        )
-    }
-
-    private mutating func turn(_ name: String, at microseconds: Int64) -> NodeCommand.Turn {
-        NodeCommand.Turn(
-            queue: Driven.queue(name),
+        let turn = Acquire.Turn(
             member: member(),
             ticket: ticket(around: microseconds),
-            isAwaited: chance(70),
+            isFair: chance(70),
             milliseconds: turnMilliseconds()
+        )
+        return .acquire(
+            Acquire(
+                keys: keys,
+                ownerToken: ownerToken(),
+                ttlMilliseconds: ttlMilliseconds(),
+                recordIDs: Self.recordIDs,
+                seeding: TokenCounter.Seeding(
+                    proposedMicroseconds: chance(5) ? 1 << 53 : microseconds + distance,
+                    toleranceMicroseconds: 7_500_000
+                ),
+                tokenCount: one(of: TokenCounter.tokensPerGrant, TokenCounter.tokensPerGrant, 64, 256),
+                turn: keys.lock.isForOneHolder && chance(70) ? nil : turn,
+                firstSlot: one(of: 0, 0, 0, 1, 2)
+            )
         )
     }
 
     /// Of the clients that wait, the second hears what is published to it; the others are gone.
-    private mutating func member() -> String {
-        String(repeating: one(of: "1", "2", "2", "3"), count: 16) + one(of: "x", "x", "s", "a7")
+    private mutating func member() -> QueueMember {
+        let client = ClientIdentifier(bits: 0x1111_1111_1111_1111 * one(of: 1, 2, 2, 3))
+        let name = ResourceName("a")
+        let lock: LockKind = one(of: .exclusive(name), .exclusive(name), .shared(name), .several([name, name]))
+        return QueueMember(client: client, waitingFor: lock, number: 7)
     }
 
     private mutating func ticket(around microseconds: Int64) -> Int64 {
@@ -282,25 +225,14 @@ struct RandomSteps {
 
     private mutating func turnMilliseconds() -> Int64 { one(of: 1, 50, 50, 10_000) }
 
-    private mutating func queueStep(_ name: String, at microseconds: Int64) -> NodeCommand {
-        let member = member()
-        let isSlot = chance(45)
-        let queue = isSlot ? "slots-" + name : name
-        let keys = Driven.keys(name)
-        let wanted: NodeCommand.Wanted = isSlot ? .slot(slots(name)) : chance(40) ? .shared(keys) : .alone(keys)
+    private mutating func queueStep(_ keys: LockKeys, at microseconds: Int64) -> NodeCommand {
         if chance(30) {
-            return .leaveQueue(
-                wanted,
-                Driven.queue(queue),
-                member: member,
-                turnMilliseconds: turnMilliseconds()
-            )
+            return .leaveQueue(LeaveQueue(keys: keys, member: member(), turnMilliseconds: turnMilliseconds()))
         }
         return .enqueue(
-            NodeCommand.Place(
-                wanted: wanted,
-                queue: Driven.queue(queue),
-                member: member,
+            Enqueue(
+                keys: keys,
+                member: member(),
                 ticket: ticket(around: microseconds),
                 lifeMilliseconds: ttlMilliseconds(),
                 isEvenIfFree: chance(40)
@@ -311,16 +243,17 @@ struct RandomSteps {
     private mutating func recordStep(isWhole: Bool, at microseconds: Int64) throws -> Step {
         let expected = one(of: "", record, record, "another")
         if chance(50) {
-            let command = NodeCommand.enrol(
-                record: "node",
+            let command = Enrol(
+                recordKey: "node",
                 expected: expected,
                 before: "\(Self.recordIDs[0])",
                 after: "reason=new"
             )
-            return try .command(command, isWhole: isWhole)
+            return try .command(.enrol(command), isWhole: isWhole)
         }
         record = recordText(at: microseconds)
-        return try .command(.replaceRecord(record: "node", expected: expected, new: record), isWhole: isWhole)
+        let command = ReplaceRecord(recordKey: "node", expected: expected, new: record)
+        return try .command(.replaceRecord(command), isWhole: isWhole)
     }
 
     private mutating func plainStep(_ key: String) throws -> Step {

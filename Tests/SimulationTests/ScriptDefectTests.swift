@@ -25,7 +25,7 @@ struct ScriptDefectTests {
 
     @Test
     func pieceThatIsNotThereOrNotTheOnlyOneIsAnError() throws {
-        let patch = ScriptDefect.Patch(piece: "return 0", by: "return 1")
+        let patch = ScriptDefect.Patch([], piece: "return 0", by: "return 1")
         #expect(try patch.applied(to: "x return 0 y") == "x return 1 y")
         for (text, count) in [("x return 2 y", 0), ("return 0 return 0", 2)] {
             let error = #expect(throws: ScriptDefect.Patch.PieceError.self) { try patch.applied(to: text) }
@@ -33,10 +33,13 @@ struct ScriptDefectTests {
         }
     }
 
-    /// By which a node knows a script.
+    /// Places in KEYS and ARGV are counted once, where the text is made from the parameters.
     @Test
-    func digestsAreThoseOfTheTexts() {
-        for script in Script.all { #expect(script.digest == SHA1.hexDigest(of: script.text)) }
-        #expect(Set(Script.all.map(\.digest)).count == Script.all.count)
+    func onlyTheLinesThatNameParametersCountPlaces() {
+        for script in Script.all {
+            for line in script.text.split(separator: "\n") where line.contains("KEYS") || line.contains("ARGV") {
+                #expect(line.wholeMatch(of: /local \w+ = (KEYS|ARGV)\[\d+\].*|for number = 1, .*/) != nil, "\(line)")
+            }
+        }
     }
 }

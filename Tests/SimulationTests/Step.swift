@@ -30,21 +30,22 @@ struct Step {
     ) throws -> Step {
         var encoder = CommandEncoder()
         command.encode(into: &encoder, wholeScript: isWhole)
-        let bytes = try encoder.withEncoded { bytes in
-            if command.endsWithRecordID { NodeCommand.write(recordID, intoEnd: bytes) }
-            return Array(bytes)
-        }
+        encoder.write(recordID)
+        let bytes = try encoder.withEncoded { Array($0) }
         // Every second line is a length.
-        var words = String(decoding: bytes, as: UTF8.self).components(separatedBy: "\r\n").dropFirst()
-            .enumerated().filter { $0.offset % 2 == 1 }.map { "\"\($0.element)\"" }
+        let arguments = String(decoding: bytes, as: UTF8.self).components(separatedBy: "\r\n").dropFirst()
+            .enumerated().filter { $0.offset % 2 == 1 }.map(\.element)
+        let isCall = arguments[0].hasPrefix("EVAL")
+        let script = isCall ? Script.all.first { [$0.digest, $0.text].contains(arguments[1]) } : nil
+        var words = arguments.map { "\"\($0)\"" }
         let kind = String("\(command)".prefix { $0 != "(" })
-        if command.script != nil { words.replaceSubrange(0..<2, with: [isWhole ? "whole \(kind)" : kind]) }
+        if script != nil { words.replaceSubrange(0..<2, with: [isWhole ? "whole \(kind)" : kind]) }
         return Step(
             name: words.joined(separator: " "),
             kind: kind,
             commands: bytes,
             commandCount: 1,
-            script: command.script?.digest
+            script: script?.digest
         ) { $0.execute(command, wholeScript: isWhole, recordID: recordID) }
     }
 

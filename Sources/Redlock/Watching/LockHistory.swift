@@ -54,7 +54,7 @@ struct LockHistory: Sendable {
     /// How many nodes must agree.
     let quorum: Int
 
-    private var locks: [ResourceName: Lock] = [:]
+    private var locks: [LockKind: Lock] = [:]
     /// How a node is, once it is not as it should be.
     private var nodes: [String: LockPicture.NodeCondition] = [:]
     private var hasSeenLocks = false
@@ -67,7 +67,7 @@ struct LockHistory: Sendable {
     }
 
     /// The locks whose fate the next look is to tell, also if no node has a key for them any more.
-    var openNames: Set<ResourceName> {
+    var openNames: Set<LockKind> {
         Set(locks.filter { $0.value.holder != nil || $0.value.sharerCount > 0 }.keys)
     }
 
@@ -105,7 +105,7 @@ struct LockHistory: Sendable {
     // MARK: Locks
 
     private mutating func lockChanges(_ statuses: [LockStatus], in picture: LockPicture) -> [LockChange] {
-        let seen = Dictionary(statuses.map { ($0.name, $0) }) { first, _ in first }
+        let seen = Dictionary(statuses.map { ($0.lock, $0) }) { first, _ in first }
         let names = Set(seen.keys).union(locks.keys)
         var changes: [LockChange] = []
         for name in names.sorted(by: { $0.title.utf8.lexicographicallyPrecedes($1.title.utf8) }) {
@@ -147,7 +147,7 @@ struct LockHistory: Sendable {
             return .changedHands(status, from: before.description)
         case (let before?, nil):
             return votes(for: before, in: status) > 0
-                ? .lost(status, by: before.description) : end(of: before, status.name, in: picture)
+                ? .lost(status, by: before.description) : end(of: before, status.lock, in: picture)
         case (nil, nil), (_?, _?):
             guard let waiting = status.waitingClients else { return nil }
             let count = waiting - (former.waitingClients ?? 0)
@@ -195,7 +195,7 @@ struct LockHistory: Sendable {
         }
     }
 
-    private func end(of holder: Holder, _ name: ResourceName, in picture: LockPicture) -> LockChange {
+    private func end(of holder: Holder, _ name: LockKind, in picture: LockPicture) -> LockChange {
         if lostVoteCount > 0, picture.nodes.count - lostVoteCount < quorum {
             return .forgotten(resource: name.title, by: holder.description)
         }

@@ -78,7 +78,7 @@ public struct LockChanges: AsyncSequence, Sendable {
             self.client = client
             self.pattern = pattern
             self.interval = interval
-            history = LockHistory(quorum: client.engine.quorum.votesNeeded)
+            history = LockHistory(quorum: client.engine.context.quorum.votesNeeded)
         }
 
         /// The next change, as soon as a look shows one; nil when the task is cancelled or the client shut down.
@@ -115,45 +115,44 @@ extension RedlockClient {
     /// One look at the locks and the nodes.
     ///
     /// - Throws: `CancellationError`; `RedlockError` with `clientShutDown`.
-    fileprivate func picture(_ pattern: String, openNames: Set<ResourceName>, isFirst: Bool) async throws -> LockPicture
-    {
+    fileprivate func picture(_ pattern: String, openNames: Set<LockKind>, isFirst: Bool) async throws -> LockPicture {
         try await engine.waitUntilConnected()
         // A node that is only late is not to be called unreachable.
         if isFirst { await engine.waitForStragglers() }
-        let began = engine.surroundings.now
+        let began = engine.context.now
         // Answered before the locks are, on the same connections: a node may have lost its data since the last look.
-        if !isFirst { await engine.onLoop { engine in engine.allNodes.forEach(engine.admission.inspect) } }
+        if !isFirst { await engine.onLoop { engine in engine.context.allNodes.forEach(engine.admission.inspect) } }
         var locks: LockPicture.Locks
         do {
             if pattern.hasWildcards {
                 locks = .seen(try await statuses(matching: pattern, and: openNames))
             } else {
-                locks = .seen(try await statuses(of: [ResourceName(pattern)]))
+                locks = .seen(try await statuses(of: [.exclusive(ResourceName(pattern))]))
             }
         } catch let error as RedlockError where error.code == .quorumUnavailable {
             locks = .unknown(error.nodes)
         }
         try Task.checkCancellation()
         let nodes = await engine.onLoop { engine in
-            engine.nodeNames.indices.map {
-                LockPicture.Node(name: engine.nodeNames[$0], condition: engine.condition(of: $0))
+            engine.context.nodeNames.indices.map {
+                LockPicture.Node(name: engine.context.nodeNames[$0], condition: engine.condition(of: $0))
             }
         }
-        return LockPicture(began: began, ended: engine.surroundings.now, nodes: nodes, locks: locks)
+        return LockPicture(began: began, ended: engine.context.now, nodes: nodes, locks: locks)
     }
 }
 
 extension LockEngine {
     /// What a node is good for now; nil if it was not asked yet.
     fileprivate func condition(of node: Int) -> LockPicture.NodeCondition? {
-        if let failure = surroundings.failure(of: node) {
+        if let failure = context.surroundings.failure(of: node) {
             return .unreachable(reason: failure.message.printable(limit: 300))
         }
         switch admission.nodes[node].standing {
         case .unknown: return nil
         case .admitted: return .voting
         case .quarantined, .notEnrolled, .enrolling, .enrolmentFailed, .refused, .membersDisagree:
-            return .withoutVote(reason: problem(of: node).printable(limit: 300))
+            return .withoutVote(reason: admission.problem(of: node).printable(limit: 300))
         }
     }
 }

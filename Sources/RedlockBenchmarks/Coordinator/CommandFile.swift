@@ -65,10 +65,8 @@ struct CommandFile: ~Copyable {
 
     private mutating func encoded(_ command: NodeCommand, recordID: RecordID? = nil) throws -> Data {
         command.encode(into: &encoder, wholeScript: false)
-        return try encoder.withEncoded { encoded in
-            if let recordID { NodeCommand.write(recordID, intoEnd: encoded) }
-            return Data(encoded)
-        }
+        if let recordID { encoder.write(recordID) }
+        return try encoder.withEncoded { Data($0) }
     }
 
     private mutating func append(_ data: Data) {

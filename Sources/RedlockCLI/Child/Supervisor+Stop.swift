@@ -114,7 +114,7 @@ extension Supervisor {
         return CommandFailure(
             exitCode: ExitStatus.lost,
             code: stop.reason.rawValue,
-            "\"\(plan.wish.text)\": \(cause) \(outcome)\(detail)"
+            "\"\(plan.wish.lock.resource)\": \(cause) \(outcome)\(detail)"
         )
     }
 }

@@ -286,7 +286,7 @@ final class Supervisor {
             return fail(
                 CommandFailure(
                     exitCode: ExitStatus.killed(by: interruption.signal),
-                    "interrupted by \(signal) while waiting for \"\(plan.wish.text)\""
+                    "interrupted by \(signal) while waiting for \"\(plan.wish.lock.resource)\""
                 )
             )
         }

@@ -51,7 +51,11 @@ extension ScriptDefect {
         private let piece: String
         private let replacement: String
 
-        package init(_ scripts: Script..., piece: String, by replacement: String) {
+        package init<Command>(_ scripts: CommandScript<Command>..., piece: String, by replacement: String) {
+            self.init(scripts.map(\.script), piece: piece, by: replacement)
+        }
+
+        package init(_ scripts: [Script], piece: String, by replacement: String) {
             self.scripts = scripts
             self.piece = piece
             self.replacement = replacement
@@ -74,15 +78,15 @@ extension ScriptDefect {
         releaseDeletesForeignKey, extendRecreatesMissingKey, extendShortensLife, acquireIgnoresRecord,
         acquireDoesNotSeedLostCounter, acquireAnswersCounterWithoutRaising, acquireIgnoresHeldKey, raiseIgnoresOwner,
         raiseAnswersWithoutRaising, repairOverwritesForeignKey, repairDoesNotRaiseCounter, acquireSetsKeyWithoutTTL,
-        enrolOverwritesForeignRecord, releaseWakesNobody, acquireIgnoresReaders, sharerIgnoresHeldKey,
-        oneSharerReleasesAll, acquireAllLooksAtFirst, acquireAllRaisesHighestOnly, slotIgnoresHeldKey,
-        slotIgnoresAgreement, setLifeIgnoresOwner,
+        enrolOverwritesForeignRecord, releaseWakesNoWaiter, acquireIgnoresReaders, sharerIgnoresHeldKey,
+        oneSharerReleasesAll, acquireSeveralLooksAtFirst, acquireSeveralRaisesHighestOnly, slotIgnoresHeldKey,
+        slotIgnoresAgreement, keepIgnoresOwner, onlyFirstOfSeveralExtended, onlyFirstOfSeveralReleased,
     ]
 
     package static let releaseDeletesForeignKey = ScriptDefect(
         "release deletes a foreign key",
-        Patch(.release, piece: "if redis.call('GET', KEYS[place]) == ARGV[1] then", by: "if true then"),
-        Patch(.releasePlain, piece: "if redis.call('GET', KEYS[1]) == ARGV[1] then", by: "if true then")
+        Patch(.release, piece: "if redis.call('GET', lock) == ownerToken then", by: "if true then"),
+        Patch(.releasePlain, piece: "if redis.call('GET', lock) == ownerToken then", by: "if true then")
     )
 
     package static let extendRecreatesMissingKey = ScriptDefect(
@@ -90,7 +94,7 @@ extension ScriptDefect {
         Patch(
             .extend,
             piece: "if not owner then worst = math.min(worst, -2) elseif",
-            by: "if not owner then redis.call('SET', lock, ARGV[1], 'PX', ARGV[2]) elseif"
+            by: "if not owner then redis.call('SET', lock, ownerToken, 'PX', ttl) elseif"
         ),
         Patch(.extendShared, piece: "if not ends then return -2 end", by: "ends = ends or 0"),
         Patch(.extendShared, piece: "if left <= 0 then return -2 end", by: "left = math.max(left, 0)")
@@ -98,7 +102,7 @@ extension ScriptDefect {
 
     package static let extendShortensLife = ScriptDefect(
         "extend shortens a life",
-        Patch(.extend, piece: "if left < tonumber(ARGV[2]) then", by: "if true then")
+        Patch(.extend, piece: "if left < tonumber(ttl) then", by: "if true then")
     )
 
     package static let acquireIgnoresRecord = ScriptDefect(
@@ -106,11 +110,11 @@ extension ScriptDefect {
         Patch(
             .acquire,
             .acquireInTurn,
-            .acquireAll,
+            .acquireSeveral,
             .acquireShared,
             .acquireSlot,
-            piece: "if not record or string.sub(record, 1, 16) ~= string.sub(ARGV[#ARGV], -16) then return 0 end",
-            by: "if not record or not tonumber(string.sub(record, 18, 33)) then record = string.rep('0', 33) end"
+            piece: "if not admitted or string.sub(admitted, 1, 16) ~= string.sub(admission, -16) then return 0 end",
+            by: "if not admitted or not tonumber(string.sub(admitted, 18, 33)) then admitted = string.rep('0', 33) end"
         )
     )
 
@@ -120,7 +124,7 @@ extension ScriptDefect {
             .acquire,
             .acquireInTurn,
             .acquireSlot,
-            piece: "if last - reserve - string.sub(record, 18, 33) < 0 then",
+            piece: "if last - reserve - string.sub(admitted, 18, 33) < 0 then",
             by: "if false then"
         )
     )
@@ -131,10 +135,6 @@ extension ScriptDefect {
         Patch(
             .acquire,
             .acquireInTurn,
-            piece: "redis.call('INCRBY', KEYS[3], reserve)",
-            by: "tonumber(redis.call('GET', KEYS[3]) or '0')"
-        ),
-        Patch(
             .acquireSlot,
             piece: "redis.call('INCRBY', fence, reserve)",
             by: "tonumber(redis.call('GET', fence) or '0')"
@@ -146,35 +146,35 @@ extension ScriptDefect {
         Patch(
             .acquire,
             .acquireInTurn,
-            piece: "if redis.call('EXISTS', KEYS[2], KEYS[4]) > 0 then",
+            piece: "if redis.call('EXISTS', lock, readers) > 0 then",
             by: "if false then"
         )
     )
 
     package static let raiseIgnoresOwner = ScriptDefect(
         "raise does not ask who holds the lock",
-        Patch(.raise, piece: "if redis.call('GET', KEYS[place]) ~= ARGV[1] then", by: "if false then")
+        Patch(.raise, piece: "if redis.call('GET', lock) ~= ownerToken then", by: "if false then")
     )
 
     package static let raiseAnswersWithoutRaising = ScriptDefect(
         "raise does not raise",
-        Patch(.raise, piece: "for place = 2, #KEYS, 2 do", by: "for place = 2, 0, 2 do")
+        Patch(.raise, piece: "local counter =", by: "do break end local counter =")
     )
 
     package static let repairOverwritesForeignKey = ScriptDefect(
         "repair takes the lock of another holder",
         Patch(
             .repair,
-            piece: "if owner and owner ~= ARGV[1] or redis.call('EXISTS', KEYS[place + 2]) == 1 then",
+            piece: "if owner and owner ~= ownerToken or redis.call('EXISTS', readers) == 1 then",
             by: "if false then"
         ),
         Patch(.repair, piece: "if left == -2 then", by: "if true then"),
-        Patch(.repairShared, piece: "if redis.call('EXISTS', KEYS[1]) == 1 then", by: "if false then")
+        Patch(.repairShared, piece: "if redis.call('EXISTS', lock) == 1 then", by: "if false then")
     )
 
     package static let repairDoesNotRaiseCounter = ScriptDefect(
         "repair does not raise the counter",
-        Patch(.repair, piece: "if counter < tonumber(ARGV[3]) then", by: "if false then")
+        Patch(.repair, piece: "if counter < tonumber(blockEnd) then", by: "if false then")
     )
 
     package static let acquireSetsKeyWithoutTTL = ScriptDefect(
@@ -182,26 +182,20 @@ extension ScriptDefect {
         Patch(
             .acquire,
             .acquireInTurn,
-            piece: "redis.call('SET', KEYS[2], ARGV[1], 'PX', ARGV[2])",
-            by: "redis.call('SET', KEYS[2], ARGV[1])"
+            piece: "redis.call('SET', lock, ownerToken, 'PX', ttl)",
+            by: "redis.call('SET', lock, ownerToken)"
         )
     )
 
     package static let enrolOverwritesForeignRecord = ScriptDefect(
         "enrol replaces a record that was not read",
-        Patch(.enrol, piece: "if current ~= ARGV[1] then", by: "if false then")
+        Patch(.enrol, piece: "if current ~= expected then", by: "if false then")
     )
 
-    package static let releaseWakesNobody = ScriptDefect(
+    package static let releaseWakesNoWaiter = ScriptDefect(
         "a release wakes no waiter",
         Patch(
-            .acquireInTurn,
-            .acquireSlot,
-            .release,
-            .releaseShared,
-            .releaseSlot,
-            .leaveQueue,
-            .leaveQueueForSlot,
+            Script.all.filter { $0.text.contains("local function wake(") },
             piece: "local waiting = redis.pcall('ZRANGE', queue, 0, 3)",
             by: "local waiting = {}"
         )
@@ -209,40 +203,49 @@ extension ScriptDefect {
 
     package static let acquireIgnoresReaders = ScriptDefect(
         "acquire ignores readers",
-        Patch(.acquire, .acquireInTurn, piece: "'EXISTS', KEYS[2], KEYS[4]", by: "'EXISTS', KEYS[2]"),
-        Patch(.acquireAll, piece: "'EXISTS', KEYS[place], KEYS[place + 2]", by: "'EXISTS', KEYS[place]")
+        Patch(.acquire, .acquireInTurn, .acquireSeveral, piece: "'EXISTS', lock, readers", by: "'EXISTS', lock")
     )
 
     package static let sharerIgnoresHeldKey = ScriptDefect(
         "a share is granted beside a writer",
-        Patch(.acquireShared, piece: "if redis.call('EXISTS', KEYS[2]) == 1 then", by: "if false then")
+        Patch(.acquireShared, piece: "if redis.call('EXISTS', lock) == 1 then", by: "if false then")
     )
 
     package static let oneSharerReleasesAll = ScriptDefect(
         "the release of one share ends all",
         Patch(
             .releaseShared,
-            piece: "redis.call('ZREMRANGEBYSCORE', KEYS[1], '-inf', now)",
-            by: "redis.call('DEL', KEYS[1])"
+            piece: "redis.call('ZREMRANGEBYSCORE', readers, '-inf', now)",
+            by: "redis.call('DEL', readers)"
         )
     )
 
-    package static let acquireAllLooksAtFirst = ScriptDefect(
+    package static let acquireSeveralLooksAtFirst = ScriptDefect(
         "of several locks only the first is looked at",
         Patch(
-            .acquireAll,
-            piece: "if redis.call('EXISTS', KEYS[place], KEYS[place + 2]) > 0 then",
-            by: "if place == 2 and redis.call('EXISTS', KEYS[place], KEYS[place + 2]) > 0 then"
+            .acquireSeveral,
+            piece: "if redis.call('EXISTS', lock, readers) > 0 then",
+            by: "if number == 1 and redis.call('EXISTS', lock, readers) > 0 then"
         )
     )
 
-    package static let acquireAllRaisesHighestOnly = ScriptDefect(
+    package static let acquireSeveralRaisesHighestOnly = ScriptDefect(
         "of several counters only the highest is raised",
         Patch(
-            .acquireAll,
-            piece: "redis.call('SET', KEYS[place], string.format('%.0f', last), 'PX', string.format('%.0f', life))",
+            .acquireSeveral,
+            piece: "redis.call('SET', fence, string.format('%.0f', last), 'PX', string.format('%.0f', life))",
             by: ""
         )
+    )
+
+    package static let onlyFirstOfSeveralExtended = ScriptDefect(
+        "of several locks only the first is extended",
+        Patch(.extend, piece: "local worst = 0", by: "local KEYS = {KEYS[1]} local worst = 0")
+    )
+
+    package static let onlyFirstOfSeveralReleased = ScriptDefect(
+        "of several locks only the first is released",
+        Patch(.release, piece: "local outcome = 0", by: "local KEYS = {KEYS[1], KEYS[2], KEYS[3]} local outcome = 0")
     )
 
     package static let slotIgnoresHeldKey = ScriptDefect(
@@ -250,25 +253,28 @@ extension ScriptDefect {
         Patch(
             .acquireSlot,
             piece: "if not free then return",
-            by: "if not free then free = '000' elseif false then return"
+            by: "if not free then free = 0 elseif false then return"
         )
     )
 
     package static let slotIgnoresAgreement = ScriptDefect(
         "a slot is granted whatever was agreed on",
-        Patch(.acquireSlot, piece: "if agreed and agreed ~= limit", by: "if false and agreed ~= limit")
+        Patch(
+            .acquireSlot,
+            piece: "if agreed and agreed ~= tonumber(slotCount)",
+            by: "if false and agreed ~= tonumber(slotCount)"
+        )
     )
 
     /// It shows in messages alone.
-    package static let keptLockTellsNobody = ScriptDefect(
+    package static let keptLockTellsNoWaiter = ScriptDefect(
         "waiters are not told that a lock ends sooner than it was to",
-        Patch(.setLife, piece: "if ARGV[3] then hint(", by: "if false then hint("),
-        Patch(.setLifeShared, piece: "hint(KEYS[2])", by: "")
+        Patch(.keep, .keepShared, piece: "redis.pcall('ZRANGE', queue, 0, 3)", by: "{}")
     )
 
-    package static let setLifeIgnoresOwner = ScriptDefect(
+    package static let keepIgnoresOwner = ScriptDefect(
         "the life of a lock is set for another client",
-        Patch(.setLife, piece: "if redis.call('GET', lock) == ARGV[1] then", by: "if true then"),
-        Patch(.setLifeShared, piece: "if not ends then return 0 end", by: "ends = ends or math.huge")
+        Patch(.keep, .keepPlain, piece: "if redis.call('GET', lock) == ownerToken then", by: "if true then"),
+        Patch(.keepShared, piece: "if not ends then return 0 end", by: "ends = ends or math.huge")
     )
 }

@@ -104,10 +104,10 @@ package final class SimulatedServer {
             return answer { () throws(CommandError) in try perform(.time, Words.none).respValue }
         }
         command.encode(into: &encoder, wholeScript: wholeScript)
+        if let recordID { encoder.write(recordID) }
         do {
             return try encoder.withEncoded { bytes in
-                if let recordID, command.endsWithRecordID { NodeCommand.write(recordID, intoEnd: bytes) }
-                return Words.withWords(of: UnsafeRawBufferPointer(bytes)) { words in
+                Words.withWords(of: UnsafeRawBufferPointer(bytes)) { words in
                     answer { () throws(CommandError) in try reply(to: words) }
                 }
             }

@@ -36,7 +36,13 @@ package final class SimulatedClient: @unchecked Sendable {
             runtime: Runtime(process, origin: surroundings.clockInstant(of: Instant(nanoseconds: 0))),
             logger: Logger(label: "simulation", factory: { _ in SwiftLogNoOpLogHandler() })
         )
-        surroundings.link(to: nodes, profile: profile, configuration: configuration, delegate: core.delegate)
+        surroundings.link(
+            to: nodes,
+            profile: profile,
+            configuration: configuration,
+            delegate: core.linkDelegate,
+            listener: core.listener
+        )
         redlock = RedlockClient(core: core)
         core.connect()
     }

@@ -167,46 +167,40 @@ extension NodeCommand {
     /// What it asks for, short.
     var summary: String {
         switch self {
-        case .acquire(let acquisition), .acquireInTurn(let acquisition, _), .acquireAll(let acquisition):
-            "acquire \(acquisition.locks.text) for \(acquisition.ttlMilliseconds) ms as \(acquisition.ownerToken.shortText)"
-        case .acquireShared(let acquisition, _):
-            "share \(acquisition.keys.lock) for \(acquisition.ttlMilliseconds) ms as \(acquisition.ownerToken.shortText)"
-        case .setIfAbsent(let key, let token, let ttl): "set \(key) for \(ttl) ms as \(token.shortText)"
-        case .raise(let locks, let token, let blockEnd, _): "raise \(locks.text) to \(blockEnd) as \(token.shortText)"
-        case .extend(let locks, let token, let ttl): "extend \(locks.text) for \(ttl) ms as \(token.shortText)"
-        case .extendShared(let keys, let token, let ttl):
-            "extend the share of \(keys.lock) for \(ttl) ms as \(token.shortText)"
-        case .repair(let repair):
-            "repair \(repair.locks.text) for \(repair.ttlMilliseconds) ms as \(repair.ownerToken.shortText)"
-        case .repairShared(let keys, let token, let ttl):
-            "repair the share of \(keys.lock) for \(ttl) ms as \(token.shortText)"
-        case .setLife(let locks, _, let token, let life):
-            "keep \(locks.text) for another \(life) ms as \(token.shortText)"
-        case .setLifeShared(let keys, _, let token, let life):
-            "keep the share of \(keys.lock) for another \(life) ms as \(token.shortText)"
-        case .release(let releases, let token, _, _): "release \(releases.map(\.keys).text) as \(token.shortText)"
-        case .releaseShared(let release, let token, _): "share \(release.keys.lock) no more as \(token.shortText)"
-        case .releasePlain(let lock, let token): "release \(lock) as \(token.shortText)"
-        case .acquireSlot(let acquisition, let slots, _, _):
-            "acquire one of \(slots.count) slots\(slots.end) for \(acquisition.ttlMilliseconds) ms as "
-                + acquisition.ownerToken.shortText
-        case .releaseSlot(let slots, _, let token, _, _): "release a slot\(slots.end) as \(token.shortText)"
-        case .enqueue(let place): "wait in \(place.queue.queue) as \(place.member)"
-        case .leaveQueue(_, let queue, let member, _): "wait in \(queue.queue) no more as \(member)"
-        case .read(let keys, _): "read \(keys.lock)"
-        case .enrol(_, _, let before, let after): "enrol \(before) \(after)"
+        case .acquire(let command):
+            "acquire \(command.keys.summary) for \(command.ttlMilliseconds) ms as \(command.ownerToken.shortText)"
+        case .raise(let command):
+            "raise \(command.keys.summary) to \(command.blockEnd) as \(command.ownerToken.shortText)"
+        case .extend(let command):
+            "extend \(command.keys.summary) for \(command.ttlMilliseconds) ms as \(command.ownerToken.shortText)"
+        case .repair(let command):
+            "repair \(command.keys.summary) for \(command.ttlMilliseconds) ms as \(command.ownerToken.shortText)"
+        case .keep(let command):
+            "keep \(command.keys.summary) for another \(command.lifeMilliseconds) ms as \(command.ownerToken.shortText)"
+        case .release(let command): "release \(command.keys.summary) as \(command.ownerToken.shortText)"
+        case .enqueue(let command): "wait in \(command.keys[.queue]) as \(command.member.text)"
+        case .leaveQueue(let command): "wait in \(command.keys[.queue]) no more as \(command.member.text)"
+        case .read(let keys): "read \(keys.summary)"
+        case .enrol(let command): "enrol \(command.before) \(command.after)"
         case .replaceRecord: "replace the record"
-        case .removeForeign(let keys): "remove what is no lock at \(keys.lock)"
-        case .raiseByHand(let fence, let atLeast, _): "raise \(fence) to \(atLeast)"
+        case .removeForeign(let keys): "remove what is no lock at \(keys.summary)"
+        case .raiseByHand(let command): "raise \(command.keys[.fence]) to \(command.atLeast)"
         case .time: "time"
         case .plain(let words): words.joined(separator: " ")
         }
     }
 }
 
-extension [NodeCommand.LockKeys] {
-    /// The keys of the locks.
-    fileprivate var text: String { map(\.lock).joined(separator: " and ") }
+extension LockKeys {
+    /// What is locked, short.
+    fileprivate var summary: String {
+        switch lock {
+        case .exclusive, .several: (0..<lockCount).map { part($0)[.lock] }.joined(separator: " and ")
+        case .shared: "a share of \(self[.lock])"
+        case .slot(let name, let count, nil): "one of \(count) slots of \(name.text)"
+        case .slot: self[.lock]
+        }
+    }
 }
 
 extension OwnerToken {

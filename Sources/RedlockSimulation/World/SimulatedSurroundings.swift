@@ -29,9 +29,10 @@ package final class SimulatedSurroundings: Surroundings {
         to nodes: [(node: SimulatedNode, route: SimulatedRoute)],
         profile: LockProfile,
         configuration: RedlockConfiguration,
-        delegate: any NodeLinkDelegate & SubscriptionLinkDelegate
+        delegate: any NodeLinkDelegate,
+        listener: any SubscriptionLinkDelegate
     ) {
-        listener = delegate
+        self.listener = listener
         let link = SimulatedLink.Configuration(
             connectTimeoutNanoseconds: Int64(configuration.connectTimeout / .nanoseconds(1)),
             replyTimeoutNanoseconds: Int64(configuration.nodeTimeout / .nanoseconds(1)),
@@ -130,20 +131,14 @@ package final class SimulatedSurroundings: Surroundings {
         links[node].failure
     }
 
-    package func append(
-        _ command: NodeCommand,
-        form: ScriptForm,
-        recordIDs: [RecordID],
-        to nodes: NodeSet,
-        receivers: [NodeReplies]
-    ) {
+    package func append(_ command: NodeCommand, form: ScriptForm, to nodes: NodeSet, receiver: any ReplyReceiver) {
         var simulated = SimulatedCommand(command, isWhole: form != .digest)
         for node in nodes {
             observer?(node, command)
-            if command.endsWithRecordID {
-                simulated = SimulatedCommand(command, isWhole: form != .digest, recordID: recordIDs[node])
+            if let recordID = command.recordIDs?[node] {
+                simulated = SimulatedCommand(command, isWhole: form != .digest, recordID: recordID)
             }
-            links[node].append(simulated, receiver: receivers[node], inheritsDeadline: form == .wholeInstead)
+            links[node].append(simulated, receiver: receiver, inheritsDeadline: form == .wholeInstead)
         }
     }
 

@@ -37,7 +37,7 @@ struct Exploration {
 struct Explorer {
     private let model: Model
     private let limits: ExplorerLimits
-    private var store = WorldStore()
+    private var store = StateStore()
     private var transitions = 0
     private var grants = 0
 
@@ -50,7 +50,7 @@ struct Explorer {
     mutating func explore() -> Exploration {
         let clock = ContinuousClock()
         let start = clock.now
-        let first = World(rules: model.rules)
+        let first = ModelState(rules: model.rules)
         _ = store.insert(model.representative(of: first), from: 0)
         var depth = 0
         var endOfLevel = 1
@@ -98,7 +98,7 @@ struct Explorer {
     }
 
     /// The worlds from the first to the latest.
-    private func path() -> [World] {
+    private func path() -> [ModelState] {
         var place = store.count - 1
         var worlds = [store[place]]
         while place != 0 {

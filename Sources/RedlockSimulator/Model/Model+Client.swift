@@ -6,12 +6,12 @@ import LockCore
 extension Model {
     // MARK: Beginnings
 
-    func acquire(_ client: Int, _ world: inout World) -> Bool {
+    func acquire(_ client: Int, _ world: inout ModelState) -> Bool {
         let state = world.clients[client]
         // Who is releasing may try again meanwhile, and who lost a lease need not release it.
         let isFree = state.phase == .idle || state.phase == .releasing || (state.phase == .holding && !state.isHolder)
-        guard isFree, world.ledger.attemptsLeft > 0, state.attempts < SmallWorld.attemptsPerClient else { return false }
-        let voters = (0..<SmallWorld.nodeCount).filter { mayVote(client, $0, world) }
+        guard isFree, world.ledger.attemptsLeft > 0, state.attempts < ModelSize.attemptsPerClient else { return false }
+        let voters = (0..<ModelSize.nodeCount).filter { mayVote(client, $0, world) }
         guard voters.count >= rules.quorum.votesNeeded else { return false }
         world.ledger.attemptsLeft -= 1
         world.clients[client].becomeIdle()
@@ -20,7 +20,7 @@ extension Model {
         world.clients[client].phase = .acquiring
         world.clients[client].tokenBefore = world.ledger.highestGrantedToken
         world.clients[client].round = acquireRounds.begin(AcquireRound.NoBeginning())
-        for node in 0..<SmallWorld.nodeCount {
+        for node in 0..<ModelSize.nodeCount {
             world.links[client][node].isDoubtful = false
             if voters.contains(node) {
                 let admitted = world.links[client][node].knownGeneration
@@ -33,14 +33,14 @@ extension Model {
     }
 
     /// Ends an attempt that the client gives up; the release goes behind the commands that are still on their way.
-    func giveUp(_ client: Int, _ world: inout World) -> Bool {
+    func giveUp(_ client: Int, _ world: inout ModelState) -> Bool {
         guard world.clients[client].phase == .acquiring else { return false }
         noteKeys(client, &world)
         beginRelease(client, &world)
         return true
     }
 
-    func extend(_ client: Int, _ world: inout World) -> Bool {
+    func extend(_ client: Int, _ world: inout ModelState) -> Bool {
         guard world.clients[client].phase == .holding, world.clients[client].isHolder, world.ledger.extensionsLeft > 0
         else { return false }
         world.ledger.extensionsLeft -= 1
@@ -48,7 +48,7 @@ extension Model {
         world.clients[client].extensions += 1
         world.clients[client].elapsedTicks = 0
         world.clients[client].round = extendRounds.begin(world.clients[client].validTicks)
-        for node in 0..<SmallWorld.nodeCount {
+        for node in 0..<ModelSize.nodeCount {
             let link = world.links[client][node]
             if link.isCut || link.isSuspected {
                 extended(.unknown, by: node, client, &world)
@@ -60,7 +60,7 @@ extension Model {
         return true
     }
 
-    func release(_ client: Int, _ world: inout World) -> Bool {
+    func release(_ client: Int, _ world: inout ModelState) -> Bool {
         let phase = world.clients[client].phase
         guard phase == .holding || phase == .extending else { return false }
         beginRelease(client, &world)
@@ -69,7 +69,7 @@ extension Model {
 
     // MARK: Answers
 
-    func receive(_ client: Int, _ node: Int, _ world: inout World) -> Bool {
+    func receive(_ client: Int, _ node: Int, _ world: inout ModelState) -> Bool {
         let link = world.links[client][node]
         guard link.reply != .none else { return false }
         world.links[client][node].dropReply()
@@ -98,13 +98,13 @@ extension Model {
         return true
     }
 
-    private func receiveVote(_ link: Link, isGood: Bool, _ node: Int, _ client: Int, _ world: inout World) {
+    private func receiveVote(_ link: Link, isGood: Bool, _ node: Int, _ client: Int, _ world: inout ModelState) {
         switch link.reply {
         case .granted where isGood && !link.isDoubtful:
             vote(.granted(token: Int64(link.token)), by: node, client, &world)
             // Told of the others as well, a vote of one node is a quorum.
             if rules.defect == .oneVoteIsEnough {
-                for other in 0..<SmallWorld.nodeCount where other != node && world.clients[client].phase == .acquiring {
+                for other in 0..<ModelSize.nodeCount where other != node && world.clients[client].phase == .acquiring {
                     vote(.granted(token: Int64(link.token)), by: other, client, &world)
                 }
             }
@@ -125,15 +125,15 @@ extension Model {
 
     // MARK: Rounds
 
-    private func vote(_ answer: AcquireRound.Answer, by node: Int, _ client: Int, _ world: inout World) {
+    private func vote(_ answer: AcquireRound.Answer, by node: Int, _ client: Int, _ world: inout ModelState) {
         follow(.vote(answer), by: node, client, &world)
     }
 
-    private func raised(_ answer: AcquireRound.RaiseAnswer, by node: Int, _ client: Int, _ world: inout World) {
+    private func raised(_ answer: AcquireRound.RaiseAnswer, by node: Int, _ client: Int, _ world: inout ModelState) {
         follow(.raise(answer), by: node, client, &world)
     }
 
-    private func follow(_ answer: AcquireRound.AnyAnswer, by node: Int, _ client: Int, _ world: inout World) {
+    private func follow(_ answer: AcquireRound.AnyAnswer, by node: Int, _ client: Int, _ world: inout ModelState) {
         guard world.clients[client].phase == .acquiring else { return }
         let elapsedTicks = rules.defect == .validityFromTheAnswer ? 0 : world.clients[client].elapsedTicks
         let event = RoundEvent(answer: answer, node: node, elapsedTicks: elapsedTicks)
@@ -167,7 +167,7 @@ extension Model {
         }
     }
 
-    private func extended(_ answer: ExtendRound.Answer, by node: Int, _ client: Int, _ world: inout World) {
+    private func extended(_ answer: ExtendRound.Answer, by node: Int, _ client: Int, _ world: inout ModelState) {
         guard world.clients[client].phase == .extending else { return }
         let elapsedTicks = rules.defect == .extensionFromTheAnswer ? 0 : world.clients[client].elapsedTicks
         let event = RoundEvent(answer: answer, node: node, elapsedTicks: elapsedTicks)
@@ -189,13 +189,13 @@ extension Model {
     }
 
     /// Sets the key again on a node that lost it; under the spare token where a release of the first one is on its way.
-    private func repair(_ node: Int, _ client: Int, _ world: inout World) {
+    private func repair(_ node: Int, _ client: Int, _ world: inout ModelState) {
         let isSpare = isTakenBack(node, client, world)
         world.clients[client].repaired |= 1 << node
         send(.repair, number: world.clients[client].token, isSpare: isSpare, from: client, to: node, &world)
     }
 
-    private func released(_ answer: ReleaseRound.Answer, by node: Int, _ client: Int, _ world: inout World) {
+    private func released(_ answer: ReleaseRound.Answer, by node: Int, _ client: Int, _ world: inout ModelState) {
         guard world.clients[client].phase == .releasing else { return }
         let event = RoundEvent(answer: answer, node: node, elapsedTicks: 0)
         let (round, decision) = releaseRounds.take(event, by: world.clients[client].round)
@@ -203,7 +203,7 @@ extension Model {
         if let decision { endRelease(decision, client, &world) }
     }
 
-    private func endRelease(_ decision: ReleaseRound.Decision, _ client: Int, _ world: inout World) {
+    private func endRelease(_ decision: ReleaseRound.Decision, _ client: Int, _ world: inout ModelState) {
         if case .released = decision { judgeRelease(client, &world) }
         world.clients[client].becomeIdle()
         dropReplies(client, &world)
@@ -212,13 +212,13 @@ extension Model {
     // MARK: Ends
 
     /// Notes which nodes need a release when the lease ends.
-    private func noteKeys(_ client: Int, _ world: inout World) {
+    private func noteKeys(_ client: Int, _ world: inout ModelState) {
         let mayHoldKey = acquireRounds[world.clients[client].round].mayHoldKey.modelBits
         world.clients[client].keys = mayHoldKey & ~world.clients[client].takenBack
     }
 
     /// The holder may not count on its lease any more; what it set is still there.
-    func loseLease(_ client: Int, _ world: inout World) {
+    func loseLease(_ client: Int, _ world: inout ModelState) {
         dropReplies(client, &world)
         world.clients[client].phase = .holding
         world.clients[client].validTicks = 0
@@ -228,7 +228,7 @@ extension Model {
         world.clients[client].extensions = 0
     }
 
-    private func beginRelease(_ client: Int, _ world: inout World) {
+    private func beginRelease(_ client: Int, _ world: inout ModelState) {
         let state = world.clients[client]
         let asked = (state.keys | state.repaired) & ~state.takenBack
         world.clients[client].becomeIdle()
@@ -239,23 +239,23 @@ extension Model {
         if let decision = releaseRounds[world.clients[client].round].decision {
             return endRelease(decision, client, &world)
         }
-        for node in 0..<SmallWorld.nodeCount {
+        for node in 0..<ModelSize.nodeCount {
             if (state.repaired & state.takenBack) >> node & 1 == 1 {
                 send(.release, isSpare: true, from: client, to: node, &world)
             }
             if asked >> node & 1 == 1 { send(.release, from: client, to: node, &world) }
         }
-        for node in 0..<SmallWorld.nodeCount where asked >> node & 1 == 1 && world.links[client][node].isCut {
+        for node in 0..<ModelSize.nodeCount where asked >> node & 1 == 1 && world.links[client][node].isCut {
             released(.unknown, by: node, client, &world)
         }
     }
 
-    private func isTakenBack(_ node: Int, _ client: Int, _ world: World) -> Bool {
+    private func isTakenBack(_ node: Int, _ client: Int, _ world: ModelState) -> Bool {
         world.clients[client].takenBack >> node & 1 == 1
     }
 
-    private func dropReplies(_ client: Int, _ world: inout World) {
-        for node in 0..<SmallWorld.nodeCount {
+    private func dropReplies(_ client: Int, _ world: inout ModelState) {
+        for node in 0..<ModelSize.nodeCount {
             world.links[client][node].dropReply()
             world.links[client][node].isDoubtful = false
         }
@@ -267,7 +267,7 @@ extension Model {
         isSpare: Bool = false,
         from client: Int,
         to node: Int,
-        _ world: inout World
+        _ world: inout ModelState
     ) {
         guard !world.links[client][node].isCut else { return }
         let attempt = world.clients[client].attempt

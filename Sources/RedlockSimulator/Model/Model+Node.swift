@@ -2,7 +2,7 @@
 
 /// What a node does: the scripts, each in one piece.
 extension Model {
-    func carryOut(_ client: Int, _ node: Int, _ world: inout World) -> Bool {
+    func carryOut(_ client: Int, _ node: Int, _ world: inout ModelState) -> Bool {
         guard let command = world.commands[client][node].popFirst() else { return false }
         let (reply, token) = answer(command, from: client, on: &world.nodes[node])
         if command.kind == .acquire {
@@ -21,7 +21,7 @@ extension Model {
     /// An answer that leads to no lease only ends an attempt sooner. What the client does then can still be as late as
     /// it might have been: a release waits on its connection just as well. The answer to a release concerns no other
     /// client.
-    private func mayArriveAtOnce(_ reply: Reply, _ client: Int, _ node: Int, _ world: World) -> Bool {
+    private func mayArriveAtOnce(_ reply: Reply, _ client: Int, _ node: Int, _ world: ModelState) -> Bool {
         switch reply {
         case .deleted, .notHeld: true
         case .held, .refused, .gone: !world.nodes[node].hasJumped
@@ -30,12 +30,12 @@ extension Model {
     }
 
     /// Carries out every command that comes to nothing whenever it is carried out, so that worlds do not differ by it.
-    func settle(_ world: inout World) {
+    func settle(_ world: inout ModelState) {
         var isSettled = false
         while !isSettled {
             isSettled = true
-            for client in 0..<SmallWorld.clientCount {
-                for node in 0..<SmallWorld.nodeCount {
+            for client in 0..<ModelSize.clientCount {
+                for node in 0..<ModelSize.nodeCount {
                     while isFirstCommandFutile(client, node, world) {
                         isSettled = false
                         _ = carryOut(client, node, &world)
@@ -46,7 +46,7 @@ extension Model {
     }
 
     /// Whether the first command cannot find what it needs, now or later: only commands behind it could bring that.
-    private func isFirstCommandFutile(_ client: Int, _ node: Int, _ world: World) -> Bool {
+    private func isFirstCommandFutile(_ client: Int, _ node: Int, _ world: ModelState) -> Bool {
         guard let command = world.commands[client][node].first else { return false }
         let server = world.nodes[node]
         let owner = Owner(client: client, attempt: command.attempt, isSpare: command.isSpare)
@@ -59,7 +59,7 @@ extension Model {
     }
 
     /// Whether the client still waits for what the node says to a command.
-    func isAwaited(_ command: Command, of client: Client, by node: Int) -> Bool {
+    func isAwaited(_ command: Command, of client: ModelClient, by node: Int) -> Bool {
         guard command.attempt == client.attempt else { return false }
         switch command.kind {
         case .acquire, .raise: return client.phase == .acquiring
@@ -69,7 +69,7 @@ extension Model {
         }
     }
 
-    private func answer(_ command: Command, from client: Int, on node: inout Node) -> (Reply, token: Int) {
+    private func answer(_ command: Command, from client: Int, on node: inout ModelNode) -> (Reply, token: Int) {
         let owner = Owner(client: client, attempt: command.attempt, isSpare: command.isSpare)
         switch command.kind {
         case .acquire:

@@ -25,7 +25,7 @@ final class Model {
     }
 
     /// The world after something happened; nil if it cannot happen.
-    func next(_ world: World, _ action: ModelAction) -> World? {
+    func next(_ world: ModelState, _ action: ModelAction) -> ModelState? {
         var next = world
         guard perform(action, on: &next) else { return nil }
         settle(&next)
@@ -33,16 +33,16 @@ final class Model {
     }
 
     /// Whether no client can be granted a lock any more, so that nothing can go wrong any more.
-    func isSpent(_ world: World) -> Bool {
+    func isSpent(_ world: ModelState) -> Bool {
         guard world.ledger.violation == nil, world.ledger.attemptsLeft == 0 else { return false }
-        for client in 0..<SmallWorld.clientCount {
+        for client in 0..<ModelSize.clientCount {
             let phase = world.clients[client].phase
             if phase == .acquiring || phase == .releasing { return false }
         }
         return true
     }
 
-    private func perform(_ action: ModelAction, on world: inout World) -> Bool {
+    private func perform(_ action: ModelAction, on world: inout ModelState) -> Bool {
         switch action {
         case .acquire(let client): acquire(client, &world)
         case .giveUp(let client): giveUp(client, &world)
@@ -59,7 +59,7 @@ final class Model {
 
     // MARK: Faults and time
 
-    private func lose(_ kind: LossKind, _ node: Int, _ world: inout World) -> Bool {
+    private func lose(_ kind: LossKind, _ node: Int, _ world: inout ModelState) -> Bool {
         guard world.ledger.lossesLeft > 0, rules.bounds.lossKinds.contains(kind) else { return false }
         world.ledger.lossesLeft -= 1
         world.nodes[node].dropKey()
@@ -67,7 +67,7 @@ final class Model {
         if kind != .restartedFromFile { world.nodes[node].hasRecord = false }
         guard kind != .emptied else { return true }
         world.nodes[node].isNewProcess = true
-        for client in 0..<SmallWorld.clientCount {
+        for client in 0..<ModelSize.clientCount {
             let state = world.clients[client]
             let isAwaited = world.commands[client][node].contains { self.isAwaited($0, of: state, by: node) }
             if isAwaited { world.links[client][node].answer(.cut) }
@@ -80,7 +80,7 @@ final class Model {
     /// The clock leaps so far that every key expires, and no round trip hides it.
     ///
     /// It is set right before the node is enrolled anew: a clock that is apart has no vote.
-    private func jump(_ node: Int, _ world: inout World) -> Bool {
+    private func jump(_ node: Int, _ world: inout ModelState) -> Bool {
         guard world.ledger.jumpsLeft > 0, !world.nodes[node].hasJumped else { return false }
         world.ledger.jumpsLeft -= 1
         world.nodes[node].dropKey()
@@ -88,7 +88,7 @@ final class Model {
         return true
     }
 
-    private func tick(_ fastNode: Int?, _ world: inout World) -> Bool {
+    private func tick(_ fastNode: Int?, _ world: inout ModelState) -> Bool {
         if let ticksLeft = world.ledger.ticksLeft {
             guard ticksLeft > 0 else { return false }
             world.ledger.ticksLeft = ticksLeft - 1
@@ -100,13 +100,13 @@ final class Model {
             world.ledger.fastNodesLeft -= 1
             world.nodes[fastNode].wasFast = true
         }
-        for node in 0..<SmallWorld.nodeCount {
+        for node in 0..<ModelSize.nodeCount {
             let left = max(0, world.nodes[node].ticksLeft - (node == fastNode ? 2 : 1))
             world.nodes[node].ticksLeft = left
             if left == 0 { world.nodes[node].dropKey() }
             world.nodes[node].quarantineTicks = max(0, world.nodes[node].quarantineTicks - 1)
         }
-        for client in 0..<SmallWorld.clientCount {
+        for client in 0..<ModelSize.clientCount {
             let phase = world.clients[client].phase
             if phase == .acquiring || phase == .extending {
                 world.clients[client].elapsedTicks = min(world.clients[client].elapsedTicks + 1, rules.validTicks)
@@ -122,7 +122,7 @@ final class Model {
 
     /// Whether the client counts the node's vote: it is connected and, as far as the client knows, neither in quarantine
     /// nor suspected.
-    func mayVote(_ client: Int, _ node: Int, _ world: World) -> Bool {
+    func mayVote(_ client: Int, _ node: Int, _ world: ModelState) -> Bool {
         let link = world.links[client][node]
         guard !link.isCut, !link.isSuspected else { return false }
         return world.nodes[node].quarantineTicks == 0 || link.knownGeneration != world.nodes[node].generation
@@ -131,7 +131,7 @@ final class Model {
     /// Whether the clients compare the clocks of the nodes with their own.
     var seesJumps: Bool { rules.defect != .noClockAudit }
 
-    private func inspect(_ client: Int, _ node: Int, _ world: inout World) -> Bool {
+    private func inspect(_ client: Int, _ node: Int, _ world: inout ModelState) -> Bool {
         // Who wants nothing any more could only take votes from others.
         guard world.ledger.attemptsLeft > 0 || world.clients[client].phase.mayStillAsk else { return false }
         var (link, server) = (world.links[client][node], world.nodes[node])
@@ -164,7 +164,7 @@ final class Model {
     // MARK: The judge
 
     /// Judges a lease that was granted just now.
-    func judgeGrant(_ client: Int, _ world: inout World) {
+    func judgeGrant(_ client: Int, _ world: inout ModelState) {
         let token = world.clients[client].token
         if world.ledger.grantedTokens >> token & 1 == 1 {
             world.ledger.violation = .sameTokenTwice
@@ -175,13 +175,13 @@ final class Model {
         judgeExclusion(&world)
     }
 
-    func judgeExclusion(_ world: inout World) {
+    func judgeExclusion(_ world: inout ModelState) {
         guard rules.judgesExclusion, world.clients[0].isHolder, world.clients[1].isHolder else { return }
         world.ledger.violation = .twoHolders
     }
 
     /// Judges a release that is said to be done.
-    func judgeRelease(_ client: Int, _ world: inout World) {
+    func judgeRelease(_ client: Int, _ world: inout ModelState) {
         let owner = Owner(client: client, attempt: world.clients[client].attempt, isSpare: false)
         // A node whose vote was taken back is not asked: that release went before, and the client does not wait for it.
         let asked = NodeSet(modelBits: world.clients[client].keys)

@@ -29,9 +29,9 @@ enum ModelAction {
 
     /// Everything that could happen to any world; most of it cannot happen to a given one.
     static let all: [ModelAction] = {
-        let nodes = 0..<SmallWorld.nodeCount
+        let nodes = 0..<ModelSize.nodeCount
         var actions: [ModelAction] = []
-        for client in 0..<SmallWorld.clientCount {
+        for client in 0..<ModelSize.clientCount {
             actions += [.acquire(client: client), .extend(client: client)]
             actions += nodes.map { .carryOut(client: client, node: $0) }
             actions += nodes.map { .receive(client: client, node: $0) }

@@ -54,7 +54,7 @@ struct ModelRules {
     let defect: ModelDefect?
     /// Whether two valid leases at once are a violation; not where clients do not check for clocks that jump.
     let judgesExclusion: Bool
-    let quorum = Quorum(majorityOf: SmallWorld.nodeCount)
+    let quorum = Quorum(majorityOf: ModelSize.nodeCount)
     let timing: LeaseTiming
     /// How long a lease is valid, counted from before the first question.
     let validTicks: Int

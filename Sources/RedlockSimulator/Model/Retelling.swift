@@ -6,10 +6,10 @@
 /// retelling goes the same way with nodes and clients that keep their names.
 struct Retelling {
     let model: Model
-    let first: World
+    let first: ModelState
 
     /// One line for each step of a way that begins with the representative of the first world.
-    func steps(to path: [World]) -> [String] {
+    func steps(to path: [ModelState]) -> [String] {
         var world = first
         var lines: [String] = []
         for representative in path.dropFirst() {
@@ -23,13 +23,13 @@ struct Retelling {
         return lines
     }
 
-    private func line(_ action: ModelAction, before: World, after: World) -> String {
+    private func line(_ action: ModelAction, before: ModelState, after: ModelState) -> String {
         let text = text(of: action, before: before)
-        let consequences = (0..<SmallWorld.clientCount).compactMap { consequence(for: $0, before, after) }
+        let consequences = (0..<ModelSize.clientCount).compactMap { consequence(for: $0, before, after) }
         return ([text] + consequences).joined(separator: "; ")
     }
 
-    private func text(of action: ModelAction, before: World) -> String {
+    private func text(of action: ModelAction, before: ModelState) -> String {
         switch action {
         case .acquire(let client): "\(name(client)) begins to acquire"
         case .giveUp(let client): "\(name(client)) gives its attempt up and releases"
@@ -48,7 +48,7 @@ struct Retelling {
         }
     }
 
-    private func carryOut(_ client: Int, _ node: Int, _ before: World) -> String {
+    private func carryOut(_ client: Int, _ node: Int, _ before: ModelState) -> String {
         var commands = before.commands[client][node]
         let command = commands.popFirst()
         let text =
@@ -72,7 +72,7 @@ struct Retelling {
         }
     }
 
-    private func consequence(for client: Int, _ before: World, _ after: World) -> String? {
+    private func consequence(for client: Int, _ before: ModelState, _ after: ModelState) -> String? {
         let (old, new) = (before.clients[client], after.clients[client])
         if new.isHolder, !old.isHolder {
             return "\(name(client)) holds the lock with token \(new.token) for \(new.validTicks) more ticks"

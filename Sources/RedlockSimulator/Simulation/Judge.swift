@@ -225,17 +225,13 @@ final class Judge: @unchecked Sendable {
     /// Looks at what a client sends to a node: nothing sets or keeps a key there whose owner token was released.
     func sends(_ command: NodeCommand, to node: Int, by process: Int) {
         switch command {
-        case .release(_, let token, _, _), .releaseShared(_, let token, _), .releaseSlot(_, _, let token, _, _),
-            .setLife(_, _, let token, _), .setLifeShared(_, _, let token, _):
-            released[token.secretText, default: []].insert(node)
-        case .acquire(let acquisition), .acquireInTurn(let acquisition, _), .acquireAll(let acquisition),
-            .acquireSlot(let acquisition, _, _, _):
-            looksAlive(acquisition.ownerToken, on: node)
-            noteElection(acquisition, by: process)
-        case .acquireShared(let acquisition, _): looksAlive(acquisition.ownerToken, on: node)
-        case .extend(_, let token, _), .extendShared(_, let token, _), .repairShared(_, let token, _):
-            looksAlive(token, on: node)
-        case .repair(let repair): looksAlive(repair.ownerToken, on: node)
+        case .release(let command): released[command.ownerToken.secretText, default: []].insert(node)
+        case .keep(let command): released[command.ownerToken.secretText, default: []].insert(node)
+        case .acquire(let command):
+            looksAlive(command.ownerToken, on: node)
+            noteElection(command, by: process)
+        case .extend(let command): looksAlive(command.ownerToken, on: node)
+        case .repair(let command): looksAlive(command.ownerToken, on: node)
         default: break
         }
     }
@@ -245,9 +241,9 @@ final class Judge: @unchecked Sendable {
         violated(.lateRenewal, "node \(node) is sent a command under an owner token that was released there")
     }
 
-    private func noteElection(_ acquisition: NodeCommand.Acquisition, by process: Int) {
+    private func noteElection(_ acquisition: Acquire, by process: Int) {
         let ownerToken = acquisition.ownerToken.secretText
-        guard acquisition.locks.first?.lock.hasSuffix(":\(Simulation.election)") == true,
+        guard acquisition.keys.lock.resource.hasSuffix(Simulation.election),
             electionAsked[process]?.ownerToken != ownerToken
         else { return }
         electionAsked[process] = (ownerToken, highestToken(of: Simulation.election))

@@ -378,41 +378,54 @@ final class Simulation: @unchecked Sendable {
 
 extension Simulation: SimulatedNodeObserver {
     func keyBefore(_ command: NodeCommand, on node: SimulatedNode) -> FormerKey? {
-        switch command {
-        case .release(let releases, _, _, _): FormerKey(releases[0].keys.lock, on: node.server)
-        case .extend(let locks, _, _), .setLife(let locks, _, _, _):
-            locks.first.flatMap { FormerKey($0.lock, on: node.server) }
-        case .repair(let repair): FormerKey(repair.locks[0].lock, on: node.server)
-        default: nil
-        }
+        Self.change(by: command).map { FormerKey($0.lock, on: node.server) }
     }
 
     func carriedOut(_ command: NodeCommand, on node: SimulatedNode, former: FormerKey?, reply: RESPValue) {
+        if let (lock, ownerToken) = Self.change(by: command) {
+            lookAtChange(of: lock, by: ownerToken, on: node, former: former)
+        }
         switch command {
-        case .release(let releases, let token, _, _):
-            lookAtChange(of: releases[0].keys.lock, by: token, on: node, former: former)
-        case .extend(let locks, let token, _), .setLife(let locks, _, let token, _):
-            guard let first = locks.first else {
-                return judge.violated(.emptyExtension, "node \(node.number) was asked to keep no lock at all")
-            }
-            lookAtChange(of: first.lock, by: token, on: node, former: former)
-        case .acquire(let acquisition), .acquireInTurn(let acquisition, _), .acquireAll(let acquisition):
-            // What is granted was not there before.
-            guard let token = reply.integer ?? reply.array?.first?.integer, token > 0 else { return }
-            for keys in acquisition.locks { lookAtLife(of: keys.lock, on: node, before: nil) }
-        case .acquireShared(let acquisition, _):
-            // The key ends with the last share; without an end, it would keep writers out for ever.
-            if reply.integer == 1, node.server.lifeMilliseconds(at: acquisition.keys.readers) == .max {
-                judge.violated(.endlessKey, "node \(node.number) keeps \(acquisition.keys.readers) for ever")
-            }
-        case .repair(let repair):
-            let lock = repair.locks[0].lock
-            if let before = former?.value, before != repair.ownerToken.secretText, node.server.value(at: lock) != before
-            {
-                judge.violated(.foreignKey, "node \(node.number) replaced \(lock)")
-            }
-            lookAtLife(of: lock, on: node, before: nil)
+        case .acquire(let command):
+            guard let code = reply.integer ?? reply.array?.first?.integer, code > 0 else { return }
+            lookAtGrant(of: command.keys, on: node)
+        case .repair(let command) where !command.keys.lock.isShared:
+            lookAtLife(of: command.keys[.lock], on: node, before: nil)
+        case .extend(let command): lookAtLockCount(of: command.keys, on: node)
+        case .keep(let command): lookAtLockCount(of: command.keys, on: node)
         default: break
+        }
+    }
+
+    /// The key that a command of a holder may change, if it is one with a single owner token; of several, the first.
+    private static func change(by command: NodeCommand) -> (lock: String, ownerToken: OwnerToken)? {
+        let change: (keys: LockKeys, ownerToken: OwnerToken)? =
+            switch command {
+            case .release(let command): (command.keys, command.ownerToken)
+            case .extend(let command): (command.keys, command.ownerToken)
+            case .keep(let command): (command.keys, command.ownerToken)
+            case .repair(let command): (command.keys, command.ownerToken)
+            default: nil
+            }
+        guard let change, !change.keys.lock.isShared, change.keys.lockCount > 0 else { return nil }
+        return (change.keys[.lock], change.ownerToken)
+    }
+
+    private func lookAtGrant(of keys: LockKeys, on node: SimulatedNode) {
+        guard keys.lock.isShared else {
+            // What is granted was not there before.
+            for index in 0..<keys.lockCount { lookAtLife(of: keys.part(index)[.lock], on: node, before: nil) }
+            return
+        }
+        // The key ends with the last share; without an end, it would keep writers out for ever.
+        if node.server.lifeMilliseconds(at: keys[.readers]) == .max {
+            judge.violated(.endlessKey, "node \(node.number) keeps \(keys[.readers]) for ever")
+        }
+    }
+
+    private func lookAtLockCount(of keys: LockKeys, on node: SimulatedNode) {
+        if keys.lockCount == 0 {
+            judge.violated(.emptyExtension, "node \(node.number) was asked to keep no lock at all")
         }
     }
 

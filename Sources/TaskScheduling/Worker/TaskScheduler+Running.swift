@@ -254,8 +254,8 @@ extension TaskScheduler {
             while true {
                 do {
                     let ended = try await decide(about: task.name) { [view] record, now, timetable in
-                        if isPlanted(.claimedTimesLeftOut), let seen = view.record(of: task.name) {
-                            record.cursor = seen.cursor
+                        if isPlanted(.claimedTimesLeftOut) {
+                            record.cursor = (view.record(of: task.name) ?? record).cursor
                         }
                         if record.finish(attempt, as: ending, at: clock.end(now), by: try? timetable()) {
                             return nil as RunRecord?

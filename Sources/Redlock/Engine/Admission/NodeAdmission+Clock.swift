@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import LockCore
-import Logging
 import RedisTransport
 
 /// A clock that deviated, and what the other nodes say meanwhile: only all together show whose clock it was.
@@ -57,12 +56,12 @@ extension NodeAdmission {
     }
 
     private func openIncident() {
-        let now = engine.surroundings.now
+        let now = context.now
         incident = ClockIncident(opened: now)
-        engine.readClocks(of: engine.connectedNodes)
-        incident?.timer = engine.surroundings.schedule(
-            at: now.advanced(byNanoseconds: engine.nodeTimeoutNanoseconds)
-        ) { [engine] in engine.admission.firstPatienceIsOver() }
+        sender.readClocks(of: sender.connectedNodes)
+        incident?.timer = context.surroundings.schedule(
+            at: now.advanced(byNanoseconds: context.nodeTimeoutNanoseconds)
+        ) { [self] in firstPatienceIsOver() }
     }
 
     /// A majority that says the same decides at once.
@@ -80,11 +79,16 @@ extension NodeAdmission {
         guard let incident else { return }
         guard incident.agreeing.isEmpty else { return closeIncident(.servers) }
         self.incident?.isOwnClockSuspected = true
-        engine.ownClockDeviated(milliseconds: incident.inOrder.first?.milliseconds ?? 0)
-        let patience = engine.configuration.connectTimeout.nanoseconds + engine.nodeTimeoutNanoseconds
-        self.incident?.timer = engine.surroundings.schedule(
-            at: engine.surroundings.now.advanced(byNanoseconds: patience)
-        ) { [engine] in engine.admission.closeIncident(.either) }
+        reportOwnClock(in: incident)
+        observer?.ownClockFailed()
+        let patience = context.configuration.connectTimeout.nanoseconds + context.nodeTimeoutNanoseconds
+        self.incident?.timer = context.surroundings.schedule(
+            at: context.now.advanced(byNanoseconds: patience)
+        ) { [self] in closeIncident(.either) }
+    }
+
+    private func reportOwnClock(in incident: ClockIncident) {
+        context.reporter.ownClockDeviated(milliseconds: incident.inOrder.first?.milliseconds ?? 0)
     }
 
     private func closeIncident(_ culprit: ClockComparison.Culprit) {
@@ -92,18 +96,15 @@ extension NodeAdmission {
         self.incident = nil
         incident.timer?.cancel()
         if culprit != .servers {
-            if incident.isOwnClockSuspected {
-                // Told already; what was granted since then goes as well.
-                engine.dropEverythingHeld()
-            } else {
-                engine.ownClockDeviated(milliseconds: incident.inOrder.first?.milliseconds ?? 0)
-            }
+            // If it was suspected before, that is told already; what was granted since then goes as well.
+            if !incident.isOwnClockSuspected { reportOwnClock(in: incident) }
+            observer?.ownClockFailed()
         }
         let common =
             culprit == .client ? ClockComparison.commonDeviation(incident.inOrder, nodeCount: nodes.count) : nil
         followClocks(after: incident, culprit, common)
         for (node, deviation) in jumps(in: incident, common) {
-            engine.clockDeviated(of: node, milliseconds: deviation.milliseconds)
+            context.reporter.clockDeviated(of: node, milliseconds: deviation.milliseconds)
             distrust(node, .clockJumped)
         }
         reconsider()
@@ -125,7 +126,7 @@ extension NodeAdmission {
                 nodes[node].audit.advance(by: common)
             } else if culprit != .servers {
                 // What was read by a clock that may have stood still compares with nothing any more.
-                nodes[node].audit = ClockAudit(drift: engine.configuration.drift.lockCore)
+                nodes[node].audit = ClockAudit(drift: context.configuration.drift.lockCore)
             }
         }
     }
@@ -165,53 +166,29 @@ extension NodeAdmission {
     }
 
     func isTooFar(_ milliseconds: Int64) -> Bool {
-        milliseconds.magnitude > UInt64(engine.configuration.maximumTTL.nanoseconds / 4_000_000)
+        milliseconds.magnitude > UInt64(context.configuration.maximumTTL.nanoseconds / 4_000_000)
             && !isPlanted(.clocksNotCompared)
     }
 
     /// What the clock of a node says by now, in microseconds since 1970; nil while it was not read.
     private func serverMicroseconds(of node: Int) -> Int64? {
-        nodes[node].offset.nanoseconds.map { (engine.surroundings.now.nanoseconds + $0) / 1_000 }
+        nodes[node].offset.nanoseconds.map { (context.now.nanoseconds + $0) / 1_000 }
     }
 
-    /// What the clocks of the nodes say by now, in microseconds since 1970: that of the first node that has a vote; nil
-    /// without any.
     var nodeMicroseconds: Int64? {
-        admitted.first { !isSuspected($0) }.flatMap { serverMicroseconds(of: $0) }
+        votingNodes.first { !isSuspected($0) }.flatMap { serverMicroseconds(of: $0) }
     }
 
-    /// What the clock in the middle of those of all nodes with a vote says, in microseconds since 1970: about the same for
-    /// every client, whatever the order of its list.
     var medianMicroseconds: Int64? {
-        let times = admitted.compactMap { serverMicroseconds(of: $0) }.sorted()
+        let times = votingNodes.compactMap { serverMicroseconds(of: $0) }.sorted()
         return times.isEmpty ? nil : times[times.count / 2]
-    }
-
-    /// What a counter begins with that a node lost: one time for all nodes, so that they agree at once.
-    ///
-    /// Not the client's wall clock: those of many clients are apart by more than those of a few servers, and nothing
-    /// checks them. Nor what the client knows of the nodes' clocks if it stood still meanwhile, so that a node takes its
-    /// own time where the other is apart by more than an answer may take.
-    func seeding(counterLifeMilliseconds: Int64) -> NodeCommand.Seeding {
-        if isPlanted(.seededByWallClock) {
-            return NodeCommand.Seeding(
-                proposedMicroseconds: engine.surroundings.wallMicroseconds,
-                toleranceMicroseconds: engine.configuration.maximumTTL.nanoseconds / 4_000,
-                counterLifeMilliseconds: counterLifeMilliseconds
-            )
-        }
-        return NodeCommand.Seeding(
-            proposedMicroseconds: nodeMicroseconds ?? 0,
-            toleranceMicroseconds: engine.nodeTimeoutNanoseconds / 1_000,
-            counterLifeMilliseconds: counterLifeMilliseconds
-        )
     }
 
     /// How much longer a node has no vote because of its last enrolment.
     func quarantineRemainingMicroseconds(of record: NodeRecord, on node: Int) -> Int64 {
         record.quarantineRemainingMicroseconds(
             serverMicroseconds: serverMicroseconds(of: node) ?? 0,
-            wallMicroseconds: engine.surroundings.wallMicroseconds
+            wallMicroseconds: context.surroundings.wallMicroseconds
         )
     }
 }

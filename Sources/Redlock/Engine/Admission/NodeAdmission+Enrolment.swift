@@ -11,7 +11,7 @@ extension NodeAdmission {
     /// A node whose clock is far off is enrolled as well: its vote does not count meanwhile, and when the clock is
     /// right again, every client sees from its record that it is enrolled.
     func enrolDueNodes() {
-        guard enrolsNodes, engine.untriedNodes.isEmpty, !engine.isShuttingDown, stranger == nil else { return }
+        guard enrolsNodes, untriedNodes.isEmpty, !context.isShuttingDown, stranger == nil else { return }
         for node in nodes.indices {
             let this = nodes[node]
             guard case .enrol(let reason) = this.judgement, this.isConnected, this.mayAskTime, !this.isEnrolling,
@@ -57,8 +57,8 @@ extension NodeAdmission {
         longestTTL: Int64,
         completion: @escaping (String?) -> Void
     ) {
-        let id = RecordID(bits: engine.surroundings.randomBits())
-        let collector = ReplyCollector(replyCount: 1) { [unowned self] result in
+        let id = RecordID(bits: context.surroundings.randomBits())
+        let collector = ReplyCollector(replyCount: 1) { [self] result in
             switch result {
             case .failure(let failure):
                 nodes[node].isEnrolling = false
@@ -74,7 +74,7 @@ extension NodeAdmission {
             }
         }
         nodes[node].isEnrolling = true
-        engine.send(.plain(["SCRIPT", "LOAD", "return '\(id)'"]), to: [node], receiver: collector)
+        sender.send(.plain(["SCRIPT", "LOAD", "return '\(id)'"]), to: [node], receiver: collector, form: .digest)
     }
 
     private func record(
@@ -88,7 +88,7 @@ extension NodeAdmission {
             id: id,
             reason: reason,
             serverMicroseconds: 0,
-            wallMicroseconds: engine.surroundings.wallMicroseconds,
+            wallMicroseconds: context.surroundings.wallMicroseconds,
             quarantineMilliseconds: 0,
             marker: marker,
             facts: nodes[node].facts ?? ServerFacts(),
@@ -97,7 +97,7 @@ extension NodeAdmission {
     }
 
     func quarantineMilliseconds(_ reason: EnrolmentReason, longestTTL: Int64) -> Int64 {
-        let drift = engine.configuration.drift.lockCore
+        let drift = context.configuration.drift.lockCore
         let quarantine = NodeRecord.quarantineMilliseconds(maximumTTLMilliseconds: longestTTL, drift: drift)
         // Clients with another list go on renewing until they see the new records.
         return reason == .requested ? quarantine + Self.slowestNoticeMilliseconds : quarantine
@@ -114,7 +114,7 @@ extension NodeAdmission {
             let facts = nodes[node].facts, facts.isDurable, facts.runID != record.runID || !record.isDurable
         else { return }
         nodes[node].isEnrolling = true
-        let loading = ReplyCollector(replyCount: 1) { [unowned self] result in
+        let loading = ReplyCollector(replyCount: 1) { [self] result in
             guard case .success(let replies) = result else {
                 nodes[node].isEnrolling = false
                 return
@@ -123,8 +123,10 @@ extension NodeAdmission {
             renewed.runID = nodes[node].facts?.runID
             renewed.isDurable = true
             renewed.marker = replies[0].string
-            let command = NodeCommand.replaceRecord(record: engine.profile.recordKey, expected: text, new: renewed.text)
-            let writing = ReplyCollector(replyCount: 1) { [unowned self] result in
+            let command = NodeCommand.replaceRecord(
+                ReplaceRecord(recordKey: context.profile.recordKey, expected: text, new: renewed.text)
+            )
+            let writing = ReplyCollector(replyCount: 1) { [self] result in
                 nodes[node].isEnrolling = false
                 // Where it fails, the next inspection tries again.
                 guard case .success(let replies) = result, replies[0] == .integer(1) else { return }
@@ -133,21 +135,23 @@ extension NodeAdmission {
                 // Anew: what was found out about the node meanwhile counts as well.
                 judge(node)
             }
-            engine.send(command, to: [node], receiver: writing, form: .whole)
+            sender.send(command, to: [node], receiver: writing, form: .whole)
         }
-        let marker = "return '\(record.id) \(RecordID(bits: engine.surroundings.randomBits()))'"
-        engine.send(.plain(["SCRIPT", "LOAD", marker]), to: [node], receiver: loading)
+        let marker = "return '\(record.id) \(RecordID(bits: context.surroundings.randomBits()))'"
+        sender.send(.plain(["SCRIPT", "LOAD", marker]), to: [node], receiver: loading, form: .digest)
     }
 
     private func write(_ record: NodeRecord, of node: Int, _ completion: @escaping (String?) -> Void) {
         let (before, after) = record.textAroundServerTime
         let command = NodeCommand.enrol(
-            record: engine.profile.recordKey,
-            expected: nodes[node].recordText ?? "",
-            before: before,
-            after: after
+            Enrol(
+                recordKey: context.profile.recordKey,
+                expected: nodes[node].recordText ?? "",
+                before: before,
+                after: after
+            )
         )
-        let collector = ReplyCollector(replyCount: 1) { [unowned self] result in
+        let collector = ReplyCollector(replyCount: 1) { [self] result in
             nodes[node].isEnrolling = false
             switch result {
             case .failure(let failure):
@@ -174,6 +178,6 @@ extension NodeAdmission {
             }
         }
         // Whole, as it is seldom used and the user may lack the right to load scripts.
-        engine.send(command, to: [node], receiver: collector, form: .whole)
+        sender.send(command, to: [node], receiver: collector, form: .whole)
     }
 }

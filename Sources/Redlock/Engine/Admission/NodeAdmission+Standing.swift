@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import LockCore
+import RedisTransport
 
 /// What follows from all that is known of the nodes: whose vote counts, and why another's does not.
 extension NodeAdmission {
@@ -47,25 +48,41 @@ extension NodeAdmission {
         return nodes.indices.first { $0 != node && nodes[$0].isConnected && nodes[$0].facts?.runID == runID }
     }
 
-    /// The nodes that will have a vote without help from an operator or user.
-    var temporarilyRefused: NodeSet {
-        NodeSet(nodes.indices.filter { nodes[$0].standing.isTemporary })
+    func canHaveLocks(_ node: Int) -> Bool { kindWithoutLocks(of: node) == nil }
+
+    /// A client that ends at once must not leave before it has enrolled the nodes that it met.
+    var isQuorumNear: Bool {
+        votingNodes.union(untriedNodes).count >= context.quorum.votesNeeded
+            || nodes.contains { if case .enrolling = $0.standing { true } else { false } }
     }
 
-    /// The nodes that are enrolled within moments.
-    var enrolling: NodeSet {
-        NodeSet(nodes.indices.filter { if case .enrolling = nodes[$0].standing { true } else { false } })
+    var outlook: WaitingLine.Outlook {
+        let (votes, votesNeeded) = (votingNodes.count, context.quorum.votesNeeded)
+        if votes < votesNeeded, votes + nodes.count(where: \.standing.isTemporary) >= votesNeeded { return .certain }
+        return nodes.indices.count(where: isBeyondWaiting) > context.quorum.nodesThatMayFail ? .hopeless : .open
     }
 
-    /// Whether the vote of a node counts that was given under a record: what was found out about the node while the
-    /// answer was on its way counts as well.
+    /// Whether a node is out of reach for a reason that waiting does not mend.
+    ///
+    /// For a client that never had a quorum, that includes a node where no server listens and a node that has no vote: it
+    /// is the configuration rather than an outage.
+    private func isBeyondWaiting(_ node: Int) -> Bool {
+        guard let failure = context.surroundings.failure(of: node) else {
+            return !hadQuorum && nodes[node].standing.isFinal
+        }
+        return failure.isPermanent || !hadQuorum && failure.kind == .unreachable
+    }
+
+    func problem(of node: Int) -> String {
+        context.surroundings.failure(of: node)?.message ?? reasonWithoutVote(of: node) ?? "its vote came too late"
+    }
+
     func countsVote(of node: Int, under record: RecordID) -> Bool {
-        admitted.contains(node) && recordIDs[node] == record && !isSuspected(node)
+        votingNodes.contains(node) && recordIDs[node] == record && !isSuspected(node)
     }
 
-    /// Whether what a node says to an extension counts, likewise.
     func countsExtension(of node: Int) -> Bool {
-        extendable.contains(node) && !isSuspected(node)
+        extendingNodes.contains(node) && !isSuspected(node)
     }
 
     /// What is told of a node that the next client which needs votes enrols.
@@ -83,7 +100,7 @@ extension NodeAdmission {
     }
 
     /// Why a node that is connected has no vote, as it is told.
-    func problem(of node: Int) -> String? {
+    func reasonWithoutVote(of node: Int) -> String? {
         switch nodes[node].standing {
         case .admitted: return nil
         case .unknown: return "not asked yet"
@@ -94,10 +111,10 @@ extension NodeAdmission {
         case .enrolling(let reason): return "about to be enrolled: \(reason.text)"
         case .enrolmentFailed(let problem): return "could not be enrolled: \(problem)"
         case .refused(let refusal):
-            let (reason, remedy) = refusal.text(nodeNames: engine.nodeNames)
+            let (reason, remedy) = refusal.text(nodeNames: context.nodeNames)
             return "has no vote: \(reason); \(remedy)"
         case .membersDisagree(let other):
-            return "has no vote: \(engine.nodeNames[other]) was enrolled with other members than this client knows"
+            return "has no vote: \(context.nodeNames[other]) was enrolled with other members than this client knows"
         }
     }
 }

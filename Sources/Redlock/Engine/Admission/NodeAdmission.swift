@@ -2,15 +2,14 @@
 
 import Hiredis
 import LockCore
-import Logging
 import RedisTransport
 
 /// Decides which nodes have a vote that counts.
 ///
 /// A node is asked what it is on every new connection and every few seconds after; a restart always ends the
 /// connection, so a connection that lives proves that there was no restart. What else may happen meanwhile shows in
-/// band: an acquire names the record that was admitted, and every write ends with a look at the clock.
-final class NodeAdmission {
+/// band: an acquire names the record that was admitted, and every vote is followed by a look at the clock.
+final class NodeAdmission: Electorate, ClockAuditing {
     /// One node, as far as it is known.
     final class Node {
         var isConnected = false
@@ -85,56 +84,42 @@ final class NodeAdmission {
     static let slowestNoticeMilliseconds = (inspectionNanoseconds + 2 * heartbeatNanoseconds) / 1_000_000
     private static let refusedInspectionNanoseconds: Int64 = 2_000_000_000
 
-    unowned let engine: LockEngine
+    let context: EngineContext
+    let sender: any CommandSending
+    var observer: (any AdmissionObserver)?
     let isGuarding: Bool
     /// Whether nodes that need it are enrolled: from the first call on that needs their votes.
     ///
     /// A client that only looks writes nothing, and neither does that of an operator who is about to enrol them.
     private(set) var enrolsNodes = false
     let nodes: [Node]
-    /// Where the replies of each node go.
-    let replies: [NodeReplies]
     /// A clock that deviated, until it is known whose it is.
     @exclusivity(unchecked) var incident: ClockIncident?
     private var heartbeat: (any LoopTimer)?
 
-    /// The nodes whose votes count.
-    @exclusivity(unchecked) private(set) var admitted: NodeSet = []
-    /// The nodes whose extensions count.
-    private(set) var extendable: NodeSet = []
-    /// The ids of the records that were admitted, by node.
+    @exclusivity(unchecked) private(set) var votingNodes: NodeSet = []
+    private(set) var extendingNodes: NodeSet = []
+    @exclusivity(unchecked) private(set) var untriedNodes: NodeSet
     @exclusivity(unchecked) private(set) var recordIDs: [RecordID]
+    /// Whether there ever were enough votes for a quorum.
+    private(set) var hadQuorum = false
 
-    init(engine: LockEngine) {
-        self.engine = engine
-        let profile = engine.profile
-        isGuarding = profile.isStandard
-        recordIDs = Array(repeating: RecordID(bits: 0), count: engine.quorum.nodeCount)
-        let audit = ClockAudit(drift: engine.configuration.drift.lockCore)
-        nodes = engine.nodeNames.map { _ in Node(audit: audit) }
-        replies = engine.nodeNames.indices.map { node in
-            NodeReplies(
-                node: node,
-                verifiesVotes: profile.isStandard,
-                now: { [unowned engine] in engine.surroundings.now },
-                judge: { [unowned engine] sample in engine.admission.clockRead(sample, at: node) },
-                sendWhole: { [unowned engine] command, receiver in
-                    // Most often the scripts were flushed. If it is another server behind the same connection, this
-                    // tells, and the answer of the script comes behind it.
-                    engine.admission.inspect(node)
-                    engine.send(command, to: [node], receiver: receiver, form: .wholeInstead)
-                },
-                abandonConnection: { [unowned engine] in engine.surroundings.abandonConnection(to: node, $0) }
-            )
-        }
+    init(context: EngineContext, sender: any CommandSending) {
+        self.context = context
+        self.sender = sender
+        isGuarding = context.profile.isStandard
+        untriedNodes = context.allNodes
+        recordIDs = Array(repeating: RecordID(bits: 0), count: context.quorum.nodeCount)
+        let audit = ClockAudit(drift: context.configuration.drift.lockCore)
+        nodes = context.nodeNames.map { _ in Node(audit: audit) }
     }
 
     /// What the client expects of a node's record.
     func membership(of node: Int) -> Membership {
         Membership(
-            node: engine.nodeNames[node],
-            members: engine.nodeNames,
-            maximumTTLMilliseconds: engine.configuration.maximumTTL.milliseconds
+            node: context.nodeNames[node],
+            members: context.nodeNames,
+            maximumTTLMilliseconds: context.configuration.maximumTTL.milliseconds
         )
     }
 
@@ -154,7 +139,7 @@ final class NodeAdmission {
         startHeartbeat()
         inspected(node, .success(Array(handshakeReplies.prefix(NodeInspection.commandCount))))
         // The first reading that later ones are compared with.
-        engine.readClocks(of: [node])
+        sender.readClocks(of: [node])
     }
 
     func disconnected(_ node: Int) {
@@ -168,12 +153,23 @@ final class NodeAdmission {
         reconsider()
     }
 
+    /// A node was heard for the first time, whatever it said; or it cannot be reached.
+    func nodeWasTried(_ node: Int) {
+        untriedNodes.remove(node)
+    }
+
+    private func votesChanged() {
+        if votingNodes.count >= context.quorum.votesNeeded { hadQuorum = true }
+        observer?.votesChanged()
+    }
+
     private func settleUnguarded(_ node: Int) {
+        nodeWasTried(node)
         let isConnected = nodes[node].isConnected
         nodes[node].standing = isConnected ? .admitted : .unknown
-        if isConnected { admitted.insert(node) } else { admitted.remove(node) }
-        extendable = admitted
-        engine.admissionChanged()
+        if isConnected { votingNodes.insert(node) } else { votingNodes.remove(node) }
+        extendingNodes = votingNodes
+        votesChanged()
     }
 
     // MARK: Inspection
@@ -182,11 +178,11 @@ final class NodeAdmission {
     func inspect(_ node: Int) {
         guard isGuarding, nodes[node].isConnected, !nodes[node].isBeingAsked else { return }
         nodes[node].isBeingAsked = true
-        let commands = NodeInspection.commands(recordKey: engine.profile.recordKey)
-        let collector = ReplyCollector(replyCount: commands.count) { [unowned self] result in
+        let commands = NodeInspection.commands(recordKey: context.profile.recordKey)
+        let collector = ReplyCollector(replyCount: commands.count) { [self] result in
             if isAnswerUseful(from: node) { inspected(node, result) }
         }
-        for command in commands { engine.send(.plain(command), to: [node], receiver: collector) }
+        for command in commands { sender.send(.plain(command), to: [node], receiver: collector, form: .digest) }
     }
 
     /// Ends the asking; if what came was asked for too early, the node is asked once more.
@@ -211,14 +207,14 @@ final class NodeAdmission {
             nodes[node].distrust?.note(record)
             nodes[node].mayAskTime = inspection.serverMicroseconds != nil
             if let serverMicroseconds = inspection.serverMicroseconds {
-                nodes[node].offset.guess(serverMicroseconds: serverMicroseconds, heard: engine.surroundings.now)
+                nodes[node].offset.guess(serverMicroseconds: serverMicroseconds, heard: context.now)
             }
             lookForMarker(node)
         } catch {
             nodes[node].enrolmentFailure = error.message
             nodes[node].judgement = nil
             scheduleInspection(node)
-            engine.nodeWasTried(node)
+            nodeWasTried(node)
             reconsider()
         }
     }
@@ -230,7 +226,7 @@ final class NodeAdmission {
             nodes[node].facts?.runID == nil || record.runID == nil
         else { return judge(node) }
         nodes[node].isBeingAsked = true
-        let collector = ReplyCollector(replyCount: 1) { [unowned self] result in
+        let collector = ReplyCollector(replyCount: 1) { [self] result in
             guard isAnswerUseful(from: node), case .success(let replies) = result else { return }
             if replies[0].isScriptMissing {
                 nodes[node].facts?.hasMarker = false
@@ -239,7 +235,7 @@ final class NodeAdmission {
             }
             judge(node)
         }
-        engine.send(.plain(["EVALSHA", marker, "0"]), to: [node], receiver: collector)
+        sender.send(.plain(["EVALSHA", marker, "0"]), to: [node], receiver: collector, form: .digest)
     }
 
     func judge(_ node: Int) {
@@ -252,7 +248,7 @@ final class NodeAdmission {
             refreshRecordIfOutdated(of: node)
         }
         scheduleInspection(node)
-        engine.nodeWasTried(node)
+        nodeWasTried(node)
         reconsider()
     }
 
@@ -280,8 +276,8 @@ final class NodeAdmission {
         let isGood = nodes[node].record != nil
         let delay = isGood ? Self.inspectionNanoseconds : Self.refusedInspectionNanoseconds
         // Spread, so that clients that started together do not ask together.
-        let spread = Int64(engine.surroundings.randomBits() % UInt64(delay / 4))
-        nodes[node].nextInspection = engine.surroundings.now.advanced(byNanoseconds: delay - spread)
+        let spread = Int64(context.surroundings.randomBits() % UInt64(delay / 4))
+        nodes[node].nextInspection = context.now.advanced(byNanoseconds: delay - spread)
     }
 
     // MARK: Standing
@@ -289,8 +285,8 @@ final class NodeAdmission {
     /// Decides anew whose votes count; what has changed is told.
     func reconsider() {
         var changed: [(node: Int, standing: NodeStanding)] = []
-        admitted = []
-        extendable = []
+        votingNodes = []
+        extendingNodes = []
         let median = medianOffset
         let stranger = stranger
         for node in nodes.indices {
@@ -298,24 +294,24 @@ final class NodeAdmission {
             if standing != nodes[node].standing { changed.append((node, standing)) }
             nodes[node].standing = standing
             if standing == .admitted, let record = nodes[node].record {
-                admitted.insert(node)
+                votingNodes.insert(node)
                 recordIDs[node] = record.id
             }
-            if standing.countsExtensions { extendable.insert(node) }
+            if standing.countsExtensions { extendingNodes.insert(node) }
         }
-        for change in changed { engine.standingChanged(of: change.node, to: change.standing) }
+        for (node, standing) in changed {
+            context.reporter.standingChanged(of: node, to: standing, reason: reasonWithoutVote(of: node))
+        }
         enrolDueNodes()
-        if !changed.isEmpty { engine.admissionChanged() }
+        if !changed.isEmpty { votesChanged() }
     }
 
     // MARK: Heartbeat
 
     private func startHeartbeat() {
         guard heartbeat == nil else { return }
-        let next = engine.surroundings.now.advanced(byNanoseconds: Self.heartbeatNanoseconds)
-        // Timers hold on to the engine: it is there as long as anything of it runs.
-        heartbeat = engine.surroundings.schedule(at: next) { [self, engine] in
-            defer { withExtendedLifetime(engine) {} }
+        let next = context.now.advanced(byNanoseconds: Self.heartbeatNanoseconds)
+        heartbeat = context.surroundings.schedule(at: next) { [self] in
             heartbeat = nil
             beat()
             if nodes.contains(where: \.isConnected) { startHeartbeat() }
@@ -324,16 +320,16 @@ final class NodeAdmission {
 
     /// Reads the clocks that no other traffic reads, asks the nodes again that are due, and ends quarantines.
     private func beat() {
-        let now = engine.surroundings.now
+        let now = context.now
         // At every beat while leases are held, at every second one otherwise: each attempt reads the clocks it depends on.
         // Half a beat less: an answer is a round trip younger than the beat that asked for it.
         let halfBeat = Self.heartbeatNanoseconds / 2
-        let longAgo = now.advanced(byNanoseconds: engine.keeper.count > 0 ? -halfBeat : -3 * halfBeat)
+        let longAgo = now.advanced(byNanoseconds: observer?.holdsLeases == true ? -halfBeat : -3 * halfBeat)
         var silent: NodeSet = []
         for (node, state) in nodes.enumerated() where state.isConnected && state.mayAskTime {
             if state.audit.lastRead.map({ $0 <= longAgo }) ?? true { silent.insert(node) }
         }
-        if !silent.isEmpty { engine.readClocks(of: silent) }
+        if !silent.isEmpty { sender.readClocks(of: silent) }
         for node in nodes.indices where nodes[node].nextInspection <= now { inspect(node) }
         reconsider()
     }

@@ -110,30 +110,3 @@ struct NodeInspection {
         return own + version + (followed.map { " (redis_version \($0))" } ?? "")
     }
 }
-
-/// Collects the answers of one inspection, or of several other questions that belong together.
-final class ReplyCollector: ReplyReceiver {
-    private let replyCount: Int
-    private var replies: [RESPValue] = []
-    private var completion: ((Result<[RESPValue], NodeFailure>) -> Void)?
-
-    init(replyCount: Int, completion: @escaping (Result<[RESPValue], NodeFailure>) -> Void) {
-        self.replyCount = replyCount
-        self.completion = completion
-    }
-
-    func received(_ reply: RESPValue, from node: Int) {
-        replies.append(reply)
-        if replies.count == replyCount { complete(.success(replies)) }
-    }
-
-    func failed(_ failure: NodeFailure, at node: Int) {
-        complete(.failure(failure))
-    }
-
-    private func complete(_ result: Result<[RESPValue], NodeFailure>) {
-        let completion = self.completion
-        self.completion = nil
-        completion?(result)
-    }
-}

@@ -38,7 +38,7 @@ struct SetEnrolment {
         try refuseToLeaveOldQuorum(candidates)
         try await write(candidates, .quarantine)
         let remaining = await engine.onLoop { engine in
-            engine.allNodes.compactMap { node in
+            engine.context.allNodes.compactMap { node in
                 engine.admission.nodes[node].record.map {
                     engine.admission.quarantineRemainingMicroseconds(of: $0, on: node)
                 }
@@ -55,8 +55,10 @@ struct SetEnrolment {
         await engine.waitForStragglers()
         var candidates: [Candidate] = []
         var problems: [Int: String] = [:]
-        let commands = NodeInspection.commands(recordKey: engine.profile.recordKey).map { NodeCommand.plain($0) }
-        for node in engine.allNodes {
+        let commands = NodeInspection.commands(recordKey: engine.context.profile.recordKey).map {
+            NodeCommand.plain($0)
+        }
+        for node in engine.context.allNodes {
             do {
                 let replies = try await engine.ask(node, commands).get()
                 candidates.append(Candidate(node: node, inspection: try NodeInspection(replies: replies)))
@@ -67,8 +69,8 @@ struct SetEnrolment {
         guard problems.isEmpty else {
             throw RedlockError(
                 .quorumUnavailable,
-                "every node must answer to be enrolled, and \(problems.count) of \(engine.quorum.nodeCount) do not",
-                nodes: engine.report(problems, otherwise: "answers")
+                "every node must answer to be enrolled, and \(problems.count) of \(engine.context.quorum.nodeCount) do not",
+                nodes: engine.context.report(problems, otherwise: "answers")
             )
         }
         return candidates
@@ -79,7 +81,7 @@ struct SetEnrolment {
         var problems: [Int: String] = [:]
         for candidate in candidates {
             guard let refusal = refusal(of: candidate, among: candidates) else { continue }
-            let (reason, remedy) = refusal.text(nodeNames: engine.nodeNames)
+            let (reason, remedy) = refusal.text(nodeNames: engine.context.nodeNames)
             problems[candidate.node] = "\(reason); \(remedy)"
         }
         return problems
@@ -104,16 +106,16 @@ struct SetEnrolment {
             switch judgement(of: record, of: candidate) {
             case .recordStands: record.reason.text
             case .enrol(let reason): reason.text
-            case .refuse(let refusal): refusal.text(nodeNames: engine.nodeNames).reason
+            case .refuse(let refusal): refusal.text(nodeNames: engine.context.nodeNames).reason
             }
         return "it has a record already, so locks that it granted may still be held; \(reason)"
     }
 
     private func judgement(of record: NodeRecord, of candidate: Candidate) -> AdmissionJudgement {
         let membership = Membership(
-            node: engine.nodeNames[candidate.node],
-            members: engine.nodeNames,
-            maximumTTLMilliseconds: engine.configuration.maximumTTL.milliseconds
+            node: engine.context.nodeNames[candidate.node],
+            members: engine.context.nodeNames,
+            maximumTTLMilliseconds: engine.context.configuration.maximumTTL.milliseconds
         )
         return AdmissionJudgement.judge(candidate.inspection.facts, .holds(record), expecting: membership)
     }
@@ -151,13 +153,13 @@ struct SetEnrolment {
     private func quarantineRemainingMicroseconds(of candidate: Candidate) -> Int64? {
         candidate.record?.quarantineRemainingMicroseconds(
             serverMicroseconds: candidate.inspection.serverMicroseconds ?? 0,
-            wallMicroseconds: engine.surroundings.wallMicroseconds
+            wallMicroseconds: engine.context.surroundings.wallMicroseconds
         )
     }
 
     /// Looks for locks of the standard profile below the prefix.
     private func problemOfHeldLocks(on node: Int) async throws -> String? {
-        for (start, _) in engine.profile.holdingPrefixes {
+        for (start, _) in engine.context.profile.holdingPrefixes {
             let pattern = start.escapedForPatterns + "*"
             if let problem = try await problemOfKeys(pattern, on: node) { return problem }
         }
@@ -191,7 +193,7 @@ struct SetEnrolment {
 
     private func refuse(_ problems: [Int: String], _ message: String) throws {
         guard !problems.isEmpty else { return }
-        let report = engine.report(problems, otherwise: "nothing stands against it")
+        let report = engine.context.report(problems, otherwise: "nothing stands against it")
         throw RedlockError(.enrolmentRefused, message, nodes: report)
     }
 
@@ -230,7 +232,7 @@ struct SetEnrolment {
                 kind == .atOnce
                     ? "not every node could be enrolled; the next client that asks for a lock enrols the others"
                     : "not every node could be enrolled anew; run `redlock init --update` again",
-                nodes: engine.report(problems, otherwise: "enrolled, or not tried after that")
+                nodes: engine.context.report(problems, otherwise: "enrolled, or not tried after that")
             )
         }
     }

@@ -1,122 +1,89 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import LockCore
-import Logging
 import RedisTransport
 
 /// The subscriptions by which nodes wake this client, kept as long as it has a place in any queue, and a while longer.
-final class WakeUps {
+final class WakeUps: SubscriptionLinkDelegate {
     /// For how long subscriptions are kept that no line needs at the moment.
     private static let idleNanoseconds: Int64 = 10_000_000_000
 
-    private unowned let engine: LockEngine
-    /// What the nodes know this client by.
-    private var client: String { engine.identifier.rawValue }
+    private let context: EngineContext
     /// The nodes whose messages arrive.
-    private(set) var nodes: NodeSet = []
-    /// Those that refused a subscription or a place once, of which it was told.
-    private var refusing: NodeSet = []
+    @exclusivity(unchecked) private(set) var subscribedNodes: NodeSet = []
+    /// The lines that have a place, by what messages call it.
+    private var lines: [QueueMember.Address: (driver: LineDriver, ticket: Int64)] = [:]
+    private var memberCount = 0
+    /// The nodes that have refused a subscription or a place; operators are warned once.
+    private var refusingNodes: NodeSet = []
     private var isListening = false
-    /// The lines that have a place, by what messages call it: compared as names are, by their bytes.
-    private var lines: [ResourceName: WaitingLine] = [:]
-    private var lastNumber = 0
     private var idleTimer: (any LoopTimer)?
 
-    init(engine: LockEngine) {
-        self.engine = engine
+    init(context: EngineContext) {
+        self.context = context
     }
 
-    /// What nodes know the place of a line by: the end of this client's channel, and how this client tells its places in one
-    /// queue apart.
-    func member(of line: WaitingLine) -> String {
-        if let member = line.claim.member(ofClient: client) { return member }
-        lastNumber += 1
-        return "\(client)a\(lastNumber)"
-    }
+    // MARK: Places
 
-    /// The line that a message is for: the place is what follows the identifier of this client, and the queue.
-    func line(ofPlace address: String) -> WaitingLine? { lines[ResourceName(address)] }
-
-    /// The lines that have a place, in the order of their tickets, as that of a dictionary differs from run to run.
-    var linesInQueues: [WaitingLine] {
-        lines.sorted { first, second in
-            let (one, other) = (first.value.place?.ticket ?? 0, second.value.place?.ticket ?? 0)
-            return one != other ? one < other : first.key.text.utf8.lexicographicallyPrecedes(second.key.text.utf8)
-        }.map(\.value)
-    }
-
-    /// Whether a line has the same place anew.
-    func hasPlace(likeIt place: WaitingLine.Place) -> Bool { lines[address(place)] != nil }
-
-    private func address(_ place: WaitingLine.Place) -> ResourceName {
-        ResourceName("\(place.member.dropFirst(client.utf8.count)) \(place.queue.queue)")
+    func makeMember(waitingFor lock: LockKind) -> QueueMember {
+        if lock.nameCount > 1 { memberCount += 1 }
+        return QueueMember(client: context.identifier, waitingFor: lock, number: memberCount)
     }
 
     /// Notes that a line waits in a queue, and subscribes to the messages that wake it, if that was not done before.
-    func placeTaken(_ line: WaitingLine) {
-        if let place = line.place { lines[address(place)] = line }
-        idleTimer?.cancel()
-        idleTimer = nil
+    func add(_ driver: LineDriver, at place: PlaceIdentity) {
+        lines[place.address] = (driver, place.ticket)
+        idleTimer.take()?.cancel()
         guard !isListening else { return }
         isListening = true
-        engine.surroundings.listen(on: engine.profile.wakeChannel(ofClient: client))
+        context.surroundings.listen(on: context.profile.wakeChannel(of: context.identifier))
     }
 
     /// Notes that a place was given up.
-    func placeGivenUp(_ place: WaitingLine.Place) {
-        lines[address(place)] = nil
-        guard lines.isEmpty, isListening, !engine.isShuttingDown else { return }
-        let end = engine.surroundings.now.advanced(byNanoseconds: Self.idleNanoseconds)
-        idleTimer = engine.surroundings.schedule(at: end) { [self, engine] in
-            idleTimer = nil
-            isListening = false
-            nodes = []
-            engine.surroundings.stopListening()
+    func remove(_ place: PlaceIdentity) {
+        lines[place.address] = nil
+        guard lines.isEmpty, isListening, !context.isShuttingDown else { return }
+        idleTimer = context.schedule(inNanoseconds: Self.idleNanoseconds) { [self] in
+            // A timer whose call is on its way cannot be cancelled.
+            guard lines.isEmpty else { return }
+            (idleTimer, isListening, subscribedNodes) = (nil, false, [])
+            context.surroundings.stopListening()
         }
     }
 
-    func subscribed(to node: Int) {
-        nodes.insert(node)
-    }
+    func hasLine(at address: QueueMember.Address) -> Bool { lines[address] != nil }
 
-    func unsubscribed(from node: Int) {
-        nodes.remove(node)
+    /// A node does not take this client into a queue, which asks it now and then instead.
+    func placeRefused(by node: Int, _ problem: String) {
+        context.reporter.placeRefused(by: node, problem, isNews: noteRefusal(by: node))
     }
 
     /// Whether it is the first refusal of the node.
-    func noteRefusal(by node: Int) -> Bool {
-        defer { refusing.insert(node) }
-        return !refusing.contains(node)
+    private func noteRefusal(by node: Int) -> Bool {
+        defer { refusingNodes.insert(node) }
+        return !refusingNodes.contains(node)
     }
-}
 
-extension LockEngine: SubscriptionLinkDelegate {
+    /// In the order of their tickets, as that of a dictionary differs from run to run.
+    private var linesInOrder: [LineDriver] {
+        lines.sorted { ($0.value.ticket, $0.key) < ($1.value.ticket, $1.key) }.map(\.value.driver)
+    }
+
+    // MARK: SubscriptionLinkDelegate
+
     func subscriptionConfirmed(_ node: Int) {
-        wakeUps.subscribed(to: node)
-        for line in wakeUps.linesInQueues where line.attempt == nil && line.look == nil { enqueue(line, on: [node]) }
+        subscribedNodes.insert(node)
+        for line in linesInOrder { line.subscribed(to: node) }
     }
 
     func subscriptionLost(_ node: Int, failure: NodeFailure) {
-        wakeUps.unsubscribed(from: node)
-        let isNews = failure.isPermanent && wakeUps.noteRefusal(by: node)
-        logger.log(
-            level: isNews ? .warning : .debug,
-            "a node cannot wake this client, which asks now and then instead",
-            metadata: ["redis_node": "\(nodeNames[node])", "reason": "\(failure)"]
-        )
-        for line in wakeUps.linesInQueues { placeLost(line, on: node) }
+        subscribedNodes.remove(node)
+        context.reporter.subscriptionLost(node, failure, isNews: failure.isPermanent && noteRefusal(by: node))
+        for line in linesInOrder { line.unsubscribed(from: node) }
     }
 
     func messageReceived(channel: String, payload: [UInt8], node: Int) {
-        // The rank of the place among those that wait, and which place it is.
-        guard let space = payload.firstIndex(of: UInt8(ascii: " ")),
-            let line = wakeUps.line(ofPlace: String(decoding: payload[(space + 1)...], as: UTF8.self))
-        else { return }
-        switch Int64(String(decoding: payload[..<space], as: UTF8.self)) {
-        case 0: woken(line, by: node)
-        case .some(let rank) where (1..<100).contains(rank):
-            lookSoon(line, withinNanoseconds: rank * graceOfTheFirstNanoseconds)
-        default: break
-        }
+        guard let wakeUp = QueueMember.WakeUp(message: payload) else { return }
+        lines[wakeUp.address]?.driver.received(wakeUp, from: node)
     }
 }

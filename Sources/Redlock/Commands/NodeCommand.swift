@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Hiredis
+package import LockCore
+
+/// What a client asks of a node.
+///
+/// The commands about locks are the same for every kind of lock; the kind chooses the script. See `LockScripts`.
+package enum NodeCommand {
+    case acquire(Acquire)
+    case raise(Raise)
+    case extend(Extend)
+    case repair(Repair)
+    case keep(Keep)
+    case release(Release)
+    case enqueue(Enqueue)
+    case leaveQueue(LeaveQueue)
+    /// Read the lock and, where there are such, its counter, its readers and the number of waiters.
+    case read(LockKeys)
+    /// Delete what lies in place of a lock and is none.
+    case removeForeign(LockKeys)
+    case raiseByHand(RaiseByHand)
+    case enrol(Enrol)
+    case replaceRecord(ReplaceRecord)
+    /// Tell the time.
+    case time
+    /// Any other command.
+    case plain([String])
+
+    /// Whether the answer counts as a vote, so that the clock of the node must be good.
+    var isVote: Bool {
+        switch self {
+        case .acquire, .raise, .extend: true
+        default: false
+        }
+    }
+
+    /// The id of the record that the command names to each node; nil if it names none.
+    package var recordIDs: [RecordID]? {
+        if case .acquire(let command) = self, command.keys.profile.isStandard { command.recordIDs } else { nil }
+    }
+
+    /// Encodes the command, once for all nodes; `CommandEncoder.write(_:)` then fills in the id of each node's record.
+    ///
+    /// - Parameter wholeScript: whether a script is sent whole, to a node that does not have it, and not by its digest.
+    package func encode(into encoder: inout CommandEncoder, wholeScript: Bool) {
+        encoder.begin()
+        func call<Command>(_ script: CommandScript<Command>, _ command: Command) {
+            script.encode(command, isWhole: wholeScript, into: &encoder)
+        }
+        switch self {
+        case .acquire(let command):
+            if let script = command.script { call(script, command) } else { command.encodePlain(into: &encoder) }
+        case .raise(let command): call(.raise, command)
+        case .extend(let command): call(command.keys.lock.scripts.extend, command)
+        case .repair(let command): call(command.keys.lock.scripts.repair, command)
+        case .keep(let command): call(command.keys.scripts?.keep ?? .keepPlain, command)
+        case .release(let command): call(command.keys.scripts?.release ?? .releasePlain, command)
+        case .enqueue(let command): call(command.keys.lock.scripts.enqueue, command)
+        case .leaveQueue(let command): call(command.keys.lock.scripts.leaveQueue, command)
+        case .read(let keys): call(keys.profile.isStandard ? .read : .readPlain, keys)
+        case .removeForeign(let keys): call(.removeForeign, keys)
+        case .raiseByHand(let command): call(.raiseByHand, command)
+        case .enrol(let command): call(.enrol, command)
+        case .replaceRecord(let command): call(.replaceRecord, command)
+        case .time: encoder.append("TIME")
+        case .plain(let arguments): for argument in arguments { encoder.append(argument) }
+        }
+    }
+}
+
+/// A command about one lock.
+protocol LockCommand: Sendable {
+    var keys: LockKeys { get }
+}
+
+/// A command that only the holder of a lock can give.
+protocol OwnerCommand: LockCommand {
+    var ownerToken: OwnerToken { get }
+}
+
+/// A command that needs nothing but the keys.
+extension LockKeys: LockCommand {
+    var keys: LockKeys { self }
+}
+
+extension CommandEncoder {
+    /// What stands for the id of a record until it is written in.
+    static let recordIDBlank = String(repeating: "0", count: RecordID.digitCount)
+
+    /// Writes the id of one node's record into the encoded command, if that has a blank for it.
+    package mutating func write(_ id: RecordID) {
+        fillBlank(byteCount: RecordID.digitCount) { id.bits.storeHexadecimalDigits(in: $0) }
+    }
+}

@@ -1,0 +1,227 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Hiredis
+
+/// A lock that one holder has alone. Its scripts for holders go through all locks of a command, and so serve several names
+/// and a slot as well.
+extension LockScripts {
+    static let exclusive = LockScripts(acquire: .acquire, acquireInTurn: .acquireInTurn)
+}
+
+extension Lua {
+    /// Ends with a refusal if a holder has `lock`, or a reader has a share: the key of the readers ends with the last one.
+    ///
+    /// - Parameter answer: makes the answer of the script from the code of the refusal.
+    static func requireFreeLock(answer: (String) -> String = { $0 }) -> String {
+        """
+        if redis.call('EXISTS', lock, readers) > 0 then
+            local left = math.max(redis.call('PTTL', lock), redis.call('PTTL', readers))
+            return \(answer(refusal))
+        end
+        """
+    }
+}
+
+extension CommandScript<Acquire> {
+    /// Answers the first token of the block that is granted, 0 if the record is not the admitted one, or a refusal.
+    ///
+    /// The free path has four calls, and every one counts.
+    package static let acquire = CommandScript(
+        keys: [.record, .key(.lock), .key(.fence), .key(.readers)],
+        arguments: [.ownerToken, .ttl, .admission, .reserve],
+        body: """
+            \(Lua.requireAdmission)
+            \(Lua.requireFreeLock())
+            \(Lua.takeTokens)
+            redis.call('SET', lock, ownerToken, 'PX', ttl)
+            return last - reserve + 1
+            """
+    )
+
+    /// The same for a client that has a place in the queue, which ends with the grant, or that is fair.
+    package static let acquireInTurn = CommandScript(
+        keys: [.record, .key(.lock), .key(.fence), .key(.readers)] + ScriptParameter.queueKeys,
+        arguments: [.ownerToken, .ttl, .admission] + ScriptParameter.turn + [.reserve],
+        body: """
+            \(Lua.requireAdmission)
+            \(Lua.requireFreeLock())
+            \(Lua.requireTurn())
+            \(Lua.takeTokens)
+            redis.call('SET', lock, ownerToken, 'PX', ttl)
+            \(Lua.endPlace)
+            return last - reserve + 1
+            """
+    )
+}
+
+extension CommandScript<Raise> {
+    /// Answers 1 if the counters stand at the end of the block or above, 0 if not all locks are held.
+    package static let raise = CommandScript(
+        keys: [.eachLock(.lock, .fence)],
+        arguments: [
+            .ownerToken, .number("blockEnd") { $0.blockEnd }, .number("counterLife") { $0.counterLifeMilliseconds },
+        ],
+        body: """
+            for each lock do
+                if redis.call('GET', lock) ~= ownerToken then return 0 end
+            end
+            for each lock do
+                local counter = tonumber(redis.call('GET', fence) or '0')
+                if counter < tonumber(blockEnd) then
+                    redis.call('SET', fence, blockEnd, 'PX', counterLife)
+                else
+                    local left = redis.call('PTTL', fence)
+                    if left >= 0 and left < tonumber(counterLife) then redis.call('PEXPIRE', fence, counterLife) end
+                end
+            end
+            return 1
+            """
+    )
+}
+
+extension CommandScript<Extend> {
+    /// Answers how long the first lock to end still lived, or -1: for ever, -2: one is missing, -3: one is foreign, -4:
+    /// the Redis user may not know.
+    ///
+    /// Where one is missing or foreign, none is touched.
+    package static let extend = CommandScript(
+        keys: [.eachLock(.lock)],
+        arguments: [.ownerToken, .number("ttl") { $0.ttlMilliseconds }],
+        body: """
+            local worst = 0
+            for each lock do
+                local owner = redis.call('GET', lock)
+                if not owner then worst = math.min(worst, -2) elseif owner ~= ownerToken then worst = -3 end
+            end
+            if worst < 0 then return worst end
+            local least
+            for each lock do
+                local left = redis.pcall('PTTL', lock)
+                if type(left) ~= 'number' then left = -4 end
+                if left < tonumber(ttl) then redis.call('PEXPIRE', lock, ttl) end
+                least = math.min(least or left, left)
+            end
+            return least
+            """
+    )
+}
+
+extension CommandScript<Repair> {
+    /// Answers 1 if one lock at least was set, 0 if none was missing or another holder has one of them.
+    ///
+    /// The locks that were there live as long as the others afterwards.
+    package static let repair = CommandScript(
+        keys: [.eachLock(.lock, .fence, .readers)],
+        arguments: [
+            .ownerToken,
+            .number("ttl") { $0.ttlMilliseconds },
+            .number("blockEnd") { $0.blockEnd },
+            .number("counterLife") { $0.counterLifeMilliseconds },
+        ],
+        body: """
+            for each lock do
+                local owner = redis.call('GET', lock)
+                if owner and owner ~= ownerToken or redis.call('EXISTS', readers) == 1 then return 0 end
+            end
+            local outcome = 0
+            for each lock do
+                local counter = tonumber(redis.call('GET', fence) or '0')
+                if counter < tonumber(blockEnd) then redis.call('SET', fence, blockEnd, 'PX', counterLife) end
+                local left = redis.call('PTTL', lock)
+                if left == -2 then
+                    redis.call('SET', lock, ownerToken, 'PX', ttl)
+                    outcome = 1
+                elseif left < tonumber(ttl) then
+                    redis.call('PEXPIRE', lock, ttl)
+                end
+            end
+            return outcome
+            """
+    )
+}
+
+extension CommandScript<Keep> {
+    /// Answers 1 if all locks have the life now, 0 if one is missing or foreign; that one is left as it is.
+    package static let keep = CommandScript(
+        keys: [.eachLock(.lock, .queue)],
+        arguments: [.ownerToken, .number("life") { $0.lifeMilliseconds }, .channels],
+        body: """
+            local outcome = 1
+            \(Lua.hint)
+            for each lock do
+                if redis.call('GET', lock) == ownerToken then
+                    redis.call('PEXPIRE', lock, life)
+                    hint(queue)
+                else
+                    outcome = 0
+                end
+            end
+            return outcome
+            """
+    )
+}
+
+extension CommandScript<Release> {
+    /// Answers 2 if a lock was deleted and a waiter is woken, 1 if one was deleted, 0 if none was held.
+    package static let release = CommandScript(
+        keys: [.eachLock(.lock, .queue, .turn)],
+        arguments: [
+            .ownerToken,
+            // In one argument, as only a release with waiters needs them.
+            .encoded("waking") { command, encoder in
+                let heir = command.heir?.text ?? ScriptParameter<Release>.noHeir
+                encoder.append(command.turnMilliseconds, heir, command.keys.profile.keyPrefix, QueueMember.channelInfix)
+            },
+        ],
+        body: """
+            local outcome = 0
+            for each lock do
+                if redis.call('GET', lock) == ownerToken then
+                    redis.call('DEL', lock)
+                    if outcome == 0 then outcome = 1 end
+                    if redis.pcall('EXISTS', queue) == 1 then
+                        local turnTime, heir, channels = string.match(waking, '^(%d+) (%S+) (.*)$')
+                        \(Lua.wake)
+                        if \(Lua.wakeSuccessor) == 1 then outcome = 2 end
+                    end
+                end
+            end
+            return outcome
+            """
+    )
+}
+
+extension CommandScript<Enqueue> {
+    /// Answers as `Lua.enqueue` does.
+    package static let enqueue = CommandScript(
+        keys: [.key(.lock), .key(.readers)] + ScriptParameter.queueKeys,
+        arguments: ScriptParameter.place,
+        body: """
+            \(Lua.purgeQueue)
+            local left = math.max(redis.call('PTTL', lock), redis.call('PTTL', readers))
+            \(Lua.countTurnAsHeld)
+            \(Lua.enqueue)
+            """
+    )
+}
+
+extension CommandScript<LeaveQueue> {
+    /// Answers 1 if another waiter is woken, 0 if none is.
+    ///
+    /// A client that was woken, and does not take a lock that is free, wakes the next. So does a waiting writer that kept
+    /// readers out.
+    package static let leaveQueue = CommandScript(
+        keys: [.key(.lock)] + ScriptParameter.queueKeys,
+        arguments: ScriptParameter.leaving,
+        body: """
+            \(Lua.leaveQueue)
+            if redis.call('EXISTS', lock) == 1 then return 0 end
+            if wasQueued then
+                local first = redis.call('ZRANGE', queue, 0, 0)[1]
+                if not first or not \(Lua.isReader("first")) then return 0 end
+            end
+            \(Lua.wake)
+            return wake()
+            """
+    )
+}

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Several names at once, for one holder alone. A waiter stands in the queue of one name that is held.
+extension LockScripts {
+    static let several = LockScripts(acquire: .acquireSeveral)
+}
+
+extension CommandScript<Acquire> {
+    /// Sets all locks or none.
+    ///
+    /// All of them get the same block of tokens: it begins behind the highest of their counters, to which the others are
+    /// raised. A raised counter lives until the time has passed it, as a new one begins with the time. It is never more
+    /// than a life behind the time, as the counters would lag more and more otherwise.
+    ///
+    /// Answers the first token of the block and 0; 0 alone if the record is not the admitted one; or a refusal and the
+    /// number of the first lock that is held, from 1.
+    package static let acquireSeveral = CommandScript(
+        keys: [.record, .eachLock(.lock, .fence, .readers)],
+        arguments: [.ownerToken, .ttl, .admission, .reserve],
+        body: """
+            \(Lua.requireAdmission)
+            for each lock do
+                \(Lua.requireFreeLock { "{\($0), number}" })
+            end
+            \(Lua.proposeSeed)
+            local enrolled = tonumber(\(Lua.enrolmentTime))
+            local start = proposal - life * 1000
+            local counters = {}
+            for each lock do
+                local counter = tonumber(redis.call('GET', fence) or '0')
+                counters[number] = counter
+                start = math.max(start, counter, enrolled)
+                if counter < enrolled then start = math.max(start, proposal) end
+            end
+            local last = start + reserve
+            \(Lua.requireTokensLeft)
+            life = life + math.max(0, math.floor((last - now) / 1000))
+            for each lock do
+                if counters[number] == start then
+                    redis.call('INCRBY', fence, reserve)
+                else
+                    redis.call('SET', fence, string.format('%.0f', last), 'PX', string.format('%.0f', life))
+                end
+            end
+            for each lock do
+                redis.call('SET', lock, ownerToken, 'PX', ttl)
+            end
+            return {last - reserve + 1, 0}
+            """
+    )
+}

@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// One of several slots, each of which is a lock of its own.
+///
+/// The key of a slot has its number in its middle. As there may be many, scripts are given what stands before and behind
+/// the number, and not the keys.
+extension LockScripts {
+    static let slot = LockScripts(
+        acquire: .acquireSlot,
+        release: .releaseSlot,
+        enqueue: .enqueueForSlot,
+        leaveQueue: .leaveQueueForSlot
+    )
+}
+
+extension ScriptParameter where Command: LockCommand {
+    fileprivate static var slots: [Self] {
+        [
+            text("slotStart") { $0.keys.slotStart(of: .lock) },
+            text("slotEnd") { $0.keys.slotEnd },
+            number("slotCount") { Int64($0.keys.lock.slotCount ?? 1) },
+        ]
+    }
+}
+
+extension Lua {
+    /// The key of the slot with a number; of its counter, if it begins with `fenceStart`.
+    fileprivate static func slotKey(_ number: String, start: String = "slotStart") -> String {
+        "\(start) .. string.format('%0\(LockKeys.slotDigitCount)d', \(number)) .. slotEnd"
+    }
+
+    /// Leaves in `free` the first slot that is free, from a number on and round, and -2 in `left`.
+    ///
+    /// If all are held, `left` is how long the first to end still lives; -1 for ever.
+    fileprivate static func findFreeSlot(from first: String = "0") -> String {
+        """
+        local free
+        local left = -1
+        for step = 0, slotCount - 1 do
+            local slot = (\(first) + step) % slotCount
+            local life = redis.call('PTTL', \(slotKey("slot")))
+            if life == -2 then
+                free = slot
+                left = -2
+                break
+            end
+            if life >= 0 and (left < 0 or life < left) then left = life end
+        end
+        """
+    }
+}
+
+extension CommandScript<Acquire> {
+    /// Grants the first slot that is free.
+    ///
+    /// The first client to hold a slot sets how many there are; another number is refused as long as one slot is held.
+    ///
+    /// Answers the first token of the block and the number of the slot, from 0; 0 alone if the record is not the
+    /// admitted one; the number of slots that was agreed on, alone, if it is another; or a refusal and 0.
+    package static let acquireSlot = CommandScript(
+        keys: [.record, .key(.agreement)] + ScriptParameter.queueKeys,
+        arguments: [.ownerToken, .ttl, .admission] + ScriptParameter.slots + ScriptParameter.turn + [
+            .text("fenceStart") { $0.keys.slotStart(of: .fence) },
+            .number("firstSlot") { Int64($0.firstSlot) },
+            .reserve,
+        ],
+        body: """
+            \(Lua.requireAdmission)
+            local agreed = tonumber(redis.call('GET', agreement) or slotCount)
+            if agreed and agreed ~= tonumber(slotCount) and agreed >= 1 and agreed <= 1000 then
+                for slot = 0, agreed - 1 do
+                    if redis.call('EXISTS', \(Lua.slotKey("slot"))) == 1 then return agreed end
+                end
+            end
+            \(Lua.findFreeSlot(from: "firstSlot"))
+            if not free then return {\(Lua.refusal), 0} end
+            \(Lua.requireTurn { "{\($0), 0}" })
+            local fence = \(Lua.slotKey("free", start: "fenceStart"))
+            \(Lua.takeTokens)
+            redis.call('SET', \(Lua.slotKey("free")), ownerToken, 'PX', ttl)
+            redis.call('SET', agreement, slotCount, 'PX', '\(TokenCounter.lifeMilliseconds)')
+            \(Lua.endPlace)
+            return {last - reserve + 1, free}
+            """
+    )
+}
+
+extension CommandScript<Release> {
+    /// Deletes every slot that is held under the owner token, whichever that is.
+    ///
+    /// Other slots may hold data that is no lock.
+    ///
+    /// Answers 2 if one was deleted and a waiter is woken, 1 if one was deleted, 0 if none was held.
+    package static let releaseSlot = CommandScript(
+        keys: [.key(.queue), .key(.turn)],
+        arguments: [
+            .ownerToken, .channels, .turnTime, .text("heir") { $0.heir?.text ?? ScriptParameter<Release>.noHeir },
+        ]
+            + ScriptParameter.slots,
+        body: """
+            local outcome = 0
+            for slot = 0, slotCount - 1 do
+                local lock = \(Lua.slotKey("slot"))
+                if redis.pcall('GET', lock) == ownerToken then
+                    redis.call('DEL', lock)
+                    outcome = 1
+                end
+            end
+            if outcome == 0 then return 0 end
+            \(Lua.wake)
+            return 1 + \(Lua.wakeSuccessor)
+            """
+    )
+}
+
+extension CommandScript<Enqueue> {
+    /// Answers as `Lua.enqueue` does.
+    package static let enqueueForSlot = CommandScript(
+        keys: ScriptParameter.queueKeys,
+        arguments: ScriptParameter.place + ScriptParameter.slots,
+        body: """
+            \(Lua.purgeQueue)
+            \(Lua.findFreeSlot())
+            \(Lua.countTurnAsHeld)
+            \(Lua.enqueue)
+            """
+    )
+}
+
+extension CommandScript<LeaveQueue> {
+    /// Answers 1 if another waiter is woken, 0 if none is: a client that was woken, and does not take a free slot, wakes
+    /// the next.
+    package static let leaveQueueForSlot = CommandScript(
+        keys: ScriptParameter.queueKeys,
+        arguments: ScriptParameter.leaving + ScriptParameter.slots,
+        body: """
+            \(Lua.leaveQueue)
+            if wasQueued then return 0 end
+            \(Lua.findFreeSlot())
+            if not free then return 0 end
+            \(Lua.wake)
+            return wake()
+            """
+    )
+}

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import LockCore
+
+/// Whose votes count, as the rounds of the protocol must know it.
+protocol Electorate: AnyObject {
+    /// The nodes whose votes on a grant count.
+    var votingNodes: NodeSet { get }
+    /// The nodes whose votes on an extension count.
+    var extendingNodes: NodeSet { get }
+    /// The nodes that were not heard for the first time yet.
+    var untriedNodes: NodeSet { get }
+    /// The ids of the records that were admitted, by node.
+    var recordIDs: [RecordID] { get }
+
+    /// Whether a quorum may be there within moments: nodes are being connected to for the first time, or enrolled.
+    var isQuorumNear: Bool { get }
+    /// Whether it is of use to wait for a quorum.
+    var outlook: WaitingLine.Outlook { get }
+
+    /// What the clock of the first node with a vote says by now, in microseconds since 1970; nil without any.
+    var nodeMicroseconds: Int64? { get }
+    /// The median of the clocks of all nodes with a vote: about the same for every client, whatever the order of its list.
+    var medianMicroseconds: Int64? { get }
+
+    /// Whether a vote counts that a node gave under a record: what was found out while the answer was on its way counts too.
+    func countsVote(of node: Int, under record: RecordID) -> Bool
+    /// Whether what a node says to an extension counts, likewise.
+    func countsExtension(of node: Int) -> Bool
+    /// Why a node has no vote: it is not connected, not admitted, or its vote came too late to count for anything.
+    func problem(of node: Int) -> String
+    /// Whether a lock can be on a node: a Sentinel has no keys, and a node of a cluster refuses most.
+    func canHaveLocks(_ node: Int) -> Bool
+
+    /// Asks a node again what it is, because of what it answered.
+    func inspect(_ node: Int)
+    /// Takes a deviation that shows in a reading of a clock, or in the life that is left to a key.
+    func clockDeviated(_ deviation: ClockDeviation, at node: Int, reading: ClockSample?)
+}
+
+extension Electorate {
+    /// The problem of each of the nodes.
+    func problems(of nodes: NodeSet) -> [Int: String] {
+        Dictionary(uniqueKeysWithValues: nodes.map { ($0, problem(of: $0)) })
+    }
+}
+
+/// What follows for the rest of the engine from what admission finds out.
+protocol AdmissionObserver: AnyObject {
+    /// Whether any lease depends on the clocks now.
+    var holdsLeases: Bool { get }
+
+    /// Other nodes than before have a vote.
+    func votesChanged()
+
+    /// The clock of this client cannot be trusted, and with it no lease and no attempt.
+    func ownClockFailed()
+}

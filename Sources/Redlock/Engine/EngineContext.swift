@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import LockCore
+import Logging
+import RedisTransport
+
+/// What all parts of an engine share: the settings of the client, its surroundings, and the way to its operators.
+///
+/// It has no part of the engine in it. `@unchecked Sendable`: only `isShuttingDown` changes, on the loop.
+final class EngineContext: @unchecked Sendable {
+    let profile: LockProfile
+    let quorum: Quorum
+    let configuration: RedlockConfiguration
+    let nodeNames: [String]
+    let surroundings: any Surroundings
+    let inbox: LoopInbox
+    let reporter: EngineReporter
+    /// What other clients know this client by.
+    let identifier: ClientIdentifier
+    /// Asked for by every acquisition, and longer to work out than to keep.
+    let nodeTimeoutNanoseconds: Int64
+    /// Once it is set, nothing new is begun.
+    @exclusivity(unchecked) var isShuttingDown = false
+
+    init(
+        profile: LockProfile,
+        configuration: RedlockConfiguration,
+        nodeNames: [String],
+        surroundings: any Surroundings,
+        logger: Logger
+    ) {
+        self.profile = profile
+        self.configuration = configuration
+        self.nodeNames = nodeNames
+        self.surroundings = surroundings
+        quorum = configuration.quorum(nodeCount: nodeNames.count)
+        inbox = LoopInbox(surroundings: surroundings)
+        reporter = EngineReporter(nodeNames: nodeNames, logger: logger)
+        identifier = ClientIdentifier(bits: surroundings.randomBits())
+        nodeTimeoutNanoseconds = configuration.nodeTimeout.nanoseconds
+    }
+
+    var now: Instant { surroundings.now }
+
+    var allNodes: NodeSet { NodeSet(firstNodes: quorum.nodeCount) }
+
+    /// How long a woken client has to take the lock, before the next one looks.
+    var turnNanoseconds: Int64 { nodeTimeoutNanoseconds / 2 }
+
+    /// The same as the nodes count it.
+    var turnMilliseconds: Int64 { max(1, turnNanoseconds / 1_000_000) }
+
+    /// Runs the work on the loop after a while, or somewhat later.
+    func schedule(inNanoseconds delay: Int64, _ work: @escaping () -> Void) -> any LoopTimer {
+        surroundings.schedule(at: now.advanced(byNanoseconds: delay), work)
+    }
+
+    /// Every node with its problem, or with what is said of the nodes without one.
+    func report(_ problems: [Int: String], otherwise outcome: String = "no answer") -> [RedlockError.NodeReport] {
+        nodeNames.indices.map { node in
+            RedlockError.NodeReport(node: nodeNames[node], outcome: (problems[node] ?? outcome).printable(limit: 300))
+        }
+    }
+}

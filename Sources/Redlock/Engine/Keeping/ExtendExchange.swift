@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Hiredis
+import LockCore
+import RedisTransport
+
+/// One round of extending a lease, on its way to the nodes.
+final class ExtendExchange: ScriptSender {
+    /// Told the decision, and what is known of each node unless the lock was extended.
+    typealias Completion = (ExtendRound.Decision, [Int: String]) -> Void
+
+    private static let longestLifeMilliseconds: Int64 = 86_400_000
+
+    private let command: Extend
+    private let timing: LeaseTiming
+    /// The lease that is extended; nil if the caller has the owner token and no more.
+    private var lease: HeldLease?
+    private let nodes: NodeAccess
+    private var round: ExtendRound
+    private var problems: [Int: String] = [:]
+    private var completion: Completion?
+    private var context: EngineContext { nodes.context }
+
+    /// The extension of a lock by its owner token.
+    init(
+        of lock: LockKind,
+        ownerToken: OwnerToken,
+        timing: LeaseTiming,
+        validUntil: Instant? = nil,
+        nodes: NodeAccess,
+        completion: @escaping Completion
+    ) {
+        self.timing = timing
+        self.nodes = nodes
+        self.completion = completion
+        let context = nodes.context
+        command = Extend(
+            keys: context.profile.keys(of: lock),
+            ownerToken: ownerToken,
+            ttlMilliseconds: timing.ttlMilliseconds
+        )
+        round = ExtendRound(quorum: context.quorum, timing: timing, start: context.now, validUntil: validUntil)
+    }
+
+    /// The extension of a lease of this client.
+    convenience init(of lease: HeldLease, timing: LeaseTiming, nodes: NodeAccess, completion: @escaping Completion) {
+        self.init(
+            of: lease.lock,
+            ownerToken: lease.ownerToken,
+            timing: timing,
+            validUntil: lease.validUntil,
+            nodes: nodes,
+            completion: completion
+        )
+        self.lease = lease
+        lease.footprint.lastAsked = round.start
+        // What a node holds for longer must be released for longer.
+        if timing.ttlMilliseconds > lease.footprint.timing.ttlMilliseconds { lease.footprint.timing = timing }
+    }
+
+    /// Asks the nodes to keep the key at least for the TTL from now, and counts those that cannot be asked.
+    ///
+    /// Nodes whose vote on the lease came too late are asked for the spare token: they do not have it until they are
+    /// repaired.
+    func send() {
+        let asked = nodes.electorate.extendingNodes
+        nodes.renewAgreement(of: command.keys.lock, on: asked)
+        let withSpareToken = asked.intersection(lease?.footprint.takenBack ?? [])
+        nodes.send(.extend(command), to: asked.subtracting(withSpareToken), receiver: self)
+        if let node = withSpareToken.first { nodes.send(command(under: node), to: withSpareToken, receiver: self) }
+        for node in context.allNodes.subtracting(asked) {
+            problems[node] = nodes.electorate.problem(of: node)
+            count(.unknown, by: node)
+        }
+    }
+
+    /// The command with the owner token that a node has.
+    private func command(under node: Int) -> NodeCommand {
+        var command = command
+        if let lease { command.ownerToken = lease.footprint.ownerToken(on: node, in: context.surroundings) }
+        return .extend(command)
+    }
+
+    /// Not any more once the lease has ended: nothing is renewed behind a release.
+    func command(for node: Int) -> NodeCommand? {
+        lease?.isKept == false ? nil : command(under: node)
+    }
+
+    func received(_ reply: RESPValue, from node: Int) {
+        switch reply {
+        case .integer(-2):
+            problems[node] = "does not have the lock"
+            count(.missing, by: node)
+            repairIfExtended(node)
+        case .integer(-3):
+            problems[node] = "another owner has the lock"
+            count(.foreign, by: node)
+        case .integer(let remainingMilliseconds):
+            if let deviation = deviation(at: node, remainingMilliseconds: remainingMilliseconds) {
+                problems[node] = "its clock jumped"
+                nodes.electorate.clockDeviated(deviation, at: node, reading: nil)
+                return count(.unknown, by: node)
+            }
+            guard nodes.electorate.countsExtension(of: node) else {
+                problems[node] = nodes.electorate.problem(of: node)
+                return count(.unknown, by: node)
+            }
+            lease?.noteExtension(at: node, start: round.start, timing: timing)
+            count(.stillMine, by: node)
+        default:
+            problems[node] = reply.problem
+            if context.profile.isStandard { nodes.electorate.inspect(node) }
+            count(.unknown, by: node)
+        }
+    }
+
+    func failed(_ failure: NodeFailure, at node: Int) {
+        problems[node] = failure.message
+        count(.unknown, by: node)
+    }
+
+    private func count(_ answer: ExtendRound.Answer, by node: Int) {
+        guard let decision = round.answered(answer, by: node, at: context.now) else { return }
+        let completion = completion.take()
+        guard case .extended = decision else {
+            completion?(decision, outcomes)
+            return
+        }
+        completion?(decision, [:])
+        for missing in round.missing { repair(missing) }
+    }
+
+    /// What is known of each node.
+    private var outcomes: [Int: String] {
+        var outcomes = problems
+        for node in context.allNodes where outcomes[node] == nil {
+            outcomes[node] = round.open.contains(node) ? "did not answer yet" : "has the lock"
+        }
+        return outcomes
+    }
+
+    // MARK: Clocks
+
+    /// How far the node's clock went astray if the key lives shorter than it must, or longer than it ever was to.
+    private func deviation(at node: Int, remainingMilliseconds: Int64) -> ClockDeviation? {
+        guard context.profile.isStandard, remainingMilliseconds >= 0,
+            let bounds = lease?.expectedLife(at: node, now: context.now)
+        else { return nil }
+        // Another program may have given the key any life; longer than a day is as wrong as a day.
+        let found = min(remainingMilliseconds, Self.longestLifeMilliseconds + bounds.upperBound / 1_000_000) * 1_000_000
+        // Redis counts whole milliseconds.
+        let tolerance = timing.driftNanoseconds + 1_000_000
+        guard found < bounds.lowerBound - tolerance || found > bounds.upperBound + tolerance else { return nil }
+        return ClockDeviation(
+            range: bounds.lowerBound - found - tolerance...bounds.upperBound - found + tolerance
+        )
+    }
+
+    // MARK: Repair
+
+    private func repairIfExtended(_ node: Int) {
+        if case .extended = round.decision { repair(node) }
+    }
+
+    private func repair(_ node: Int) {
+        if let lease { RepairExchange.repair(lease, on: node, timing: timing, nodes: nodes) }
+    }
+}

@@ -1,0 +1,278 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import DequeModule
+import LockCore
+import Synchronization
+
+/// Why a lease ended before it was released.
+enum LossReason: Sendable {
+    /// Its validity ran out: renewal did not get through, or there was none.
+    case expired
+    /// So many nodes no longer had it that no quorum holds it.
+    case takenAway
+    /// It was held as long as it was meant to be at most.
+    case maximumHold
+    /// The client was shut down.
+    case shutDown
+    /// The clock of this client stood still or jumped.
+    case ownClock
+}
+
+/// What the release of a lease is to do and to tell besides.
+///
+/// A class, as there is hardly ever one.
+final class ReleasePlan: Sendable {
+    /// The client that is to have the lock next, if it waits.
+    let heir: ClientIdentifier?
+    /// Why the lease ends, for people to read.
+    let reason: String?
+
+    init(heir: ClientIdentifier? = nil, reason: String?) {
+        self.heir = heir
+        self.reason = reason
+    }
+}
+
+/// A lease as the keeper has it.
+///
+/// `@unchecked Sendable`: the state that callers read is guarded by a mutex; the rest is touched on the loop only,
+/// from the moment at which the keeper hears of the lease.
+final class HeldLease: @unchecked Sendable {
+    struct State: Sendable {
+        var validUntil: Instant
+        var loss: LossReason?
+        var isReleased = false
+        var handOver = HandOver.possible
+        /// The successors, in order: the first gets the lock when the lease ends; without successors, the lock is
+        /// released.
+        var successors: Deque<AcquireOperation> = []
+        /// What the release is to do and to tell besides, if anything.
+        var releasePlan: ReleasePlan?
+        /// Until when the lock is to stay at least, whenever the lease ends; nil without a minimum hold.
+        var minimumHoldEnd: Instant?
+        /// What came of the release, once that is known.
+        var releaseOutcome: ReleaseOutcome?
+        /// What the nodes said to the last extension that did not succeed.
+        var problems: [RedlockError.NodeReport] = []
+
+        /// Rules out a hand-over: the lock is released when the lease ends, even if tasks of this client wait for it.
+        mutating func refuseHandOver() {
+            if case .possible = handOver { handOver = .refused }
+        }
+    }
+
+    /// Whether the lock goes to another task of the client when the lease ends.
+    enum HandOver: Sendable {
+        /// It goes to the first successor, if one is named.
+        case possible
+        /// It is released: for example, the user has read the owner token, which can release the lock, or the counter
+        /// was raised.
+        case refused
+        /// Another task has the lock under the same owner token; the value names that task until the keeper has
+        /// followed.
+        case done(Succession?)
+    }
+
+    let lock: LockKind
+    let ownerToken: OwnerToken
+    /// Nil in the compatible profile, and where the lock is shared.
+    let fencingToken: FencingToken?
+    let terms: LeaseTerms
+    /// The grant at the nodes that this lease, and all that it was handed over from, go back to.
+    let grant: QuorumGrant
+    /// When its holder got it.
+    let granted: Instant
+    /// The end of the longest hold that was asked for.
+    let holdEnd: Instant
+    /// Cancels the body that runs under the lease; nil if there is none.
+    let canceller: BodyCanceller?
+    let context: EngineContext
+    let state: Mutex<State>
+
+    // On the loop only.
+    let keeper: LeaseKeeper
+    let observer: any LeaseObserver
+    @exclusivity(unchecked) var isRenewed: Bool
+    /// When the keeper must next look at the lease.
+    @exclusivity(unchecked) var nextDue = Instant.never
+    @exclusivity(unchecked) var nextRenewal = Instant.never
+    /// The place of the lease in the keeper's heap; nil when it is not kept.
+    @exclusivity(unchecked) var heapIndex: Int?
+    /// How many extensions are under way.
+    @exclusivity(unchecked) var extensionCount = 0
+    /// Until when the nodes keep the lock though the lease was released.
+    @exclusivity(unchecked) var keptUntil: Instant?
+    /// Called once, when the lease is lost or released.
+    @exclusivity(unchecked) var endHandlers: [() -> Void] = []
+    /// Since when each node keeps the key for which TTL, at the latest that is certain; empty until the first extension.
+    private var lastExtensions: [Int: (start: Instant, timing: LeaseTiming)] = [:]
+
+    /// What a successor takes over from the lease before it.
+    struct Inheritance {
+        let lock: LockKind
+        let fencingToken: Int64?
+        let validUntil: Instant
+        let successors: Deque<AcquireOperation>
+        let now: Instant
+    }
+
+    /// The lease of an operation, from the nodes; or, with an inheritance, from the lease before it, on any thread.
+    init(
+        _ grant: QuorumGrant,
+        inheriting inheritance: Inheritance? = nil,
+        for operation: AcquireOperation,
+        keeper: LeaseKeeper,
+        observer: any LeaseObserver
+    ) {
+        self.grant = grant
+        self.keeper = keeper
+        self.observer = observer
+        context = keeper.context
+        lock = inheritance?.lock ?? grant.footprint.lock
+        ownerToken = grant.footprint.ownerToken
+        fencingToken = (inheritance?.fencingToken ?? grant.tokens?.lowerBound).map(FencingToken.init(rawValue:))
+        terms = operation.terms
+        canceller = operation.canceller
+        isRenewed = terms.renewal == .automatic
+        granted = inheritance?.now ?? grant.footprint.start
+        holdEnd = terms.maximumHoldNanoseconds.map(granted.advanced(byNanoseconds:)) ?? .never
+        state = Mutex(
+            State(
+                validUntil: min(inheritance?.validUntil ?? grant.validUntil, holdEnd),
+                successors: inheritance?.successors ?? [],
+                minimumHoldEnd: terms.minimumHoldEnd(grantedAt: context.surroundings)
+            )
+        )
+    }
+
+    var footprint: Footprint { grant.footprint }
+
+    var isExtending: Bool { extensionCount > 0 }
+
+    /// Takes over what is known of the nodes' keys from the lease before.
+    func followExtensions(of former: HeldLease) {
+        lastExtensions = former.lastExtensions
+    }
+
+    /// Notes that a node keeps the key for the TTL since the start of a round at least.
+    func noteExtension(at node: Int, start: Instant, timing: LeaseTiming) {
+        lastExtensions[node] = (start, timing)
+    }
+
+    /// How long the key may still live on a node, in nanoseconds, if its clock and ours agree.
+    func expectedLife(at node: Int, now: Instant) -> ClosedRange<Int64> {
+        let last = lastExtensions[node] ?? (footprint.start, terms.timing)
+        let least = now.nanoseconds(until: last.start.advanced(byNanoseconds: last.timing.ttlNanoseconds))
+        // An extension never shortens a life, so an earlier and longer one may still count.
+        return least...max(least, footprint.timing.ttlNanoseconds)
+    }
+
+    /// Why the lease ended, for people to read.
+    var ending: String {
+        state.withLock { state in state.loss.map { "lost: \($0.text)" } ?? state.releasePlan?.reason ?? "released" }
+    }
+
+    /// What is locked, for people to read.
+    var resource: String { lock.resource }
+
+    /// Until when the lock is to stay if the lease is released at the instant; nil if it is to be free then.
+    ///
+    /// What was lost is not kept: others may have it. A client that is shut down still has what it held.
+    func restOfMinimumHold(at now: Instant) -> Instant? {
+        guard terms.minimumHoldNanoseconds != nil else { return nil }
+        return state.withLock { state in
+            guard let end = state.minimumHoldEnd, now < end, now < state.validUntil else { return nil }
+            switch state.loss {
+            case nil, .shutDown: return end
+            case .expired, .takenAway, .maximumHold, .ownClock: return nil
+            }
+        }
+    }
+
+    /// Calls the handlers that wait for the end of the lease.
+    func callEndHandlers() {
+        for handler in exchange(&endHandlers, with: []) { handler() }
+    }
+
+    /// Whether the keeper looks after the lease: it was neither released nor lost nor given away.
+    var isKept: Bool { heapIndex != nil }
+
+    /// Whether a body runs under the lease, which ends before the lease is released.
+    var hasBody: Bool { canceller != nil }
+
+    /// Until when the holder may count on the lease.
+    var validUntil: Instant { state.withLock { $0.validUntil } }
+
+    /// Whether the lease ends because it was not meant to be held for longer.
+    var isAtHoldEnd: Bool { validUntil >= holdEnd }
+
+    /// When the lease counts as lost unless it is extended: early enough that what runs under it can stop.
+    ///
+    /// A lease that is not renewed is its holder's own affair until the very end.
+    var lossDeadline: Instant {
+        isRenewed ? validUntil.advanced(byNanoseconds: -terms.cancellationMarginNanoseconds) : validUntil
+    }
+}
+
+// MARK: What callers do with it
+
+extension HeldLease {
+    /// Releases the lease, unless that was done before.
+    ///
+    /// Where the lock is handed over, the loop is not woken: that takes longer than all the rest, and is up to the caller
+    /// once the next one is on its way.
+    ///
+    /// - Parameters:
+    ///   - endsBody: whether this is the end of the body that ran under the lease.
+    ///   - heir: the client that is to have the lock next, if it waits.
+    @inline(__always)
+    nonisolated(nonsending) func release(endsBody: Bool = false, heir: ClientIdentifier? = nil) async {
+        let now = context.now
+        let (isFirst, plan, next) = state.withLock { state in
+            let isFirst = !state.isReleased
+            state.isReleased = true
+            let mayHandOver = isFirst && heir == nil && state.releasePlan?.heir == nil
+            return (isFirst, state.releasePlan, mayHandOver ? handOver(&state, now: now) : nil)
+        }
+        let heir = heir ?? plan?.heir
+        guard isFirst || endsBody else { return }
+        if let next {
+            let deadline = next.lease.lossDeadline
+            // Left first, so that the keeper hears of the next lease before it hears of its end.
+            context.inbox.leave { [self] in
+                if endsBody { keeper.unfinished.bodyCount -= 1 }
+                keeper.follow(self, to: next)
+            }
+            if !LeaseKeeper.isInTime(for: deadline, now: context.now) { context.inbox.wakeLoop() }
+            return next.begin()
+        }
+        // Unsafe only in name: the keeper completes every release exactly once, and this is the hot path.
+        await withUnsafeContinuation { continuation in
+            context.inbox.submit { [self] in
+                if endsBody { keeper.unfinished.bodyCount -= 1 }
+                guard !isFirst else { return keeper.release(self, heir: heir, resuming: continuation) }
+                continuation.resume()
+                keeper.callIdleWaiters()
+            }
+        }
+    }
+
+    /// How long the holder may still count on the lease; zero when it ended.
+    var remaining: Duration {
+        let validUntil = state.withLock { $0.loss == nil && !$0.isReleased ? $0.validUntil : nil }
+        guard let validUntil else { return .zero }
+        return .nanoseconds(max(0, context.now.nanoseconds(until: validUntil)))
+    }
+
+    func lossError() -> RedlockError {
+        let (loss, problems) = state.withLock { ($0.loss, $0.problems) }
+        return RedlockError(lostLeaseOf: resource, because: loss?.text ?? "its validity is over", nodes: problems)
+    }
+
+    /// Whether the holder can no longer count on the lease, by the clock even if the keeper has not noticed yet.
+    var isLost: Bool {
+        let (loss, isReleased, validUntil) = state.withLock { ($0.loss, $0.isReleased, $0.validUntil) }
+        if loss != nil { return true }
+        return !isReleased && context.now >= validUntil
+    }
+}

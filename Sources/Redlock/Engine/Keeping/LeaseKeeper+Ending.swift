@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import LockCore
+import Synchronization
+
+/// How leases end: released, handed over, given away, or lost.
+extension LeaseKeeper {
+    /// Ends a lease: hands it over to a task that waits, takes its owner token out of the nodes, or has them keep it for
+    /// the rest of its minimum hold.
+    ///
+    /// - Parameters:
+    ///   - heir: the client that is to have the lock next, if it waits; then the lock is not handed over.
+    ///   - caller: goes on when the lease tells what came of it.
+    func release(_ lease: HeldLease, heir: ClientIdentifier?, resuming caller: UnsafeContinuation<Void, Never>?) {
+        let now = context.now
+        // A successor may have come just now.
+        if heir == nil, let next = lease.state.withLock({ lease.handOver(&$0, now: now) }) {
+            follow(lease, to: next)
+            next.begin()
+            caller?.resume()
+            return
+        }
+        context.reporter.released(heldNanoseconds: lease.granted.nanoseconds(until: now))
+        // Counted first, so that the keeper does not count as idle in between.
+        unfinished.releaseCount += 1
+        if !isPlanted(.renewedAfterRelease) { remove(lease) }
+        lease.keptUntil = lease.restOfMinimumHold(at: now)
+        lease.callEndHandlers()
+        lease.observer.releaseBegan(of: lease)
+        releaser.release(lease.footprint, heir: heir, keptUntil: lease.keptUntil) { [self] result in
+            unfinished.releaseCount -= 1
+            let outcome = outcome(of: result, lease, begun: now)
+            lease.state.withLock { $0.releaseOutcome = outcome }
+            lease.observer.releaseAnswered(of: lease, wokeWaiter: result.wokeWaiter)
+            caller?.resume()
+            callIdleWaiters()
+        }
+    }
+
+    /// What came of a release, for its holder; operators are told too if no quorum confirmed it.
+    private func outcome(of result: ReleaseResult, _ lease: HeldLease, begun: Instant) -> ReleaseOutcome {
+        let rest = lease.keptUntil.map { Duration.nanoseconds(begun.nanoseconds(until: $0)) }
+        switch result.decision {
+        case .released(wasHeld: true): return rest.map { .kept(for: $0) } ?? .released
+        case .released(wasHeld: false) where rest == nil: return .released
+        case .released, .incomplete:
+            let footprint = lease.footprint
+            let expiry = footprint.timing.surelyExpired(
+                sent: footprint.lastAsked,
+                delayNanoseconds: context.nodeTimeoutNanoseconds
+            )
+            let unconfirmed = UnconfirmedRelease(
+                resource: lease.resource,
+                nodes: context.report(result.outcomes),
+                longestRemaining: max(.nanoseconds(max(0, begun.nanoseconds(until: expiry))), rest ?? .zero),
+                restOfMinimumHold: rest
+            )
+            context.reporter.releaseUnconfirmed(unconfirmed)
+            return .unconfirmed(unconfirmed)
+        }
+    }
+
+    /// Follows a lock that went from one task to the next.
+    func follow(_ lease: HeldLease, to next: Succession) {
+        context.reporter.handedOver(heldNanoseconds: lease.granted.nanoseconds(until: next.lease.granted))
+        remove(lease)
+        lease.callEndHandlers()
+        next.lease.followExtensions(of: lease)
+        if isPlanted(.releasedAtHandOver) {
+            releaser.release(lease.footprint, heir: nil, keptUntil: nil, completion: nil)
+        }
+        keep(next.lease, for: next.operation)
+        lease.observer.handedOver(lease, to: next)
+        // The link to the next lease, which may have successors of its own, is not needed any more.
+        lease.state.withLock { $0.handOver = .done(nil) }
+        switch next.lease.state.withLock({ $0.loss }) {
+        case .shutDown: endForShutdown(next.lease)
+        case let loss?: lose(next.lease, loss)
+        case nil: break
+        }
+        callIdleWaiters()
+    }
+
+    /// Ends a lease and leaves its lock to the process that has the owner token.
+    ///
+    /// Does nothing if the lease was released, lost or handed over: its holder can no longer give it away.
+    func detach(_ lease: HeldLease) {
+        guard lease.isKept else { return }
+        let wasReleased = lease.state.withLock { state in
+            state.releasePlan = state.releasePlan ?? ReleasePlan(reason: "given away")
+            return exchange(&state.isReleased, with: true)
+        }
+        guard !wasReleased else { return }
+        remove(lease)
+        releaser.giveAway(lease.footprint)
+        lease.callEndHandlers()
+        lease.observer.leaseEnded(lease)
+    }
+
+    // MARK: Loss
+
+    /// Ends a lease that its holder still relies on; nothing brings it back.
+    func lose(_ lease: HeldLease, _ reason: LossReason) {
+        guard lease.isKept else { return }
+        let last = lease.withLast { last, state in
+            // Of a later lease whose release is on its way: no successor may get the lock after it.
+            if last === lease || !state.isReleased { state.loss = reason } else { state.refuseHandOver() }
+            return last
+        }
+        if !isPlanted(.lossNotTold) { last.canceller?.cancel() }
+        // Else this lease ended in time. The last lease that the lock went to is lost, and `follow` says so.
+        guard last === lease else { return }
+        remove(lease)
+        lease.callEndHandlers()
+        context.reporter.lost(lease, reason)
+        lease.observer.leaseEnded(lease)
+    }
+
+    /// Ends every lease at once.
+    func loseAll(_ reason: LossReason) {
+        for lease in all { lose(lease, reason) }
+        callIdleWaiters()
+    }
+
+    // MARK: Shutdown
+
+    /// Ends a lease that its holder still relies on, as the client is shut down.
+    func endForShutdown(_ lease: HeldLease) {
+        lose(lease, .shutDown)
+        // What runs under a lease ends before it is released; a lease without a body ends here.
+        guard !lease.hasBody, !lease.isHandedOver else { return }
+        lease.state.withLock { $0.isReleased = true }
+        release(lease, heir: nil, resuming: nil)
+    }
+
+    /// Calls back when no lease is kept, no body runs under a lease and no release waits for its quorum; or when the
+    /// time is over.
+    func whenIdle(until deadline: Instant, _ completion: @escaping () -> Void) {
+        let waiter = UnfinishedWork.Waiter(completion)
+        waiter.timer = context.surroundings.schedule(at: deadline) { [self] in
+            unfinished.waiters.removeAll { $0 === waiter }
+            waiter.complete()
+        }
+        unfinished.waiters.append(waiter)
+        callIdleWaiters()
+    }
+
+    func callIdleWaiters() {
+        guard !unfinished.waiters.isEmpty, count == 0, unfinished.bodyCount == 0, unfinished.releaseCount == 0 else {
+            return
+        }
+        for waiter in exchange(&unfinished.waiters, with: []) { waiter.complete() }
+    }
+}
+
+/// What goes on behind the end of leases, and the shutdowns that wait for it.
+struct UnfinishedWork {
+    final class Waiter {
+        var timer: (any LoopTimer)?
+        private var completion: (() -> Void)?
+
+        init(_ completion: @escaping () -> Void) {
+            self.completion = completion
+        }
+
+        func complete() {
+            timer.take()?.cancel()
+            completion.take()?()
+        }
+    }
+
+    /// The bodies that run under a lease, which may be lost by now.
+    var bodyCount = 0
+    /// The releases that wait for their quorum.
+    var releaseCount = 0
+    var waiters: [Waiter] = []
+}

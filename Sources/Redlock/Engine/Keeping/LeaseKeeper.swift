@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import LockCore
+import Synchronization
+
+/// Keeps the leases of a client: renews them in time, says so when one is lost, and ends them.
+///
+/// It asks no timer to be exact. While leases are kept, it looks at the continuous clock at least every 100 ms, because
+/// timers stand still while the machine sleeps and validity does not.
+final class LeaseKeeper: LeaseKeeping {
+    private static let longestTickNanoseconds: Int64 = 100_000_000
+
+    let context: EngineContext
+    let nodes: NodeAccess
+    let releaser: any Releasing
+    /// What a shutdown waits for, beside the leases that are kept.
+    @exclusivity(unchecked) var unfinished = UnfinishedWork()
+    @exclusivity(unchecked) private var leases = LeaseHeap()
+    @exclusivity(unchecked) private var timer: (handle: any LoopTimer, due: Instant)?
+    /// Where the grid of the renewals of this client lies.
+    private let gridNanoseconds: Int64
+
+    init(nodes: NodeAccess, releaser: any Releasing) {
+        self.nodes = nodes
+        self.releaser = releaser
+        context = nodes.context
+        gridNanoseconds = Int64(context.surroundings.randomBits() >> 2)
+    }
+
+    var count: Int { leases.count }
+    var all: [HeldLease] { leases.elements }
+
+    func grant(_ grant: QuorumGrant, to operation: AcquireOperation, observer: any LeaseObserver) -> HeldLease {
+        let lease = HeldLease(grant, for: operation, keeper: self, observer: observer)
+        keep(lease, for: operation)
+        return lease
+    }
+
+    /// Keeps a lease from now on that was granted or handed over.
+    func keep(_ lease: HeldLease, for operation: AcquireOperation) {
+        let began = lease.terms.timing.start(ofValidUntil: lease.validUntil)
+        lease.nextRenewal = lease.isRenewed ? renewalInstant(lease, from: began) : .never
+        lease.nextDue = min(lease.nextRenewal, lease.lossDeadline)
+        leases.insert(lease)
+        let now = context.now
+        setTimer(at: now)
+        if lease.hasBody { unfinished.bodyCount += 1 }
+        context.reporter.granted(lease, waitedNanoseconds: operation.begun.nanoseconds(until: now))
+        if lease.terms.recordedGrantCount > 0 { GrantRecord.write(of: lease, to: nodes) }
+    }
+
+    /// Forgets a lease that was released, lost or given away.
+    func remove(_ lease: HeldLease) {
+        lease.isRenewed = false
+        leases.remove(lease)
+    }
+
+    /// Stops renewing a lease that its holder dropped and can no longer release; it ends with its TTL.
+    func stopRenewing(_ lease: HeldLease) {
+        guard lease.isRenewed, lease.isKept else { return }
+        lease.isRenewed = false
+        renew(lease, at: .never)
+        context.reporter.forgotten(lease)
+    }
+
+    // MARK: Ticks
+
+    private func setTimer(at now: Instant) {
+        guard let due = leases.first?.nextDue else { return }
+        let next =
+            isPlanted(.sleepOverlooked) ? due : min(due, now.advanced(byNanoseconds: Self.longestTickNanoseconds))
+        if let due = timer?.due, due <= next { return }
+        timer?.handle.cancel()
+        timer = (context.surroundings.schedule(at: next) { [self] in tick() }, next)
+    }
+
+    /// Whether the next tick is early enough to take over a lease that was handed over, and is lost at the deadline.
+    static func isInTime(for deadline: Instant, now: Instant) -> Bool {
+        now.advanced(byNanoseconds: 2 * longestTickNanoseconds) < deadline
+    }
+
+    private func tick() {
+        timer = nil
+        context.inbox.drain()
+        let now = context.now
+        while let lease = leases.first, lease.nextDue <= now {
+            if lease.isHandedOver {
+                // The next lease has its own deadlines, as soon as the keeper has followed.
+                lease.nextDue = now.advanced(byNanoseconds: Self.longestTickNanoseconds)
+                leases.update(lease)
+            } else if now >= lease.lossDeadline {
+                lose(lease, lease.isAtHoldEnd ? .maximumHold : .expired)
+            } else if lease.nextRenewal > now {
+                // An extension has moved its deadline.
+                renew(lease, at: lease.nextRenewal)
+            } else if lease.isExtending {
+                renew(lease, at: retryInstant(lease))
+            } else {
+                renewNow(lease)
+            }
+        }
+        setTimer(at: context.now)
+        callIdleWaiters()
+    }
+
+    // MARK: Renewal
+
+    private func renew(_ lease: HeldLease, at instant: Instant) {
+        lease.nextRenewal = instant
+        lease.nextDue = min(instant, lease.lossDeadline)
+        leases.update(lease)
+    }
+
+    /// A third of the TTL after the last grant or extension began, or somewhat earlier.
+    ///
+    /// Rounded down to a grid, so that many renewals share a write; the grid of each client lies elsewhere by chance,
+    /// so that clients that started together do not renew together.
+    private func renewalInstant(_ lease: HeldLease, from start: Instant) -> Instant {
+        // The last stretch of a bounded hold needs no renewal.
+        guard lease.validUntil < lease.holdEnd, !isPlanted(.neverRenewed) else { return .never }
+        let third = lease.terms.timing.ttlNanoseconds / 3
+        let spacing = third / 16
+        let instant = start.advanced(byNanoseconds: third)
+        let offset = (instant.nanoseconds - gridNanoseconds % spacing) % spacing
+        return instant.advanced(byNanoseconds: -(offset < 0 ? offset + spacing : offset))
+    }
+
+    /// Often enough to get through as soon as the nodes are back, seldom enough not to press them.
+    private func retryInstant(_ lease: HeldLease) -> Instant {
+        context.now.advanced(byNanoseconds: lease.terms.timing.ttlNanoseconds / 20)
+    }
+
+    private func renewNow(_ lease: HeldLease) {
+        let start = context.now
+        renew(lease, at: .never)
+        extend(lease, timing: lease.terms.timing) { [self] decision, _ in
+            guard lease.isRenewed else { return }
+            switch decision {
+            case .extended: renew(lease, at: renewalInstant(lease, from: start))
+            case .inconclusive: renew(lease, at: retryInstant(lease))
+            case .lost, .tooLate: return
+            }
+            setTimer(at: context.now)
+        }
+    }
+
+    // MARK: Extension
+
+    /// Extends a lease in one round; a round that finds it gone loses it.
+    func extend(_ lease: HeldLease, timing: LeaseTiming, completion: @escaping ExtendExchange.Completion) {
+        guard lease.isKept, context.now < lease.validUntil else { return completion(.tooLate, [:]) }
+        // From here on the lease is not handed over; if it was just now, the next one is renewed by itself.
+        countExtension(of: lease, 1)
+        guard !lease.isHandedOver else {
+            countExtension(of: lease, -1)
+            return completion(.tooLate, [:])
+        }
+        ExtendExchange(of: lease, timing: timing, nodes: nodes) { [self] decision, problems in
+            countExtension(of: lease, -1)
+            completion(conclude(decision, problems, of: lease), problems)
+            callIdleWaiters()
+        }.send()
+    }
+
+    private func countExtension(of lease: HeldLease, _ change: Int) {
+        lease.extensionCount += change
+        lease.observer.extendingChanged(of: lease)
+    }
+
+    /// Has the lease follow the decision of a round; returns what that means for its holder.
+    private func conclude(
+        _ decision: ExtendRound.Decision,
+        _ problems: [Int: String],
+        of lease: HeldLease
+    ) -> ExtendRound.Decision {
+        guard lease.isKept else { return .tooLate }
+        switch decision {
+        case .extended(let extended):
+            let capped = min(extended, lease.holdEnd)
+            lease.state.withLock { ($0.validUntil, $0.problems) = (max($0.validUntil, capped), []) }
+            context.reporter.extended()
+            return .extended(validUntil: capped)
+        case .lost:
+            lease.state.withLock { [report = context.report(problems)] in $0.problems = report }
+            lose(lease, .takenAway)
+        case .tooLate:
+            // Another extension may have succeeded meanwhile.
+            guard context.now >= lease.validUntil else { return .inconclusive }
+            lose(lease, lease.isAtHoldEnd ? .maximumHold : .expired)
+        case .inconclusive:
+            let report = context.report(problems)
+            lease.state.withLock { $0.problems = report }
+            context.reporter.notExtendedYet(lease, report)
+        }
+        return decision
+    }
+}

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Hiredis
+import LockCore
+import RedisTransport
+
+/// Sets the key of a lease again on one node that said, in a round that succeeded, that it does not have it.
+///
+/// It adds to what excludes others and is no vote. The node counts in the next round, by what it says then.
+final class RepairExchange: ScriptSender {
+    private let command: NodeCommand
+    private let lease: HeldLease
+
+    private init(command: NodeCommand, lease: HeldLease) {
+        self.command = command
+        self.lease = lease
+    }
+
+    static func repair(_ lease: HeldLease, on node: Int, timing: LeaseTiming, nodes: NodeAccess) {
+        let (context, footprint) = (nodes.context, lease.footprint)
+        guard context.profile.isStandard, lease.isKept else { return }
+        nodes.renewAgreement(of: lease.lock, on: [node])
+        let blockEnd = lease.grant.tokens?.upperBound ?? 0
+        let counterLife = nodes.counterLifeMilliseconds(raisedTo: blockEnd, life: lease.grant.counterLifeMilliseconds)
+        let command = NodeCommand.repair(
+            Repair(
+                keys: context.profile.keys(of: lease.lock),
+                ownerToken: footprint.ownerToken(on: node, in: context.surroundings),
+                ttlMilliseconds: timing.ttlMilliseconds,
+                blockEnd: blockEnd,
+                counterLifeMilliseconds: counterLife
+            )
+        )
+        if !isPlanted(.repairNotReleased) { footprint.repaired.insert(node) }
+        // From here on its life is that of this TTL, which may be shorter than that of the key which is gone.
+        footprint.lastAsked = context.now
+        lease.noteExtension(at: node, start: context.now, timing: timing)
+        nodes.send(command, to: [node], receiver: RepairExchange(command: command, lease: lease))
+    }
+
+    /// Not any more once the lease is released: it would be set behind the release.
+    func command(for node: Int) -> NodeCommand? { lease.isKept ? command : nil }
+
+    func received(_ reply: RESPValue, from node: Int) {
+        if case .integer(1) = reply { lease.context.reporter.repaired(lease.resource, on: node) }
+        // Anything else: the node has the key of another holder, or cannot write; the next extension will tell.
+    }
+
+    /// What the node may have set is released with the lease.
+    func failed(_ failure: NodeFailure, at node: Int) {}
+}
+
+extension NodeAccess {
+    /// Has nodes remember how many slots there are, as long as one is held.
+    func renewAgreement(of lock: LockKind, on nodes: NodeSet) {
+        guard let count = lock.slotCount else { return }
+        let key = context.profile.keys(of: lock)[.agreement]
+        let command = NodeCommand.plain(["SET", key, "\(count)", "PX", "\(TokenCounter.lifeMilliseconds)"])
+        send(command, to: nodes, receiver: ReplyCollector(replyCount: nodes.count) { _ in })
+    }
+}

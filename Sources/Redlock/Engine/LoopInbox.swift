@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Synchronization
+
+/// The way from any thread to the loop that the engine runs on.
+///
+/// One wake-up of the loop serves all that is handed in until the loop comes round. `@unchecked Sendable`: what callers
+/// touch is guarded by the mutex, and the rest belongs to the loop.
+final class LoopInbox: @unchecked Sendable {
+    typealias Work = @Sendable () -> Void
+
+    private struct State {
+        var work: [Work] = []
+        var isLoopWoken = false
+    }
+
+    private let surroundings: any Surroundings
+    private let state = Mutex(State())
+    @exclusivity(unchecked) private var workAtHand: [Work] = []
+    @exclusivity(unchecked) private var lastWork: Work?
+
+    init(surroundings: any Surroundings) {
+        self.surroundings = surroundings
+    }
+
+    /// Runs the work on the loop, in the order in which it is submitted.
+    func submit(_ work: @escaping Work) {
+        let wasWoken = state.withLock { state in
+            state.work.append(work)
+            return exchange(&state.isLoopWoken, with: true)
+        }
+        if !wasWoken { surroundings.runOnLoop { self.drain() } }
+    }
+
+    /// Leaves work for the loop without waking it; the caller sees to that, or the next tick of the keeper does.
+    func leave(_ work: @escaping Work) {
+        state.withLock { $0.work.append(work) }
+    }
+
+    /// Has the loop do what was left for it.
+    func wakeLoop() {
+        let mustWake = state.withLock { !$0.work.isEmpty && !exchange(&$0.isLoopWoken, with: true) }
+        if mustWake { surroundings.runOnLoop { self.drain() } }
+    }
+
+    /// Does what was handed in; on the loop.
+    func drain() {
+        state.withLock { state in
+            swap(&state.work, &workAtHand)
+            state.isLoopWoken = false
+        }
+        for work in workAtHand { work() }
+        workAtHand.removeAll(keepingCapacity: true)
+        lastWork.take()?()
+    }
+
+    /// Runs the work when all that is at hand has run; on the loop.
+    func runLast(_ work: @escaping Work) {
+        if workAtHand.isEmpty || lastWork != nil { surroundings.runOnLoop(work) } else { lastWork = work }
+    }
+}

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import LockCore
+import RedisTransport
+
+/// What a round needs to ask the nodes and to judge their answers, in one reference.
+final class NodeAccess {
+    let context: EngineContext
+    let sender: any CommandSending
+    let electorate: any Electorate
+
+    init(context: EngineContext, sender: any CommandSending, electorate: any Electorate) {
+        self.context = context
+        self.sender = sender
+        self.electorate = electorate
+    }
+
+    /// Sends a command to nodes; a script by its digest.
+    func send(_ command: NodeCommand, to nodes: NodeSet, receiver: any ReplyReceiver) {
+        sender.send(command, to: nodes, receiver: receiver, form: .digest)
+    }
+
+    /// How long a counter lives that is raised to a token now.
+    func counterLifeMilliseconds(raisedTo token: Int64, life: Int64 = TokenCounter.lifeMilliseconds) -> Int64 {
+        let now = electorate.nodeMicroseconds ?? context.surroundings.wallMicroseconds
+        return TokenCounter.lifeMilliseconds(raisedTo: token, at: now, life: life)
+    }
+}

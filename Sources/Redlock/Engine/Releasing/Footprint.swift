@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import LockCore
+
+/// What one owner token has set on the nodes, or may have set: all that a release must take back.
+///
+/// An attempt begins it, and goes on noting votes that come behind its decision. The lease has it from then on, and so
+/// has every lease that the lock is handed over to. Touched on the loop only.
+final class Footprint {
+    /// Of slots, with the number that a quorum granted, or else the most nodes, once that is known.
+    @exclusivity(unchecked) var lock: LockKind
+    let ownerToken: OwnerToken
+    /// When the nodes were asked first.
+    let start: Instant
+    /// The times asked for; those of the longest extension once the lease was extended.
+    @exclusivity(unchecked) var timing: LeaseTiming
+    /// When a node was last sent something that has it keep the key for the whole TTL.
+    @exclusivity(unchecked) var lastAsked: Instant
+    /// The nodes that were asked for the lock, and have not refused.
+    @exclusivity(unchecked) var asked: NodeSet = []
+    /// The nodes whose vote came too late: a release is on its way there.
+    @exclusivity(unchecked) var takenBack: NodeSet = []
+    /// The nodes that the key was set on again while the lease was held.
+    @exclusivity(unchecked) var repaired: NodeSet = []
+    /// Whether nothing may set the key any more: a release is on its way, or another process has the owner token.
+    @exclusivity(unchecked) var isClosed = false
+    private var spareToken: OwnerToken?
+
+    init(lock: LockKind, ownerToken: OwnerToken, timing: LeaseTiming, start: Instant) {
+        self.lock = lock
+        self.ownerToken = ownerToken
+        self.timing = timing
+        self.start = start
+        lastAsked = start
+    }
+
+    /// The owner token under which a node has the key.
+    ///
+    /// A node whose vote came too late gets a spare token, if it is to have the key after all: the release of the first
+    /// one may still be on its way there, and must not find it.
+    func ownerToken(on node: Int, in surroundings: any Surroundings) -> OwnerToken {
+        guard takenBack.contains(node) else { return ownerToken }
+        let token =
+            spareToken ?? ownerToken.remade(highBits: surroundings.randomBits(), lowBits: surroundings.randomBits())
+        spareToken = token
+        return token
+    }
+
+    /// The nodes that have the key under the owner token, or may have it, and were not sent a release yet.
+    var nodesWithOwnerToken: NodeSet { asked.union(repaired).subtracting(takenBack) }
+
+    /// The nodes that have the key under the spare token, or may have it.
+    var nodesWithSpareToken: NodeSet { repaired.intersection(takenBack) }
+}

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Hiredis
+import LockCore
+import RedisTransport
+
+/// One release on its way to the nodes; or, as long as the minimum hold is not over, what has them keep the lock for the rest.
+final class ReleaseExchange: ScriptSender {
+    private let order: ReleaseOrder
+    private let releaser: Releaser
+    @exclusivity(unchecked) private var round: ReleaseRound
+    @exclusivity(unchecked) private var problems: [Int: String] = [:]
+    @exclusivity(unchecked) private var wokeWaiter = false
+    @exclusivity(unchecked) private var completion: Releasing.Completion?
+
+    init(_ order: ReleaseOrder, round: ReleaseRound, releaser: Releaser, completion: Releasing.Completion?) {
+        self.order = order
+        self.round = round
+        self.releaser = releaser
+        self.completion = completion
+    }
+
+    /// Asks the nodes, and counts those that cannot be asked: what they may hold is released when they are back.
+    func send() {
+        let nodes = releaser.nodes
+        let absent = round.open.subtracting(nodes.sender.connectedNodes)
+        nodes.send(command, to: round.open.subtracting(absent), receiver: self)
+        for node in absent { doubt(node, nodes.electorate.problem(of: node)) }
+    }
+
+    /// The command as it is to be sent now.
+    private var command: NodeCommand {
+        let context = releaser.nodes.context
+        let keys = context.profile.keys(of: order.lock)
+        if let rest = order.keptUntil.map(context.now.nanoseconds(until:)), rest > 0, !isPlanted(.minimumHoldForgotten)
+        {
+            return .keep(Keep(keys: keys, ownerToken: order.ownerToken, lifeMilliseconds: (rest + 999_999) / 1_000_000))
+        }
+        // The heir of several names waits for one of them, to have it alone.
+        let heir = order.heir.map { QueueMember(client: $0, waitingFor: order.lock.part(0)) }
+        return .release(
+            Release(keys: keys, ownerToken: order.ownerToken, turnMilliseconds: context.turnMilliseconds, heir: heir)
+        )
+    }
+
+    func command(for node: Int) -> NodeCommand? { command }
+
+    func received(_ reply: RESPValue, from node: Int) {
+        guard let outcome = reply.integer, (0...2).contains(outcome) else { return doubt(node, reply.problem) }
+        if outcome == 2 { wokeWaiter = true }
+        releaser.confirmed(order, by: node)
+        count(outcome == 0 ? .notHeld : .deleted, by: node)
+    }
+
+    func failed(_ failure: NodeFailure, at node: Int) {
+        doubt(node, failure.message)
+    }
+
+    private func doubt(_ node: Int, _ problem: String) {
+        problems[node] = problem
+        releaser.notConfirmed(order, by: node)
+        count(.unknown, by: node)
+    }
+
+    private func count(_ answer: ReleaseRound.Answer, by node: Int) {
+        guard let decision = round.answered(answer, by: node), let completion = completion.take() else { return }
+        let outcomes = decision == .released(wasHeld: true) ? [:] : outcomes
+        completion(ReleaseResult(decision: decision, outcomes: outcomes, wokeWaiter: wokeWaiter))
+    }
+
+    /// What is known of each node.
+    private var outcomes: [Int: String] {
+        var outcomes = problems
+        for node in releaser.nodes.context.allNodes where outcomes[node] == nil {
+            if round.open.contains(node) {
+                outcomes[node] = "did not answer yet"
+            } else if round.deleted.contains(node) {
+                outcomes[node] = order.keptUntil == nil ? "released it" : "keeps it"
+            } else {
+                outcomes[node] = "does not have it"
+            }
+        }
+        return outcomes
+    }
+}

@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import LockCore
+
+/// One owner token that is to go from the nodes.
+struct ReleaseOrder {
+    var lock: LockKind
+    let ownerToken: OwnerToken
+    /// Tells by when the key has surely expired by itself.
+    let timing: LeaseTiming
+    /// The client to be woken first, if it waits.
+    var heir: ClientIdentifier?
+    /// Until when the nodes keep the lock all the same; it is deleted from then on, or at once if nil.
+    var keptUntil: Instant?
+}
+
+/// What came of a release.
+struct ReleaseResult {
+    let decision: ReleaseRound.Decision
+    /// What is known of each node; empty if a quorum had the lock.
+    var outcomes: [Int: String] = [:]
+    /// Whether a node woke a waiter.
+    var wokeWaiter = false
+}
+
+/// How attempts and leases take their keys out of the nodes.
+protocol Releasing: AnyObject {
+    /// Called once, at a quorum of answers or when no more can come.
+    typealias Completion = (ReleaseResult) -> Void
+
+    /// Releases an owner token on nodes. A node that does not confirm it is asked again in the background.
+    func release(_ order: ReleaseOrder, from nodes: NodeSet, completion: Completion?)
+
+    /// Releases all that an attempt or a lease has set or may have set.
+    func release(_ footprint: Footprint, heir: ClientIdentifier?, keptUntil: Instant?, completion: Completion?)
+
+    /// Leaves the keys to the process that has the owner token now: it must not lose them to a late release.
+    func giveAway(_ footprint: Footprint)
+}
+
+/// Sends releases, and sends them again until the nodes have confirmed them or the keys have surely expired.
+///
+/// A key whose release was not confirmed would keep others out until its TTL is over.
+final class Releaser: Releasing {
+    private static let retryNanoseconds: Int64 = 500_000_000
+
+    let nodes: NodeAccess
+    @exclusivity(unchecked) private var ledger = ReleaseLedger()
+    private var retryTimer: (any LoopTimer)?
+    private var context: EngineContext { nodes.context }
+
+    init(nodes: NodeAccess) {
+        self.nodes = nodes
+    }
+
+    func release(_ order: ReleaseOrder, from asked: NodeSet, completion: Completion?) {
+        let round = ReleaseRound(quorum: context.quorum, asked: asked)
+        if let decision = round.decision {
+            completion?(ReleaseResult(decision: decision))
+        } else {
+            ReleaseExchange(order, round: round, releaser: self, completion: completion).send()
+        }
+    }
+
+    func release(_ footprint: Footprint, heir: ClientIdentifier?, keptUntil: Instant?, completion: Completion?) {
+        footprint.isClosed = true
+        let (lock, timing) = (footprint.lock, footprint.timing)
+        if let node = footprint.nodesWithSpareToken.first {
+            let spareToken = footprint.ownerToken(on: node, in: context.surroundings)
+            let order = ReleaseOrder(lock: lock, ownerToken: spareToken, timing: timing, keptUntil: keptUntil)
+            // Its outcome changes nothing for the caller.
+            release(order, from: footprint.nodesWithSpareToken, completion: nil)
+        }
+        release(
+            ReleaseOrder(
+                lock: lock,
+                ownerToken: footprint.ownerToken,
+                timing: timing,
+                heir: heir,
+                keptUntil: keptUntil
+            ),
+            from: footprint.nodesWithOwnerToken,
+            completion: completion
+        )
+    }
+
+    func giveAway(_ footprint: Footprint) {
+        footprint.isClosed = true
+        ledger.giveAway(footprint.ownerToken, until: surelyExpired(footprint.timing), now: context.now)
+    }
+
+    // MARK: Nodes that did not confirm
+
+    func confirmed(_ order: ReleaseOrder, by node: Int) {
+        ledger.settle(order.ownerToken, at: node)
+    }
+
+    func notConfirmed(_ order: ReleaseOrder, by node: Int) {
+        guard !isPlanted(.releaseNotRetried) else { return }
+        if ledger.note(order, at: node, surelyExpired: surelyExpired(order.timing)) { retryLater() }
+    }
+
+    /// Sends everything that is still to be released on a node.
+    func retry(at node: Int) {
+        ledger.forgetExpired(at: context.now)
+        for order in ledger.orders(for: node) { release(order, from: [node], completion: nil) }
+    }
+
+    private func retryLater() {
+        guard retryTimer == nil, !context.isShuttingDown else { return }
+        retryTimer = context.schedule(inNanoseconds: Self.retryNanoseconds) { [self] in
+            retryTimer = nil
+            ledger.forgetExpired(at: context.now)
+            for node in nodes.sender.connectedNodes { retry(at: node) }
+            if !ledger.isEmpty { retryLater() }
+        }
+    }
+
+    /// Counted from now: a node that was slow may have set the key only just before it answered.
+    private func surelyExpired(_ timing: LeaseTiming) -> Instant {
+        timing.surelyExpired(sent: context.now, delayNanoseconds: context.nodeTimeoutNanoseconds)
+    }
+}

@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import LockCore
+import Logging
+import RedisTransport
+
+/// What operators see: everything that is told is told in logs, metrics and events alike, from here.
+final class EngineReporter: Sendable {
+    let events = EventHub<RedlockEvent>()
+    private let metrics = LockMetrics()
+    private let logger: Logger
+    private let nodeNames: [String]
+
+    init(nodeNames: [String], logger: Logger) {
+        self.nodeNames = nodeNames
+        self.logger = logger
+    }
+
+    // MARK: Locks
+
+    func granted(_ lease: HeldLease, waitedNanoseconds: Int64) {
+        metrics.granted(waitedNanoseconds: waitedNanoseconds)
+        events.tell(
+            .granted(
+                resource: lease.resource,
+                fencingToken: lease.fencingToken,
+                waited: .nanoseconds(waitedNanoseconds)
+            )
+        )
+        logger.trace(
+            "lock granted",
+            metadata: [
+                "resource": "\(lease.resource)", "fencing_token": "\(lease.fencingToken?.description ?? "none")",
+            ]
+        )
+    }
+
+    func notObtained(_ resource: String, _ error: any Error) {
+        metrics.refused(error)
+        logger.debug("lock not obtained", metadata: ["resource": "\(resource)", "reason": "\(error)"])
+    }
+
+    func contended(_ resource: String) {
+        metrics.contended()
+        events.tell(.contended(resource: resource))
+        logger.trace("lock is held by others", metadata: ["resource": "\(resource)"])
+    }
+
+    func wokenUp() { metrics.wokenUp() }
+
+    func raised() { metrics.raised() }
+
+    func extended() { metrics.extended() }
+
+    func released(heldNanoseconds: Int64) { metrics.released(heldNanoseconds: heldNanoseconds) }
+
+    func handedOver(heldNanoseconds: Int64) {
+        metrics.released(heldNanoseconds: heldNanoseconds)
+        metrics.handedOver()
+    }
+
+    func notExtendedYet(_ lease: HeldLease, _ nodes: [RedlockError.NodeReport]) {
+        logger.debug(
+            "lease could not be extended yet",
+            metadata: ["resource": "\(lease.resource)", "nodes": "\(nodes)"]
+        )
+    }
+
+    func forgotten(_ lease: HeldLease) {
+        logger.warning(
+            "a lease was forgotten without being released; it ends with its TTL",
+            metadata: ["resource": "\(lease.resource)"]
+        )
+    }
+
+    func lost(_ lease: HeldLease, _ reason: LossReason) {
+        metrics.lost(reason)
+        events.tell(.lost(resource: lease.resource, reason: reason.text))
+        logger.warning("lease lost", metadata: ["resource": "\(lease.resource)", "reason": "\(reason.text)"])
+    }
+
+    func releaseUnconfirmed(_ release: UnconfirmedRelease) {
+        metrics.releaseUnconfirmed()
+        events.tell(.releaseUnconfirmed(release))
+        logger.warning(
+            "release not confirmed by a quorum",
+            metadata: [
+                "resource": "\(release.resource)",
+                "longest_remaining_milliseconds": "\(release.longestRemaining.milliseconds)",
+                "nodes": "\(release.nodes.map(\.description).joined(separator: "; "))",
+            ]
+        )
+    }
+
+    func grantNotRecorded(_ resource: String, by node: Int, _ reason: String) {
+        events.tell(.grantNotRecorded(resource: resource, node: nodeNames[node], reason: reason))
+        logger.warning(
+            "grant not written down",
+            metadata: of(node, ["resource": "\(resource)", "reason": "\(reason)"])
+        )
+    }
+
+    func repaired(_ resource: String, on node: Int) {
+        metrics.repaired()
+        events.tell(.repaired(resource: resource, node: nodeNames[node]))
+        logger.info("lock set again on a node that had lost it", metadata: of(node, ["resource": "\(resource)"]))
+    }
+
+    func unknownReply(_ resource: String, from node: Int, _ problem: String) {
+        let reason = problem.printable()
+        metrics.unknownReply()
+        events.tell(.unknownReply(resource: resource, node: nodeNames[node], reason: reason))
+        logger.debug(
+            "the outcome on a node is unknown",
+            metadata: of(node, ["resource": "\(resource)", "reason": "\(reason)"])
+        )
+    }
+
+    // MARK: Nodes
+
+    func connected(_ node: Int) {
+        logger.debug("node connected", metadata: of(node))
+    }
+
+    func unusable(_ node: Int, _ failure: NodeFailure) {
+        logger.warning("node cannot be used", metadata: of(node, ["reason": "\(failure)"]))
+    }
+
+    func commandNotEncoded(_ error: any Error) {
+        logger.error("a command could not be encoded", metadata: ["reason": "\(error)"])
+    }
+
+    /// - Parameter reason: why the node has no vote; nil if it has one.
+    func standingChanged(of node: Int, to standing: NodeStanding, reason: String?) {
+        switch standing {
+        case .unknown: break
+        case .admitted:
+            metrics.admitted()
+            events.tell(.nodeAdmitted(node: nodeNames[node]))
+            logger.debug("node has a vote", metadata: of(node))
+        case .quarantined, .notEnrolled, .enrolling, .enrolmentFailed, .refused, .membersDisagree:
+            let reason = (reason ?? standing.code).printable(limit: 300)
+            metrics.refused(standing)
+            events.tell(.nodeRefused(node: nodeNames[node], reason: reason))
+            logger.warning("node has no vote", metadata: of(node, ["reason": "\(reason)"]))
+        }
+    }
+
+    /// A node does not take this client into a queue, which asks it now and then instead.
+    func placeRefused(by node: Int, _ problem: String, isNews: Bool) {
+        logger.log(
+            level: isNews ? .warning : .debug,
+            "a node does not let this client wait in its queues",
+            metadata: of(node, ["reason": "\(problem.printable(limit: 300))"])
+        )
+    }
+
+    func subscriptionLost(_ node: Int, _ failure: NodeFailure, isNews: Bool) {
+        logger.log(
+            level: isNews ? .warning : .debug,
+            "a node cannot wake this client, which asks now and then instead",
+            metadata: of(node, ["reason": "\(failure)"])
+        )
+    }
+
+    func clockDeviated(of node: Int, milliseconds: Int64) {
+        metrics.clockJumped()
+        events.tell(.clockJumped(node: nodeNames[node], by: .milliseconds(milliseconds)))
+        logger.warning("the clock of a node jumped", metadata: of(node, ["milliseconds": "\(milliseconds)"]))
+    }
+
+    /// The clock of this client cannot be trusted, and with it no lease.
+    func ownClockDeviated(milliseconds: Int64) {
+        metrics.ownClockJumped()
+        events.tell(.ownClockJumped(by: .milliseconds(-milliseconds)))
+        logger.error(
+            "the clock of this machine stood still or jumped; its leases are dropped",
+            metadata: ["milliseconds": "\(-milliseconds)"]
+        )
+    }
+
+    private func of(_ node: Int, _ more: Logger.Metadata = [:]) -> Logger.Metadata {
+        more.merging(["redis_node": "\(nodeNames[node])"]) { value, _ in value }
+    }
+}
+
+extension LossReason {
+    /// The reason as it is told.
+    var text: String {
+        switch self {
+        case .takenAway: "a quorum of nodes no longer has it: an operator released it, or they lost it"
+        case .maximumHold: "it was held for as long as it may be at most"
+        case .shutDown: "the client was shut down"
+        case .ownClock: "the clock of this machine stood still or jumped"
+        case .expired: "it could not be renewed in time"
+        }
+    }
+}

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Hiredis
+import LockCore
+import RedisTransport
+
+/// How all other parts of the engine talk to the nodes.
+protocol CommandSending: AnyObject {
+    /// The nodes that can be asked now, whether their votes count or not.
+    var connectedNodes: NodeSet { get }
+
+    /// Sends a command to nodes. The receiver is told one reply or one failure for each of them; a failure may come
+    /// before this returns.
+    ///
+    /// What is sent in one tick of the loop leaves in one write for each node.
+    func send(_ command: NodeCommand, to nodes: NodeSet, receiver: any ReplyReceiver, form: ScriptForm)
+
+    /// Reads the clocks of nodes, with whatever else is sent to them in this tick.
+    func readClocks(of nodes: NodeSet)
+}
+
+/// What the sender asks before it lets a vote count.
+protocol ClockAuditing: AnyObject {
+    /// Takes a reading of a node's clock; tells whether the clock is good.
+    func clockRead(_ sample: ClockSample, at node: Int) -> Bool
+
+    /// Asks a node again what it is, because of what it answered.
+    func inspect(_ node: Int)
+}
+
+/// The sender of a script to nodes, some of which may not have it: they were restarted, or told to forget their scripts.
+///
+/// Such a node has done nothing. It is sent the whole script, and the sender is told the answer to that.
+protocol ScriptSender: ReplyReceiver {
+    /// The command as it is to be sent to the node now; nil if it must not be sent any more, and then the sender is told
+    /// the answer to the first.
+    func command(for node: Int) -> NodeCommand?
+}
+
+/// Collects the answers of one node to several commands that belong together.
+final class ReplyCollector: ReplyReceiver {
+    private let replyCount: Int
+    private var replies: [RESPValue] = []
+    private var completion: ((Result<[RESPValue], NodeFailure>) -> Void)?
+
+    init(replyCount: Int, completion: @escaping (Result<[RESPValue], NodeFailure>) -> Void) {
+        self.replyCount = replyCount
+        self.completion = completion
+    }
+
+    func received(_ reply: RESPValue, from node: Int) {
+        replies.append(reply)
+        if replies.count == replyCount { completion.take()?(.success(replies)) }
+    }
+
+    func failed(_ failure: NodeFailure, at node: Int) {
+        completion.take()?(.failure(failure))
+    }
+}

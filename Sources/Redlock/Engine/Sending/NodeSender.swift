@@ -1,0 +1,190 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import DequeModule
+import Hiredis
+import LockCore
+import RedisTransport
+
+/// Sends commands to the nodes, and hands each reply to the receiver that waits for it.
+///
+/// In the standard profile, every write that asks a node for votes ends with one TIME. The votes of the write are handed on only when that
+/// answer is there and the clock is good: a key that expired early, because the clock jumped, would make room for a
+/// grant that must not be. TIME comes last because a jump may lie between the commands of one write.
+final class NodeSender: CommandSending {
+    /// What one node has yet to answer, and its votes that wait for the TIME behind them.
+    private final class Backlog {
+        @exclusivity(unchecked) var awaited = Deque<Awaited>()
+        @exclusivity(unchecked) var unverified: [Vote] = []
+    }
+
+    private enum Awaited {
+        /// `isDigest`: whether it was sent as the digest of a script, which the node may not have.
+        case reply(any ReplyReceiver, isVote: Bool, isDigest: Bool)
+        /// The TIME at the end of a write.
+        case time(sent: Instant)
+    }
+
+    private struct Vote {
+        let reply: RESPValue
+        let receiver: any ReplyReceiver
+    }
+
+    @exclusivity(unchecked) var connectedNodes: NodeSet = []
+    @exclusivity(unchecked) var auditor: (any ClockAuditing)?
+
+    private let context: EngineContext
+    private let surroundings: any Surroundings
+    private let verifiesVotes: Bool
+    private let backlogs: [Backlog]
+    @exclusivity(unchecked) private var nodesToFlush: NodeSet = []
+    /// Those of them whose write is to end with TIME.
+    @exclusivity(unchecked) private var nodesToTime: NodeSet = []
+    @exclusivity(unchecked) private var votesAtHand: [Vote] = []
+
+    init(context: EngineContext) {
+        self.context = context
+        surroundings = context.surroundings
+        verifiesVotes = context.profile.isStandard
+        backlogs = context.nodeNames.map { _ in Backlog() }
+    }
+
+    func send(_ command: NodeCommand, to nodes: NodeSet, receiver: any ReplyReceiver, form: ScriptForm) {
+        let isVote = verifiesVotes && command.isVote && !isPlanted(.votesNotVerified)
+        let sent = append(
+            command,
+            form,
+            to: nodes,
+            awaiting: .reply(receiver, isVote: isVote, isDigest: form == .digest)
+        )
+        if verifiesVotes, command.isVote { nodesToTime = nodesToTime.union(sent) }
+        flushSoon(sent)
+        // Told only now: the receiver may send, which needs the encoder.
+        for node in nodes.subtracting(sent) {
+            let failure = surroundings.failure(of: node) ?? NodeFailure(.closed, "the command could not be encoded")
+            receiver.failed(failure, at: node)
+        }
+    }
+
+    func readClocks(of nodes: NodeSet) {
+        nodesToTime = nodesToTime.union(nodes)
+        flushSoon(nodes)
+    }
+
+    /// Puts a command into the buffers of those of the nodes that can be used, and returns these.
+    private func append(_ command: NodeCommand, _ form: ScriptForm, to nodes: NodeSet, awaiting: Awaited) -> NodeSet {
+        let usable = surroundings.usable(of: nodes)
+        guard !usable.isEmpty else { return [] }
+        for node in usable { backlogs[node].awaited.append(awaiting) }
+        do {
+            try surroundings.append(command, form: form, to: usable, receiver: self)
+            return usable
+        } catch {
+            for node in usable { backlogs[node].awaited.removeLast() }
+            context.reporter.commandNotEncoded(error)
+            return []
+        }
+    }
+
+    private func flushSoon(_ nodes: NodeSet) {
+        guard !nodes.isEmpty else { return }
+        // One flush for all that this tick of the loop sends: it runs when everything that is ready now has run.
+        if nodesToFlush.isEmpty { context.inbox.runLast { self.flush() } }
+        nodesToFlush = nodesToFlush.union(nodes)
+    }
+
+    /// Writes what is in the buffers.
+    func flush() {
+        guard !nodesToFlush.isEmpty else { return }
+        let nodes = surroundings.usable(of: exchange(&nodesToFlush, with: []))
+        if !nodesToTime.isEmpty {
+            _ = append(.time, .digest, to: exchange(&nodesToTime, with: []), awaiting: .time(sent: surroundings.now))
+        }
+        surroundings.flush(nodes)
+    }
+
+    /// Calls back when the nodes have answered all that they were sent, or will answer no more.
+    func whenAnswered(_ completion: @escaping () -> Void) {
+        let nodes = NodeSet(connectedNodes.filter { !backlogs[$0].awaited.isEmpty })
+        guard !nodes.isEmpty else { return completion() }
+        send(.time, to: nodes, receiver: Farewell(to: nodes, completion), form: .digest)
+    }
+}
+
+/// It is touched on the loop only; the loop is handed it to flush.
+extension NodeSender: @unchecked Sendable {}
+
+extension NodeSender: ReplyReceiver {
+    func received(_ reply: RESPValue, from node: Int) {
+        let backlog = backlogs[node]
+        switch backlog.awaited.popFirst() {
+        case nil: break
+        case .time(let sent): verifyVotes(in: backlog, by: reply, sent: sent, node: node)
+        case .reply(let receiver, let isVote, let isDigest):
+            // Once: a node that does not know the whole script either gives an answer like any other.
+            if isDigest, reply.isScriptMissing, let command = (receiver as? any ScriptSender)?.command(for: node) {
+                // Most often the scripts were flushed. If it is another server behind the same connection, the
+                // inspection tells, and the answer of the script comes behind it.
+                auditor?.inspect(node)
+                send(command, to: [node], receiver: receiver, form: .wholeInstead)
+            } else if isVote {
+                backlog.unverified.append(Vote(reply: reply, receiver: receiver))
+            } else {
+                receiver.received(reply, from: node)
+            }
+        }
+    }
+
+    func failed(_ failure: NodeFailure, at node: Int) {
+        let first = backlogs[node].awaited.popFirst()
+        // These came before: what they are worth will never be known.
+        failUnverifiedVotes(of: node, failure)
+        if case .reply(let receiver, _, _) = first { receiver.failed(failure, at: node) }
+    }
+
+    private func verifyVotes(in backlog: Backlog, by time: RESPValue, sent: Instant, node: Int) {
+        guard let serverMicroseconds = time.serverMicroseconds else { return timeIsMissing(in: time, from: node) }
+        let sample = ClockSample(sent: sent, received: surroundings.now, serverMicroseconds: serverMicroseconds)
+        guard auditor?.clockRead(sample, at: node) == true else {
+            return failUnverifiedVotes(of: node, NodeFailure(.notServing, "its clock jumped"))
+        }
+        // Their memory is used in turn.
+        swap(&backlog.unverified, &votesAtHand)
+        for vote in votesAtHand { vote.receiver.received(vote.reply, from: node) }
+        votesAtHand.removeAll(keepingCapacity: true)
+    }
+
+    private func timeIsMissing(in reply: RESPValue, from node: Int) {
+        if reply.error != nil {
+            return failUnverifiedVotes(of: node, NodeFailure(.permission, "TIME was refused: \(reply.problem)"))
+        }
+        // One reply too many or too few, while others are awaited, shows here: it is unknown from now on which reply
+        // belongs to which command.
+        let failure = NodeFailure(.protocolViolation, "the server answered TIME with something else")
+        failUnverifiedVotes(of: node, failure)
+        surroundings.abandonConnection(to: node, failure)
+    }
+
+    private func failUnverifiedVotes(of node: Int, _ failure: NodeFailure) {
+        for vote in exchange(&backlogs[node].unverified, with: []) { vote.receiver.failed(failure, at: node) }
+    }
+}
+
+/// The last question to every node: a node that answers it has answered all earlier commands.
+private final class Farewell: ReplyReceiver {
+    private var nodes: NodeSet
+    private let completion: () -> Void
+
+    init(to nodes: NodeSet, _ completion: @escaping () -> Void) {
+        self.nodes = nodes
+        self.completion = completion
+    }
+
+    func received(_ reply: RESPValue, from node: Int) { heard(node) }
+
+    func failed(_ failure: NodeFailure, at node: Int) { heard(node) }
+
+    private func heard(_ node: Int) {
+        nodes.remove(node)
+        if nodes.isEmpty { completion() }
+    }
+}

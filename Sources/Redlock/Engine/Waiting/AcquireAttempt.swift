@@ -1,0 +1,313 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Hiredis
+import LockCore
+import RedisTransport
+
+/// Who is told the decision of an attempt: one of the two, once, unless the attempt is abandoned before.
+protocol AttemptObserver: AnyObject {
+    func attemptSucceeded(_ attempt: AcquireAttempt, _ grant: QuorumGrant)
+
+    /// The release of what the attempt has set is on its way.
+    func attemptFailed(_ attempt: AcquireAttempt, _ reason: AcquireRound.Failure)
+}
+
+/// What the nodes told an attempt, beside their votes.
+struct AttemptFindings {
+    /// Why each node did not grant, if it has no holder.
+    var problems: [Int: String] = [:]
+    /// The nodes where a key of the name holds data of another type.
+    var nodesWithForeignData: NodeSet = []
+    /// What stands in the way.
+    var holder: WaitingLine.Holder?
+    /// Whether a node said that the key that stands in the way never expires.
+    var isHeldForEver = false
+    /// Whether some nodes granted, and others have another holder.
+    var mayBeSplit = false
+    /// The number of slots that so many nodes name that there is no quorum without them.
+    var agreedSlotCount: Int64?
+}
+
+/// One attempt for the first waiter of a line: one owner token on its way to every node that has a vote.
+///
+/// `AcquireRound` decides. The attempt lives until the last node has answered or failed, long after the decision if need
+/// be, so that every vote that comes too late is taken back.
+final class AcquireAttempt: ScriptSender {
+    let footprint: Footprint
+    @exclusivity(unchecked) private(set) var findings = AttemptFindings()
+
+    @exclusivity(unchecked) private var command: Acquire
+    @exclusivity(unchecked) private var round: AcquireRound
+    /// Nil unless a slot is wanted.
+    @exclusivity(unchecked) private var slots: SlotChoice?
+    /// The nodes that are being connected to for the first time; they are asked when they are there.
+    @exclusivity(unchecked) private var untried: NodeSet = []
+    /// Nil after the decision, and when no task wants the lock any more.
+    @exclusivity(unchecked) private var observer: (any AttemptObserver)?
+    private let nodes: NodeAccess
+    private let releaser: any Releasing
+
+    init(
+        _ command: Acquire,
+        round: AcquireRound,
+        nodes: NodeAccess,
+        releaser: any Releasing,
+        observer: any AttemptObserver
+    ) {
+        self.command = command
+        self.round = round
+        self.nodes = nodes
+        self.releaser = releaser
+        self.observer = observer
+        let lock = command.keys.lock
+        footprint = Footprint(lock: lock, ownerToken: command.ownerToken, timing: round.timing, start: round.start)
+        if lock.slotCount != nil { slots = SlotChoice(quorum: nodes.context.quorum) }
+    }
+
+    /// The nodes that have ended the place of this client in the queue with their grant.
+    var nodesWithoutPlace: NodeSet { command.turn == nil ? [] : round.granted }
+
+    /// Where nodes granted different slots, the next attempt begins where all are more likely to grant the same.
+    var firstSlotOfNextAttempt: Int { slots?.nextFirstSlot ?? command.firstSlot }
+
+    // MARK: Asking
+
+    /// Asks the nodes that have a vote; the untried nodes are asked later, the others cannot be.
+    func send() {
+        let (voting, electorate) = (nodes.electorate.votingNodes, nodes.electorate)
+        untried = electorate.untriedNodes
+        let absent = nodes.context.allNodes.subtracting(voting).subtracting(untried)
+        if !absent.isEmpty { findings.problems = electorate.problems(of: absent) }
+        for node in absent { count(.refused, by: node) }
+        footprint.asked = voting
+        nodes.send(.acquire(command), to: voting, receiver: self)
+    }
+
+    /// Asks a node that was not connected when the attempt began, as if the command had been on its way all the time;
+    /// otherwise a client that has just been made would hold its first lease on no more nodes than it must.
+    func askLate(_ node: Int) {
+        guard takeUntried(node) else { return }
+        guard remainingMilliseconds > 0 else { return count(.refused, by: node) }
+        command.recordIDs[node] = nodes.electorate.recordIDs[node]
+        footprint.asked.insert(node)
+        nodes.send(lateCommand, to: [node], receiver: self)
+    }
+
+    /// Notes that a node that was to be asked later will not be there.
+    func cannotAsk(_ node: Int, _ problem: String) {
+        if takeUntried(node) { refuse(node, problem) }
+    }
+
+    /// Decides without the nodes that are still not connected; they are asked all the same if there is a lease.
+    func decideWithoutUntriedNodes() {
+        for node in untried where observer != nil {
+            cannotAsk(node, "still being connected to when the others had decided")
+        }
+    }
+
+    /// Releases what the attempt has set or may have set, and tells no decision.
+    func abandon() {
+        observer = nil
+        footprint.isClosed = true
+        if !isPlanted(.givenUpCallNotReleased) { release() }
+    }
+
+    private func release() {
+        releaser.release(footprint, heir: nil, keptUntil: nil, completion: nil)
+    }
+
+    private func takeUntried(_ node: Int) -> Bool {
+        guard untried.contains(node), !footprint.isClosed else { return false }
+        untried.remove(node)
+        return true
+    }
+
+    /// What is left of the TTL since the attempt began.
+    private var remainingMilliseconds: Int64 {
+        footprint.timing.ttlMilliseconds - round.start.nanoseconds(until: nodes.context.now) / 1_000_000
+    }
+
+    /// The key is to live no longer on a node that is asked late than on the others.
+    private var lateCommand: NodeCommand {
+        var command = command
+        command.ttlMilliseconds = max(1, remainingMilliseconds)
+        return .acquire(command)
+    }
+
+    /// Not any more once a release is on its way: the key would be set behind that.
+    func command(for node: Int) -> NodeCommand? {
+        let isReleased = footprint.isClosed || footprint.takenBack.contains(node)
+        return isReleased && !isPlanted(.sentAgainBehindRelease) ? nil : lateCommand
+    }
+
+    // MARK: Answers
+
+    func received(_ reply: RESPValue, from node: Int) {
+        guard nodes.context.profile.isStandard else { return receivedFromPlainCommand(reply, from: node) }
+        switch Acquire.Reply(reply, to: command.keys.lock) {
+        case .granted(let token, let slot):
+            guard nodes.electorate.countsVote(of: node, under: command.recordIDs[node]) else {
+                return doubt(node, nodes.electorate.problem(of: node))
+            }
+            if let slot { return countGrant(of: slot, token: token, by: node) }
+            count(.granted(token: token), by: node)
+            if isPlanted(.sharerCountedTwice), token == nil {
+                count(.granted(token: nil), by: (node + 1) % command.recordIDs.count)
+            }
+        case .held(let lifeNanoseconds, let name):
+            noteHolder(of: name, lifeNanoseconds: lifeNanoseconds)
+            count(.held, by: node)
+        case .otherRecord:
+            nodes.electorate.inspect(node)
+            refuse(node, "it was enrolled anew or lost its data")
+        case .otherSlotCount(let agreed):
+            findings.problems[node] = "there are \(agreed) slots, as their holders have agreed"
+            findings.agreedSlotCount = slots?.countAgreement(on: agreed)
+            count(.held, by: node)
+        case nil where reply.isScriptMissing || isPlanted(.errorCountsAsRefused):
+            refuse(node, reply.problem)
+        case nil:
+            if reply.isOfWrongType { findings.nodesWithForeignData.insert(node) }
+            // A script may have failed behind what it set.
+            nodes.electorate.inspect(node)
+            doubt(node, reply.problem)
+        }
+    }
+
+    private func receivedFromPlainCommand(_ reply: RESPValue, from node: Int) {
+        switch reply {
+        case .simpleString("OK"): count(.granted(token: nil), by: node)
+        case .null: count(.held, by: node)
+        // SET is one command: where it answers with an error, it has set nothing.
+        case .error: refuse(node, reply.problem)
+        default: doubt(node, reply.problem)
+        }
+    }
+
+    func failed(_ failure: NodeFailure, at node: Int) {
+        doubt(node, failure.message)
+    }
+
+    private func noteHolder(of name: Int, lifeNanoseconds: Int64?) {
+        if lifeNanoseconds == nil { findings.isHeldForEver = true }
+        let expiry = nodes.context.now.advanced(byNanoseconds: lifeNanoseconds ?? .life(ofMilliseconds: .max))
+        findings.holder = WaitingLine.Holder(name: name, expiry: max(findings.holder?.expiry ?? expiry, expiry))
+    }
+
+    /// The node has surely set nothing.
+    private func refuse(_ node: Int, _ problem: String) {
+        findings.problems[node] = problem
+        count(.refused, by: node)
+    }
+
+    /// The node may have set the key.
+    private func doubt(_ node: Int, _ problem: String) {
+        findings.problems[node] = problem
+        takeBack(node)
+        nodes.context.reporter.unknownReply(footprint.lock.resource, from: node, problem)
+        count(.unknown, by: node)
+    }
+
+    /// A vote that does not count is taken back at once, on the connection that it is late on: whatever that node still
+    /// carries out, it carries out the release behind it.
+    private func takeBack(_ node: Int) {
+        // A release was sent behind the question already; or the lease was given away, and its token is no longer ours.
+        guard !footprint.isClosed, !isPlanted(.lateVoteNotTakenBack) else { return }
+        footprint.takenBack.insert(node)
+        let order = ReleaseOrder(lock: footprint.lock, ownerToken: footprint.ownerToken, timing: footprint.timing)
+        releaser.release(order, from: [node], completion: nil)
+    }
+
+    // MARK: Counting
+
+    private func count(_ answer: AcquireRound.Answer, by node: Int) {
+        let step = round.answered(answer, by: node, at: nodes.context.now)
+        footprint.asked = footprint.asked.intersection(round.mayHoldKey)
+        if let step { follow(step) }
+        if slots != nil { countSlotGrants() }
+    }
+
+    private func countGrant(of slot: Int, token: Int64?, by node: Int) {
+        slots?.note(SlotChoice.Grant(node: node, slot: slot, token: token))
+        countSlotGrants()
+    }
+
+    /// Counts the grants of slots, once it is known which slot it is to be.
+    private func countSlotGrants() {
+        guard let (slot, grants) = slots?.takeDecidedGrants(awaited: round.awaited) else { return }
+        footprint.lock = footprint.lock.withSlotNumber(slot)
+        for grant in grants {
+            if grant.slot == slot || isPlanted(.slotsCountedTogether) {
+                count(.granted(token: grant.token), by: grant.node)
+            } else {
+                takeBack(grant.node)
+                count(.held, by: grant.node)
+            }
+        }
+    }
+
+    fileprivate func count(_ answer: AcquireRound.RaiseAnswer, by node: Int, problem: String? = nil) {
+        if let problem { findings.problems[node] = problem }
+        if let step = round.answered(answer, by: node, at: nodes.context.now) { follow(step) }
+    }
+
+    private func follow(_ step: AcquireRound.Step) {
+        switch step {
+        case .raise(let behind, let token):
+            if observer != nil { raiseCounters(of: behind, to: token) }
+        case .end(.granted(let validUntil, let token)):
+            let grant = QuorumGrant(
+                footprint: footprint,
+                validUntil: validUntil,
+                tokens: token.map { $0...$0 + command.tokenCount - 1 },
+                counterLifeMilliseconds: command.seeding.lifeMilliseconds
+            )
+            observer.take()?.attemptSucceeded(self, grant)
+        case .end(.failed(let reason)):
+            guard let observer = observer.take() else { return }
+            release()
+            findings.mayBeSplit = reason == .contended && !round.granted.isEmpty
+            observer.attemptFailed(self, reason)
+        }
+    }
+
+    /// Has nodes that granted raise their counters to the end of the block that begins with the token.
+    private func raiseCounters(of behind: NodeSet, to token: Int64) {
+        let raise = Raise(
+            keys: nodes.context.profile.keys(of: footprint.lock),
+            ownerToken: footprint.ownerToken,
+            blockEnd: token + command.tokenCount - 1,
+            counterLifeMilliseconds: nodes.counterLifeMilliseconds(
+                raisedTo: token,
+                life: command.seeding.lifeMilliseconds
+            )
+        )
+        nodes.context.reporter.raised()
+        nodes.send(.raise(raise), to: behind, receiver: RaiseExchange(raise, attempt: self))
+    }
+}
+
+/// The request of one attempt to raise counters that stand below its token.
+private final class RaiseExchange: ScriptSender {
+    private let command: Raise
+    private let attempt: AcquireAttempt
+
+    init(_ command: Raise, attempt: AcquireAttempt) {
+        self.command = command
+        self.attempt = attempt
+    }
+
+    func command(for node: Int) -> NodeCommand? { .raise(command) }
+
+    func received(_ reply: RESPValue, from node: Int) {
+        switch reply {
+        case .integer(1): attempt.count(.raised, by: node)
+        case .integer(0): attempt.count(.gone, by: node, problem: "lost the lock again")
+        default: attempt.count(.unknown, by: node, problem: reply.problem)
+        }
+    }
+
+    func failed(_ failure: NodeFailure, at node: Int) {
+        attempt.count(.unknown, by: node, problem: failure.message)
+    }
+}

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import LockCore
+
+/// One call to acquire: it waits in the line of its lock until there is a lease, an error, or no more time.
+///
+/// `@unchecked Sendable`: the caller makes it; from then on, only the loop touches it, with one exception. A task that
+/// hands a lock over to it reads values that no longer change, and calls the completion, which the engine does not call
+/// then.
+final class AcquireOperation: @unchecked Sendable {
+    /// Lets the task go on that waits; a closure would take memory of its own.
+    typealias Completion = UnsafeContinuation<HeldLease, any Error>
+
+    let lock: LockKind
+    let terms: LeaseTerms
+    let wait: WaitPolicy
+    /// Whether an error about contention is to name the holder.
+    let namesHolder: Bool
+
+    /// Nil once the operation has its answer.
+    @exclusivity(unchecked) var completion: Completion?
+    /// What cancels the body that is to run under the lease.
+    @exclusivity(unchecked) var canceller: BodyCanceller?
+    @exclusivity(unchecked) var isCancelled = false
+    /// Whether it is a named successor: a holder of this client may hand the lock over to it without the engine.
+    @exclusivity(unchecked) var isNamed = false
+    /// How many attempts failed for it, if it does not wait.
+    var attemptCount = 0
+    /// Its place among all operations of the client, from 1; 0 until it has begun.
+    @exclusivity(unchecked) var number = 0
+    @exclusivity(unchecked) var begun = Instant(nanoseconds: 0)
+    @exclusivity(unchecked) var deadlineTimer: (any LoopTimer)?
+    /// Where it waits; nil before and afterwards.
+    @exclusivity(unchecked) var line: LineDriver?
+    /// When it came, by the clocks of the nodes; nil until that was needed and they were known.
+    var arrivalMicroseconds: Int64?
+
+    init(_ lock: LockKind, terms: LeaseTerms, wait: WaitPolicy, namesHolder: Bool) {
+        self.lock = lock
+        self.terms = terms
+        self.wait = wait
+        self.namesHolder = namesHolder
+    }
+
+    /// Whether it waits for a holder.
+    var isPatient: Bool {
+        if case .never = wait { false } else { true }
+    }
+
+    var asWaiter: WaitingLine.Waiter { WaitingLine.Waiter(isPatient: isPatient, isFair: terms.isFair) }
+}

@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import LockCore
+
+/// What one attempt of a line leaves for the next one, and for the errors of waiters that give up.
+struct AttemptLegacy {
+    /// What the nodes said to the last attempt, if it failed.
+    var findings = AttemptFindings()
+    /// With which slot nodes are to begin when they look for a free one: they have granted different ones before.
+    var firstSlot = 0
+    /// How many tokens the next attempt takes.
+    var tokenCount = TokenCounter.tokensPerGrant
+
+    /// Has the next attempt take more tokens, if a lease has used up its block and no other client waits.
+    ///
+    /// No counter may grow by more than one in a microsecond, as a lost counter goes on from the time. Every token of a
+    /// used block stands for a hand-over, which takes about that long, and a round trip besides; the next block is four
+    /// times as long.
+    mutating func noteEnd(of lease: HeldLease) {
+        guard case .exclusive = lease.lock, lease.terms.allowsHandOver, lease.isBlockUsedUp,
+            let used = lease.grant.tokens
+        else { return }
+        tokenCount = min(4 * Int64(used.count), TokenCounter.mostTokensPerGrant)
+    }
+}
+
+/// The attempts that are made for the first waiter, from the start of the clock to the lease.
+extension LineDriver {
+    func beginAttempt() {
+        guard let operation = waiters.first else { return }
+        let electorate = room.nodes.electorate
+        guard electorate.votingNodes.count >= context.quorum.votesNeeded else {
+            // The reasons are looked up when the caller is told.
+            guard electorate.isQuorumNear else { return attemptFailed(.quorumUnavailable, AttemptFindings()) }
+            line.attemptPostponed()
+            return room.postponeAttempt(of: self)
+        }
+        // The validity of the lease counts from here, before anything is sent.
+        let start = context.now
+        let attempt = AcquireAttempt(
+            command(for: operation),
+            round: AcquireRound(
+                quorum: context.quorum,
+                timing: operation.terms.timing,
+                start: start,
+                looksForSplitVotes: !operation.isPatient
+            ),
+            nodes: room.nodes,
+            releaser: room.releaser,
+            observer: self
+        )
+        self.attempt = attempt
+        line.attemptBegan()
+        if !electorate.untriedNodes.isEmpty { room.askUntriedNodesLater(for: attempt) }
+        attempt.send()
+    }
+
+    func nodesChanged() {
+        perform(line.nodesChanged(in: situation))
+    }
+
+    func voidAttempt() {
+        perform(line.attemptVoided(at: context.now, chance: chance))
+    }
+
+    // MARK: What the nodes are asked
+
+    private func command(for operation: AcquireOperation) -> Acquire {
+        let terms = operation.terms
+        return Acquire(
+            keys: context.profile.keys(of: lock),
+            ownerToken: ownerToken(for: operation),
+            ttlMilliseconds: terms.timing.ttlMilliseconds,
+            recordIDs: room.nodes.electorate.recordIDs,
+            seeding: seeding(lifeMilliseconds: terms.counterLifeMilliseconds),
+            tokenCount: takeTokenCount(for: terms),
+            turn: turn(of: operation),
+            firstSlot: legacy.firstSlot
+        )
+    }
+
+    private func ownerToken(for operation: AcquireOperation) -> OwnerToken {
+        let (terms, surroundings) = (operation.terms, context.surroundings)
+        if isPlanted(.ownerTokenReused) {
+            return OwnerToken(highBits: operation.begun.nanoseconds.magnitude, lowBits: 0, label: "")
+        }
+        let now = surroundings.wallMicroseconds / 1_000
+        return OwnerToken(
+            highBits: surroundings.randomBits(),
+            lowBits: surroundings.randomBits(),
+            label: terms.label,
+            note: terms.note,
+            identity: surroundings.identity,
+            wallMilliseconds: now,
+            keptUntilMilliseconds: terms.minimumHoldNanoseconds.map { now + $0 / 1_000_000 }
+        )
+    }
+
+    /// What a counter begins with that a node lost: one time for all nodes, so that they agree at once.
+    ///
+    /// Not the client's wall clock: those of many clients are apart by more than those of a few servers, and nothing
+    /// checks them. Nor what the client knows of the nodes' clocks if it stood still meanwhile, so that a node takes its
+    /// own time where the other is apart by more than an answer may take.
+    private func seeding(lifeMilliseconds: Int64) -> TokenCounter.Seeding {
+        var (proposal, tolerance) = (
+            room.nodes.electorate.nodeMicroseconds ?? 0, context.nodeTimeoutNanoseconds / 1_000
+        )
+        if isPlanted(.seededByWallClock) {
+            (proposal, tolerance) = (context.surroundings.wallMicroseconds, 50 * tolerance)
+        }
+        return TokenCounter.Seeding(
+            proposedMicroseconds: proposal,
+            toleranceMicroseconds: tolerance,
+            lifeMilliseconds: lifeMilliseconds
+        )
+    }
+
+    private func takeTokenCount(for terms: LeaseTerms) -> Int64 {
+        if case .exclusive = lock, !terms.allowsHandOver { return 1 }
+        return exchange(&legacy.tokenCount, with: TokenCounter.tokensPerGrant)
+    }
+
+    // MARK: Failures
+
+    /// Why the waiters have not got the lock, for the error of one that gives up.
+    var obstacle: Obstacle {
+        Obstacle(reason: line.obstacle, heldLock: lock.part(line.heldName ?? 0), findings: legacy.findings)
+    }
+
+    private func attemptFailed(_ reason: AcquireRound.Failure, _ findings: AttemptFindings) {
+        legacy.findings = findings
+        let now = context.now
+        perform(
+            line.attemptFailed(
+                reason,
+                holder: findings.holder,
+                mayBeSplit: findings.mayBeSplit,
+                at: now,
+                chance: chance
+            )
+        )
+        if let count = findings.agreedSlotCount { return refuseAll(agreedSlotCount: count) }
+        if reason == .contended { context.reporter.contended(lock.resource) }
+        for operation in Array(waiters.all) where !keeps(operation, at: now) { room.giveUp(operation) }
+        perform(line.waitersReviewed(in: situation))
+    }
+
+    private func keeps(_ operation: AcquireOperation, at now: Instant) -> Bool {
+        guard operation.isPatient else {
+            operation.attemptCount += 1
+            return line.keepsImpatientWaiter(
+                attemptsLeft: context.configuration.mostAttemptsWithoutWaiting - operation.attemptCount,
+                hasPatientWaiters: waiters.count > waiters.impatientCount
+            )
+        }
+        return line.keepsPatientWaiter(
+            joined: operation.begun,
+            toleranceNanoseconds: context.configuration.outageTolerance.nanoseconds,
+            outlook: room.nodes.electorate.outlook,
+            at: now
+        )
+    }
+
+    /// Refuses the waiters for slots, which expect another number of slots than there is.
+    private func refuseAll(agreedSlotCount: Int64) {
+        let refused = Array(waiters.all).filter(room.dismiss)
+        room.explainer.explain(agreedSlotCount: agreedSlotCount, of: lock) { [room] error in
+            for operation in refused { room.fail(operation, error) }
+        }
+    }
+}
+
+extension LineDriver: AttemptObserver {
+    func attemptSucceeded(_ attempt: AcquireAttempt, _ grant: QuorumGrant) {
+        self.attempt = nil
+        // An attempt is abandoned when the last waiter leaves that wanted it.
+        guard let operation = waiters.first else { return attempt.abandon() }
+        legacy.firstSlot = attempt.firstSlotOfNextAttempt
+        legacy.findings = AttemptFindings()
+        perform(line.attemptSucceeded(nodesWithoutPlace: attempt.nodesWithoutPlace))
+        let completion = operation.completion
+        let lease = room.keeper.grant(grant, to: operation, observer: self)
+        serve(operation, with: lease)
+        completion?.resume(returning: lease)
+        // Waiters that do not wait have hoped for this attempt. For a share or a slot, each gets one of its own.
+        guard line.phase == .holding, waiters.impatientCount > 0 else { return }
+        for operation in Array(waiters.all) where !operation.isPatient { room.giveUp(operation) }
+    }
+
+    func attemptFailed(_ attempt: AcquireAttempt, _ reason: AcquireRound.Failure) {
+        self.attempt = nil
+        legacy.firstSlot = attempt.firstSlotOfNextAttempt
+        attemptFailed(reason, attempt.findings)
+    }
+}

@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import DequeModule
+import LockCore
+
+/// Drives the `WaitingLine` of one lock: tells it what happens, and does what it says.
+///
+/// The line decides. The driver has what a value cannot have: the waiting tasks, the attempt, the lease and the timer.
+final class LineDriver {
+    let lock: LockKind
+    let room: WaitingRoom
+    let context: EngineContext
+    @exclusivity(unchecked) var line: WaitingLine
+    @exclusivity(unchecked) var waiters = WaiterQueue()
+    /// The attempt that is under way for the first waiter.
+    @exclusivity(unchecked) var attempt: AcquireAttempt?
+    /// What the last attempt has left for the next one, and for errors.
+    @exclusivity(unchecked) var legacy = AttemptLegacy()
+    /// The lease that the line is holding or releasing.
+    @exclusivity(unchecked) var lease: HeldLease?
+    /// What the nodes know the place of the line by, while it has one.
+    @exclusivity(unchecked) var place: PlaceIdentity?
+    @exclusivity(unchecked) private var timer: (any LoopTimer)?
+    /// Tells the timer that was set last from earlier ones: a timer whose call is on its way cannot be cancelled.
+    private var timerCount = 0
+
+    init(_ lock: LockKind, room: WaitingRoom) {
+        self.lock = lock
+        self.room = room
+        context = room.context
+        line = WaitingLine(
+            rules: WaitingLine.Rules(
+                quorum: context.quorum,
+                hasQueues: context.profile.isStandard,
+                turnNanoseconds: context.turnNanoseconds,
+                holderLimit: lock.holderLimit,
+                isForOneHolder: lock.isForOneHolder,
+                nameCount: lock.nameCount
+            )
+        )
+    }
+
+    var situation: WaitingLine.Situation {
+        WaitingLine.Situation(
+            now: context.now,
+            first: waiters.first?.asWaiter,
+            subscribedNodes: room.wakeUps.subscribedNodes.intersection(room.nodes.sender.connectedNodes),
+            isShuttingDown: context.isShuttingDown
+        )
+    }
+
+    func chance() -> UInt64 { context.surroundings.randomBits() }
+
+    /// Does what the line has called for.
+    ///
+    /// What is sent may fail at once, and so tell the line of the next event from here. The line puts such actions last.
+    func perform(_ actions: [WaitingLine.Action]) {
+        for action in actions {
+            switch action {
+            case .beginAttempt: beginAttempt()
+            case .abandonAttempt: attempt.take()?.abandon()
+            case .refuseNewcomer: if let newcomer = waiters.last { room.giveUp(newcomer) }
+            case .setTimer(let due): setTimer(at: due)
+            case .cancelTimer: timer.take()?.cancel()
+            case .makePlace(let name): makePlace(inQueueOf: lock.part(name))
+            case .enqueue(let round): enqueue(round)
+            case .leaveQueue(let nodes): leaveQueue(on: nodes)
+            case .close:
+                lease = nil
+                room.close(self)
+            }
+        }
+    }
+
+    private func setTimer(at due: Instant) {
+        timerCount += 1
+        timer = context.surroundings.schedule(at: due) { [self, number = timerCount] in
+            guard number == timerCount, timer.take() != nil else { return }
+            perform(line.timerFired(in: situation))
+        }
+    }
+
+    // MARK: Waiters
+
+    func join(_ operation: AcquireOperation, turnOfOthers: Instant?) {
+        waiters.append(operation, to: self)
+        perform(line.waiterJoined(operation.asWaiter, turnOfOthers: turnOfOthers, in: situation))
+        nameSuccessors()
+    }
+
+    /// Takes an operation out that does not get the lock; the line goes on without it.
+    ///
+    /// - Returns: false if the lock was handed over to it just now, by which it has its answer.
+    func leave(_ operation: AcquireOperation) -> Bool {
+        guard holder?.withdrawSuccessor(operation) != false else { return false }
+        let wasFirst = waiters.first === operation
+        remove(operation)
+        // The attempt goes on for the next waiter, if both asked for the same.
+        let isAttemptWanted = !wasFirst || waiters.first?.terms.areAlike(operation.terms) == true
+        perform(line.waiterLeft(isAttemptWanted: isAttemptWanted, in: situation))
+        nameSuccessors()
+        return true
+    }
+
+    /// Takes the first waiter out, which has a lease now.
+    func serve(_ operation: AcquireOperation, with lease: HeldLease) {
+        if line.phase == .holding { self.lease = lease }
+        operation.completion = nil
+        remove(operation)
+        perform(line.waiterServed(in: situation))
+        nameSuccessors()
+    }
+
+    private func remove(_ operation: AcquireOperation) {
+        operation.deadlineTimer.take()?.cancel()
+        waiters.remove(operation)
+    }
+
+    // MARK: Hand-over
+
+    /// The lease by which this client has the lock alone; until it ends, there is nothing to ask the nodes.
+    var holder: HeldLease? { line.phase == .holding ? lease : nil }
+
+    private func nameSuccessors() {
+        if waiters.count > 0 { holder?.nameSuccessors(from: waiters.all) }
+    }
+}
+
+extension LineDriver: LeaseObserver {
+    /// A successor would not hear the outcome of an extension that is under way: none is named meanwhile.
+    func extendingChanged(of lease: HeldLease) {
+        guard lease === holder else { return }
+        if lease.isExtending { lease.takeBackSuccessors() } else { nameSuccessors() }
+    }
+
+    func handedOver(_ lease: HeldLease, to next: Succession) {
+        serve(next.operation, with: next.lease)
+    }
+
+    func leaseEnded(_ lease: HeldLease) {
+        guard lease === holder else { return }
+        stopHandingOver(lease)
+        self.lease = nil
+        perform(line.leaseEnded(in: situation, chance: chance))
+    }
+
+    func releaseBegan(of lease: HeldLease) {
+        guard lease === holder else { return }
+        stopHandingOver(lease)
+        perform(line.releaseBegan(granted: lease.footprint.start, in: situation, chance: chance))
+    }
+
+    func releaseAnswered(of lease: HeldLease, wokeWaiter: Bool) {
+        let turnOfOthers = wokeWaiter ? room.noteTurnOfOthers(for: lock) : nil
+        guard lease === self.lease else { return }
+        self.lease = nil
+        if !wokeWaiter { legacy.noteEnd(of: lease) }
+        perform(line.releaseAnswered(turnOfOthers: turnOfOthers, in: situation))
+    }
+
+    /// The named successors ask the nodes from now on.
+    private func stopHandingOver(_ lease: HeldLease) {
+        lease.refuseHandOver()
+        if waiters.count > 0 { lease.takeBackSuccessors() }
+    }
+}

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import LockCore
+
+/// Why the waiters of a line have not got their lock.
+struct Obstacle {
+    /// Nil if no attempt has ended yet.
+    let reason: AcquireRound.Failure?
+    /// The lock; of several names, the one that was held when the nodes were last asked.
+    let heldLock: LockKind
+    let findings: AttemptFindings
+}
+
+/// Makes the error for an acquisition that came to nothing.
+///
+/// It names the holder, if that can be learnt within moments.
+struct RefusalExplainer {
+    typealias Completion = (RedlockError) -> Void
+
+    let nodes: NodeAccess
+
+    private var quorum: Quorum { nodes.context.quorum }
+
+    /// For how long the holder is looked up.
+    private var lookupNanoseconds: Int64 { min(nodes.context.nodeTimeoutNanoseconds, 40_000_000) }
+
+    func explain(_ obstacle: Obstacle, to operation: AcquireOperation, completion: @escaping Completion) {
+        let lock = operation.lock
+        guard obstacle.reason == .contended else { return explainOutage(obstacle, of: lock, completion) }
+        let waited = operation.begun.nanoseconds(until: nodes.context.now) / 1_000_000
+        // A lock has an end; what has none is something else.
+        guard operation.namesHolder || obstacle.findings.isHeldForEver else {
+            return completion(.timedOut(lock.resource, waitedMilliseconds: waited, holder: nil))
+        }
+        if let count = lock.slotCount {
+            explainHeldSlots(of: lock.firstName, count: count, waitedMilliseconds: waited, completion)
+        } else {
+            explainHolder(of: obstacle.heldLock, waitedMilliseconds: waited, completion)
+        }
+    }
+
+    /// The holders of slots have agreed on another number of them than is asked for.
+    func explain(agreedSlotCount agreed: Int64, of lock: LockKind, completion: @escaping Completion) {
+        nodes.readSlots(of: lock.firstName, count: Int(agreed), within: lookupNanoseconds) { statuses in
+            let holders = statuses.compactMap(\.holder)
+            completion(.slotCountRefused(lock.resource, wanted: lock.slotCount ?? 0, agreed: agreed, holders))
+        }
+    }
+
+    /// There was no quorum, or too late.
+    private func explainOutage(_ obstacle: Obstacle, of lock: LockKind, _ completion: @escaping Completion) {
+        let voting = nodes.electorate.votingNodes
+        var problems = obstacle.findings.problems
+        if problems.isEmpty { problems = nodes.electorate.problems(of: nodes.context.allNodes.subtracting(voting)) }
+        let message =
+            obstacle.reason == .tooSlow
+            ? "the nodes granted \"\(lock.resource)\" too slowly: less than half the TTL was left"
+            : "no quorum for \"\(lock.resource)\": \(quorum.votesNeeded) of \(quorum.nodeCount) nodes are needed"
+        let reports = nodes.context.report(problems, otherwise: voting.isEmpty ? "no answer" : "usable")
+        let error = RedlockError(.quorumUnavailable, resource: lock.resource, message, nodes: reports)
+        // Foreign data may lie in place of the lock, or of another key of its name; of slots, none was chosen.
+        guard obstacle.findings.nodesWithForeignData.count > quorum.nodesThatMayFail, lock.slotCount == nil else {
+            return completion(error)
+        }
+        nodes.read(lock.part(0), within: lookupNanoseconds) { completion(notALock($0) ?? error) }
+    }
+
+    private func explainHolder(of lock: LockKind, waitedMilliseconds: Int64, _ completion: @escaping Completion) {
+        nodes.read(lock, within: lookupNanoseconds) { status in
+            // Holders of shares do not keep others from sharing; a waiter that wants the lock alone does.
+            let error = RedlockError.timedOut(
+                lock.resource,
+                waitedMilliseconds: waitedMilliseconds,
+                holder: status.holder ?? (lock.isShared ? nil : status.sharers.first),
+                isKeptForOther: lock.isShared && status.holder == nil && !status.sharers.isEmpty
+            )
+            completion(notALock(status) ?? error)
+        }
+    }
+
+    private func explainHeldSlots(
+        of name: ResourceName,
+        count: Int,
+        waitedMilliseconds: Int64,
+        _ completion: @escaping Completion
+    ) {
+        nodes.readSlots(of: name, count: count, within: lookupNanoseconds) { statuses in
+            let holders = statuses.compactMap(\.holder)
+            if holders.isEmpty, let error = statuses.compactMap(notALock).first { return completion(error) }
+            completion(.timedOut(name.text, slotCount: count, waitedMilliseconds: waitedMilliseconds, holders))
+        }
+    }
+
+    /// The error about a name in place of whose lock lies something else; nil if a quorum could do without these nodes.
+    private func notALock(_ status: LockStatus) -> RedlockError? {
+        guard status.notALockCount > quorum.nodesThatMayFail else { return nil }
+        // In the compatible profile, the key is the name, and may be any application's.
+        let remedy =
+            nodes.context.profile.isStandard
+            ? "`redlock release --force` deletes it" : "choose another name, or delete that key"
+        return RedlockError(
+            .notALock,
+            resource: status.title,
+            "\"\(status.title)\" cannot be locked: \(status.notALockCount) of \(status.nodes.count) nodes have something "
+                + "in its place that is no lock; \(remedy)",
+            nodes: status.reports
+        )
+    }
+}

@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import LockCore
+import RedisTransport
+
+/// All acquisitions of a client that are under way: one line for each lock that tasks wait for, or that the client has alone.
+///
+/// The room lets operations in, and ends those that do not get their lock. `LineDriver` does the rest for each line.
+final class WaitingRoom {
+    let context: EngineContext
+    let nodes: NodeAccess
+    let releaser: any Releasing
+    let keeper: any LeaseKeeping
+    let wakeUps: WakeUps
+    let explainer: RefusalExplainer
+
+    @exclusivity(unchecked) private(set) var lines: [LockKind: LineDriver] = [:]
+    @exclusivity(unchecked) private var operationCount = 0
+    /// Operations that have left their lines, and whose errors are being worked out; by their numbers.
+    private var leaving: [Int: AcquireOperation] = [:]
+    /// Until when the clients that a release of this client woke have time to take the lock.
+    @exclusivity(unchecked) private var turnsOfOthers: [LockKind: Instant] = [:]
+    /// Lines whose next attempt waits for the first connections.
+    private var postponed: [LineDriver] = []
+    /// Attempts that are to ask nodes which are not connected yet; emptied when every node was tried.
+    private var incomplete: [AcquireAttempt] = []
+
+    init(nodes: NodeAccess, releaser: any Releasing, keeper: any LeaseKeeping) {
+        self.nodes = nodes
+        self.releaser = releaser
+        self.keeper = keeper
+        context = nodes.context
+        wakeUps = WakeUps(context: context)
+        explainer = RefusalExplainer(nodes: nodes)
+    }
+
+    // MARK: Operations
+
+    /// Lets an operation wait for its lock, behind all earlier operations.
+    func enter(_ operation: AcquireOperation) {
+        guard !operation.isCancelled else { return fail(operation, CancellationError()) }
+        guard !context.isShuttingDown else { return fail(operation, RedlockError.shutDown) }
+        operationCount += 1
+        operation.number = operationCount
+        operation.begun = context.now
+        if case .atMost(let time) = operation.wait {
+            let deadline = operation.begun.advanced(
+                byNanoseconds: max(time.nanoseconds, context.nodeTimeoutNanoseconds)
+            )
+            operation.deadlineTimer = context.surroundings.schedule(at: deadline) { [self] in giveUp(operation) }
+        }
+        line(for: operation.lock).join(operation, turnOfOthers: turnsOfOthers[operation.lock])
+    }
+
+    /// Ends an acquisition that its caller does not want any more; whatever its attempt set is released.
+    func cancel(_ operation: AcquireOperation) {
+        operation.isCancelled = true
+        // If it has not begun, `enter` sees the mark.
+        if operation.number != 0 { fail(operation, CancellationError()) }
+    }
+
+    /// Ends a waiting operation with the error that the last attempt of its line stands for.
+    func giveUp(_ operation: AcquireOperation) {
+        guard let obstacle = operation.line?.obstacle, dismiss(operation) else { return }
+        explainer.explain(obstacle, to: operation) { [self] error in fail(operation, error) }
+    }
+
+    /// Takes an operation out of its line; `fail` is to follow.
+    ///
+    /// - Returns: false if the lock was handed over to it just now, by which it has its answer.
+    func dismiss(_ operation: AcquireOperation) -> Bool {
+        guard operation.line?.leave(operation) != false else { return false }
+        leaving[operation.number] = operation
+        return true
+    }
+
+    /// Ends an operation with an error, unless it has its answer.
+    func fail(_ operation: AcquireOperation, _ error: any Error) {
+        guard operation.line?.leave(operation) != false, let completion = operation.completion.take() else { return }
+        leaving[operation.number] = nil
+        context.reporter.notObtained(operation.lock.resource, error)
+        completion.resume(throwing: error)
+    }
+
+    /// Ends all operations, as the client is shut down.
+    func refuseAll() {
+        let operations = lines.values.flatMap(\.waiters.all) + leaving.values
+        for operation in operations.sorted(by: { $0.number < $1.number }) { fail(operation, RedlockError.shutDown) }
+    }
+
+    // MARK: Lines
+
+    private func line(for lock: LockKind) -> LineDriver {
+        if let line = lines[lock] { return line }
+        let line = LineDriver(lock, room: self)
+        lines[lock] = line
+        return line
+    }
+
+    func close(_ line: LineDriver) {
+        lines[line.lock] = nil
+    }
+
+    /// Notes that a release woke another client, which goes before the next waiter of this client; tells until when.
+    func noteTurnOfOthers(for lock: LockKind) -> Instant {
+        let now = context.now
+        if turnsOfOthers.count >= 1_000 { turnsOfOthers = turnsOfOthers.filter { $0.value > now } }
+        let end = now.advanced(byNanoseconds: context.turnNanoseconds)
+        turnsOfOthers[lock] = end
+        return end
+    }
+
+    /// A lock was released by its owner token; if this client holds it, its waiters ask the nodes.
+    func released(_ lock: LockKind, under ownerToken: OwnerToken) {
+        guard let line = lines[lock], let holder = line.holder, holder.ownerToken == ownerToken else { return }
+        holder.refuseFurtherHandOver()
+        // If the lock went to another task just now, the lease of that task finds it lost when it is extended.
+        if !holder.isHandedOver { line.leaseEnded(holder) }
+    }
+
+    /// Discards the reserved, unused tokens of a lock: it is not handed over any more.
+    func discardReservedTokens(of lock: LockKind) {
+        for line in lines.values where line.lock.commonName(with: lock) != nil { line.holder?.refuseFurtherHandOver() }
+    }
+
+    /// Begins every attempt that is under way anew: its start was read from a clock that cannot be trusted.
+    func voidAttempts() {
+        // The order of a dictionary differs from run to run, and with it would what is sent to the nodes first.
+        for line in lines.values.sorted(by: { $0.waiters.first?.number ?? 0 < $1.waiters.first?.number ?? 0 }) {
+            line.voidAttempt()
+        }
+    }
+
+    // MARK: Nodes that are not there yet
+
+    func postponeAttempt(of line: LineDriver) {
+        postponed.append(line)
+    }
+
+    func resumePostponedAttempts() {
+        if nodes.electorate.untriedNodes.isEmpty || context.isShuttingDown { incomplete = [] }
+        for line in exchange(&postponed, with: []) { line.nodesChanged() }
+    }
+
+    /// Has an attempt ask the untried nodes when they are there, but wait for none of them longer than for a reply.
+    func askUntriedNodesLater(for attempt: AcquireAttempt) {
+        if incomplete.count == incomplete.capacity { incomplete.removeAll(where: \.footprint.isClosed) }
+        incomplete.append(attempt)
+        _ = context.schedule(inNanoseconds: context.nodeTimeoutNanoseconds) { [weak attempt] in
+            attempt?.decideWithoutUntriedNodes()
+        }
+    }
+
+    func nodeFailed(_ node: Int, _ failure: NodeFailure) {
+        for attempt in incomplete { attempt.cannotAsk(node, failure.message) }
+    }
+
+    func votesChanged() {
+        let electorate = nodes.electorate
+        for attempt in incomplete {
+            for node in electorate.votingNodes { attempt.askLate(node) }
+            let refused = nodes.sender.connectedNodes.subtracting(electorate.votingNodes.union(electorate.untriedNodes))
+            for node in refused { attempt.cannotAsk(node, electorate.problem(of: node)) }
+        }
+    }
+}

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The errors of acquisitions that came to nothing.
+extension RedlockError {
+    static let shutDown = RedlockError(.clientShutDown, "the client was shut down")
+
+    static func timedOut(
+        _ resource: String,
+        waitedMilliseconds: Int64,
+        holder: LockStatus.Holder?,
+        isKeptForOther: Bool = false
+    ) -> RedlockError {
+        var message =
+            isKeptForOther
+            ? "\"\(resource)\" is shared by others, and kept for a client that waits to have it alone"
+            : "\"\(resource)\" is held"
+        if let holder {
+            message += " by \(holder.label ?? "a client of another kind")"
+            if let remaining = holder.remaining {
+                message += ", for another \(remaining.briefText) unless it is renewed"
+            }
+        }
+        message += "; gave up after \(Duration.milliseconds(waitedMilliseconds).briefText)"
+        return RedlockError(.timedOut, resource: resource, message, holder: holder)
+    }
+
+    /// All slots are held; their holders, as far as could be learnt.
+    static func timedOut(
+        _ resource: String,
+        slotCount: Int,
+        waitedMilliseconds: Int64,
+        _ holders: [LockStatus.Holder]
+    ) -> RedlockError {
+        let slots = slotCount == 1 ? "the one slot" : "all \(slotCount) slots"
+        let state = "\(slots) of \"\(resource)\" \(slotCount == 1 ? "is" : "are") held\(names(of: holders))"
+        return RedlockError(
+            .timedOut,
+            resource: resource,
+            "\(state); gave up after \(Duration.milliseconds(waitedMilliseconds).briefText)",
+            holder: holders.first,
+            otherHolders: Array(holders.dropFirst())
+        )
+    }
+
+    /// The holders of slots have agreed on another number of them.
+    static func slotCountRefused(
+        _ resource: String,
+        wanted: Int,
+        agreed: Int64,
+        _ holders: [LockStatus.Holder]
+    ) -> RedlockError {
+        RedlockError(
+            .slotCountRefused,
+            resource: resource,
+            "\"\(resource)\" has \(agreed) slots, as their holders have agreed, and \(wanted) were asked for; slots are "
+                + "held\(names(of: holders)); the number can change when all are free",
+            holder: holders.first,
+            otherHolders: Array(holders.dropFirst())
+        )
+    }
+
+    /// " by a, b, c, d and 3 more"; empty if none is known.
+    private static func names(of holders: [LockStatus.Holder]) -> String {
+        guard !holders.isEmpty else { return "" }
+        let named = holders.prefix(4).map { $0.label ?? "a client of another kind" }
+        let others = holders.count > named.count ? " and \(holders.count - named.count) more" : ""
+        return " by \(named.joined(separator: ", "))\(others)"
+    }
+}
