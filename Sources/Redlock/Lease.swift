@@ -217,7 +217,7 @@ public final class Lease<Fencing: LeaseFencing>: LeaseOfAnyKind {
             held.context.inbox.submit {
                 held.keeper.detach(held)
                 continuation.resume()
-                held.keeper.callIdleWaiters()
+                held.keeper.notifyShutdownIfIdle()
             }
         }
     }

@@ -6,6 +6,7 @@ public import NIOCore
 public import NIOPosix
 public import RedisTransport
 public import ServiceLifecycle
+internal import Synchronization
 
 /// A client of N independent Redis servers that grant locks by quorum: what `RedlockClient` and
 /// `CompatibleRedlockClient` have in common.
@@ -171,7 +172,7 @@ public final class LockClientCore: Sendable {
     }
 
     deinit {
-        let engine = self.engine
+        guard !engine.isDisconnected.load(ordering: .acquiring) else { return engine.context.inbox.discardWork() }
         engine.submit { $0.end() }
     }
 }
@@ -230,7 +231,7 @@ extension LockClientCore {
         if wait != .never { try refuseIfHeldByTask(lock) }
         try lock.validate(options, in: engine.context.profile)
         let terms = try LeaseTerms(options, renewal: renewal, configuration: engine.context.configuration)
-        return AcquireOperation(lock, terms: terms, wait: wait, namesHolder: waits)
+        return AcquireOperation(lock, terms: terms, wait: wait, looksUpHolder: waits)
     }
 
     /// Waits for the lease, as a part of its caller: each async function has a frame for as long as it waits.

@@ -2,8 +2,8 @@
 
 /// What a client wants to lock, or has locked, and how: the one form of it from a call to the script on a node.
 ///
-/// All that differs from kind to kind is a `switch` over this type without a `default`: the compiler finds each one
-/// that lacks a new kind.
+/// What each kind must decide is a `switch` without a `default`, here and beside the scripts: the compiler finds each one
+/// that lacks a new kind. What only several names have, or only slots, is nil for all other kinds.
 package enum LockKind: Hashable, Sendable {
     /// One name, for one holder alone.
     case exclusive(ResourceName)
@@ -50,11 +50,12 @@ package enum LockKind: Hashable, Sendable {
     /// The same, with the number of the slot if it is one.
     var title: String { slotNumber.map { "\(resource) slot \($0)" } ?? resource }
 
-    /// How many holders it has room for; nil if there is no limit.
-    var holderLimit: Int? {
+    /// How many waiters may get it at once when its holders have died.
+    ///
+    /// It tunes waiting, and limits nothing.
+    var seatCount: Int {
         switch self {
-        case .exclusive, .several: 1
-        case .shared: nil
+        case .exclusive, .several, .shared: 1
         case .slot(_, let count, _): count
         }
     }
@@ -83,16 +84,22 @@ package enum LockKind: Hashable, Sendable {
         }
     }
 
-    /// Whether it is a share, which has no fencing token.
+    /// Whether it is a share: it has no fencing token, and its waiters are woken together.
     package var isShared: Bool {
-        if case .shared = self { true } else { false }
+        switch self {
+        case .shared: true
+        case .exclusive, .several, .slot: false
+        }
     }
 
     // MARK: Slots
 
     /// How many slots there are; nil for the other kinds.
     package var slotCount: Int? {
-        if case .slot(_, let count, _) = self { count } else { nil }
+        switch self {
+        case .slot(_, let count, _): count
+        case .exclusive, .shared, .several: nil
+        }
     }
 
     /// The number of the slot; nil until it is known, and for the other kinds.

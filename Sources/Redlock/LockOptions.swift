@@ -7,6 +7,9 @@ internal import RedisTransport
     /// Never: one attempt, and none if tasks of this client wait for the lock already, which would get it first. Where
     /// clients that ask at the same moment divide the nodes between them, so that none gets the lock, each tries again, up
     /// to five times within about a third of a second.
+    ///
+    /// The tasks of one client that ask for a share or a slot of one name have their attempts one after the other, a round
+    /// trip each; when one finds it held, all are refused.
     case never
     /// Attempts until the time is over, in turn with the tasks of this client that came before; if there are none, at
     /// least one attempt, which may take one node timeout.

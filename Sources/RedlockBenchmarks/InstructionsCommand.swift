@@ -13,9 +13,9 @@ struct InstructionsCommand: AsyncParsableCommand {
     @Flag(help: "Fails if a cycle takes more instructions than it may, or nothing here counts instructions.")
     var check = false
 
-    /// What one cycle on three nodes may take, acquired and released: a seventh above the 184,000 and 140,000 that were measured,
+    /// What one cycle on three nodes may take, acquired and released: a seventh above the 145,000 and 120,000 that were measured,
     /// as the count depends a little on how answers arrive together.
-    private static let limits: [BenchmarkReport.Subject: Double] = [.standard: 210_000, .compatible: 160_000]
+    private static let limits: [BenchmarkReport.Subject: Double] = [.standard: 166_000, .compatible: 137_000]
 
     func run() async throws {
         var counts: [BenchmarkReport.InstructionCount] = []

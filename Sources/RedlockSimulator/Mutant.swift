@@ -212,10 +212,6 @@ extension Mutant {
             scenario.isCrowded()
             scenario.judgesLiveness = true
         },
-        Mutant(mistake: .client(.lineForgotten), faults: network.union([.cancellation])) { scenario in
-            scenario.isCrowded()
-            scenario.judgesLiveness = true
-        },
         Mutant(mistake: .client(.holderForgetsWaiters), faults: network) { scenario in
             scenario.isCrowded()
             scenario.judgesLiveness = true

@@ -14,12 +14,17 @@ struct MutantsCommand: ParsableCommand {
     var seeds: UInt64 = 100_000
     @Option(help: "Only the mistakes whose names contain this.")
     var named: String?
+    @Option(help: "Tells the world of this seed, for the first of these mistakes.")
+    var seed: UInt64?
+    @Flag(help: "With --seed: tells the same world without the mistake.")
+    var without = false
 
     func run() throws {
         let mutants = Mutant.all.filter { named.map($0.name.contains) ?? true }
         let inWaiting = WaitingRun.mistaken.filter { named.map($0.name.contains) ?? true }
         let count = mutants.count + inWaiting.count
         guard count > 0 else { throw ValidationError("there is no mistake \(named ?? "")") }
+        if let seed { return try tell(mutants.first, seed: seed) }
         var missed = 0
         print("\("mistake".padded(to: 40)) \("worlds".padded(to: 8)) \("seed".padded(to: 8)) found by")
         for mutant in mutants {
@@ -47,6 +52,12 @@ struct MutantsCommand: ParsableCommand {
         }
         print("\(count) mistakes planted, \(count - missed) found")
         if missed > 0 { throw ExitCode.failure }
+    }
+
+    private func tell(_ mutant: Mutant?, seed: UInt64) throws {
+        guard let mutant else { throw ValidationError("mistakes in the model have no seeds") }
+        mutant.plant(!without)
+        (without ? mutant.honestScenario(seed: seed) : mutant.scenario(seed: seed)).tell()
     }
 }
 

@@ -58,7 +58,7 @@ struct SimulateCommand: ParsableCommand {
         let makeScenario: @Sendable (UInt64) -> Scenario = {
             Scenario(seed: $0, allowed: allowed, useCase: useCase)
         }
-        if let seed { return tell(makeScenario(seed)) }
+        if let seed { return makeScenario(seed).tell() }
         var campaign = Campaign(seeds: from..<from + seeds, makeScenario: makeScenario)
         campaign.repeatsOneOf = max(1, seeds / 1_000)
         let line = ProgressLine(total: seeds)
@@ -82,13 +82,6 @@ struct SimulateCommand: ParsableCommand {
             return kind
         }
         return Set(kinds)
-    }
-
-    private func tell(_ scenario: Scenario) {
-        print(scenario.description)
-        let outcome = Simulation(scenario) { now, line in print("\(now.inSeconds) s  \(line)") }.run()
-        print("trace \(String(outcome.trace, radix: 16)), \(outcome.events) events, \(outcome.grants) grants")
-        print(outcome.violation.map { "\($0)" } ?? "no violation")
     }
 
     private func report(_ result: Campaign.Result) {
@@ -151,5 +144,15 @@ struct ProgressLine {
 
     func end() {
         if isTerminal { FileHandle.standardError.write(Data("\r\u{1B}[K".utf8)) }
+    }
+}
+
+extension Scenario {
+    /// Runs the world, and prints all that happens in it.
+    func tell() {
+        print(description)
+        let outcome = Simulation(self) { now, line in print("\(now.inSeconds) s  \(line)") }.run()
+        print("trace \(String(outcome.trace, radix: 16)), \(outcome.events) events, \(outcome.grants) grants")
+        print(outcome.violation.map { "\($0)" } ?? "no violation")
     }
 }

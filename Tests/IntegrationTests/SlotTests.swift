@@ -106,6 +106,71 @@ struct SlotTests {
         }
     }
 
+    /// Its extension may also have been on its way for a long time.
+    @Test
+    func formerHolderDoesNotChangeTheNumberOfSlots() async throws {
+        try await Layout.three.withClient { client, redis in
+            let former = try await client.acquireSlot(of: "gpu", limit: 3)
+            try await spread(former, to: redis, as: key(0))
+            for server in redis.servers { _ = try await server.send("DEL", key(0)) }
+            let present = try await client.acquireSlot(of: "gpu", limit: 2)
+            try await spread(present, to: redis, as: key(0))
+            await #expect(throws: RedlockError.self) { try await former.extend() }
+
+            let error = await #expect(throws: RedlockError.self) { try await client.acquireSlot(of: "gpu", limit: 3) }
+            #expect(error?.code == .slotCountRefused)
+            await present.release()
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func repairChangesTheNumberOfSlotsOnlyWhereNoneIsHeld(isOtherHeld: Bool) async throws {
+        try await Layout.three.withClient { client, redis in
+            let held = try await client.acquireSlot(of: "gpu", limit: 3)
+            try await spread(held, to: redis, as: key(0))
+            _ = try await redis[2].send("DEL", key(0))
+            _ = try await redis[2].send("SET", "redlock:slots:gpu", "2")
+            if isOtherHeld { _ = try await redis[2].send("SET", key(1), "another holder", "PX", "30000") }
+            for _ in 0..<10 {
+                try await held.extend()
+                try await Task.sleep(for: .milliseconds(20))
+            }
+            #expect(try await redis[2].send("GET", "redlock:slots:gpu") == (isOtherHeld ? "2" : "3"))
+            #expect(try await redis[2].send("EXISTS", key(0)) == (isOtherHeld ? "0" : "1"))
+            await held.release()
+        }
+    }
+
+    /// The servers answer, so that it is no outage.
+    @Test
+    func waiterBehindGrantsToOthersIsToldThatItsTimeIsOver() async throws {
+        try await withLocalRedis(nodes: 1) { redis in
+            try await withFaultProxy(target: .init(port: redis[0].port)) { proxy in
+                var configuration = RedlockConfiguration.patient
+                configuration.nodeTimeout = .seconds(1)
+                let urls = ["redis://127.0.0.1:\(proxy.port)"]
+                let client = try await RedlockClient.enrolled(urls, configuration: configuration)
+                try await client.waitUntilAllNodesAnswer()
+                // So that there is time for half of the waiters at most.
+                await proxy.set(.delay(.milliseconds(20)), direction: .toServer)
+                let options = LockOptions(wait: .atMost(.seconds(1)))
+                let codes = await withTaskGroup(of: RedlockError.Code?.self) { group in
+                    for _ in 0..<100 {
+                        group.addTask {
+                            do {
+                                try await client.withLock("gpu", mode: .shared, options: options) { _ in }
+                                return nil
+                            } catch { return (error as? RedlockError)?.code }
+                        }
+                    }
+                    return await group.reduce(into: Set<RedlockError.Code?>()) { $0.insert($1) }
+                }
+                #expect(codes == [nil, .timedOut])
+                await client.shutdown()
+            }
+        }
+    }
+
     /// Where each node has another slot free first, the next attempt asks all for the same.
     @Test
     func nodesThatDifferComeToAgree() async throws {

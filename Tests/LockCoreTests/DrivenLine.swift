@@ -25,7 +25,8 @@ struct DrivenLine {
                 quorum: Quorum(majorityOf: 3),
                 hasQueues: hasQueues,
                 turnNanoseconds: 50 * Self.millisecond,
-                holderLimit: holderLimit,
+                seatCount: holderLimit ?? 1,
+                areWaitersWokenTogether: holderLimit == nil,
                 isForOneHolder: holderLimit == 1,
                 nameCount: nameCount
             )

@@ -41,7 +41,7 @@ struct WaitingLineQueueTests {
         line.fireTimer()
         line.fail(holder: .init(name: 1, expiry: .never))
         #expect(line.review() == [.leaveQueue([0, 1, 2]), .makePlace(name: 1), .enqueue(line.round)])
-        #expect(line.line.heldName == 1 && !line.line.hasPlace(of: former) && line.line.hasPlace(of: line.round))
+        #expect(line.line.heldNameIndex == 1 && !line.line.hasPlace(of: former) && line.line.hasPlace(of: line.round))
         line.round = former
         #expect(line.answer(DrivenLine.held) == [] && line.line.place?.keptBy == [])
     }

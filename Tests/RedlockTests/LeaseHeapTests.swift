@@ -16,7 +16,7 @@ func heldLease(_ ownerToken: OwnerToken, engine: LockEngine) throws -> HeldLease
         tokens: nil,
         counterLifeMilliseconds: 0
     )
-    let operation = AcquireOperation(lock, terms: terms, wait: .never, namesHolder: false)
+    let operation = AcquireOperation(lock, terms: terms, wait: .never, looksUpHolder: false)
     return HeldLease(grant, for: operation, keeper: engine.keeper, observer: LineDriver(lock, room: engine.waitingRoom))
 }
 

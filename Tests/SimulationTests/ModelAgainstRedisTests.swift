@@ -34,7 +34,7 @@
             "acquireShared: WRONGTYPE Operation against a key holding the wrong kind of value",
             "acquireSlot: 0", "acquireSlot: [many 0]", "acquireSlot: [many 1]", "acquireSlot: [few 0]",
             "acquireSlot: many", "acquireSlot: [for ever 0]",
-            "releaseSlot: 0", "releaseSlot: 1", "releaseSlot: many",
+            "repairSlot: 0", "repairSlot: 1", "releaseSlot: 0", "releaseSlot: 1", "releaseSlot: many",
             "extend: -3", "extend: -2", "extend: -1", "extend: many",
             "extendShared: -2", "extendShared: many",
             "setLife: 0", "setLife: 1", "setLifeShared: 0", "setLifeShared: 1",

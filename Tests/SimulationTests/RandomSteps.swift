@@ -272,7 +272,7 @@ struct RandomSteps {
             return try .plain(
                 "SCRIPT",
                 "LOAD",
-                one(of: Script.standard[0], Script.standard[4], Script.compatible[2]).text
+                one(of: Script.preloaded[0], Script.preloaded[4], Script.compatible[2]).text
             )
         default: return try .plain("INFO", "commandstats")
         }

@@ -12,16 +12,16 @@ import Testing
 struct WorldTests {
     @Test
     func nothingIsViolated() {
-        let result = Campaign(seeds: 0..<UInt64(Repetition.count(150))) { Scenario(seed: $0) }.run()
+        let result = Campaign(seeds: 0..<UInt64(Repetition.count(750))) { Scenario(seed: $0) }.run()
         for (seed, violation) in result.violations {
             let lines = Replay(Scenario(seed: seed), violation).lines()
             Issue.record("seed \(seed): \(lines.joined(separator: "\n"))")
         }
         // A world in which little happens shows little.
-        #expect(result.grants > Repetition.count(1_500))
-        #expect(result.terms > Repetition.count(30))
-        #expect(result.faults > Repetition.count(450))
-        #expect(result.eventsBesidesHeartbeats > Repetition.count(150_000))
+        #expect(result.grants > Repetition.count(7_500))
+        #expect(result.terms > Repetition.count(150))
+        #expect(result.faults > Repetition.count(2_250))
+        #expect(result.eventsBesidesHeartbeats > Repetition.count(750_000))
     }
 
     @Test("A slot is kept for its minimum hold, though its release was first asked for before its number was known")

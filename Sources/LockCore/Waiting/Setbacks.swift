@@ -18,7 +18,7 @@ struct Setbacks: Hashable, Sendable {
     /// When the keys that stand in the way have expired, unless they are extended.
     var holderExpiry: Instant?
     /// The index of the name that was held when the nodes were last asked.
-    var heldName: Int?
+    var heldNameIndex: Int?
     /// How often in a row a look found the lock free, though no message had said so.
     private(set) var missedWakeUps = 0
     private var pauseCeilingNanoseconds = Self.firstPauseNanoseconds
@@ -57,7 +57,7 @@ struct Setbacks: Hashable, Sendable {
     /// The lock was granted.
     ///
     /// The name that was held last stays: the next waiter for several names queues there.
-    mutating func forget() {
+    mutating func resetAfterGrant() {
         (last, outageBegan) = (nil, nil)
         noteWakeUp()
     }

@@ -41,7 +41,7 @@ extension WaitingLine {
     package mutating func nodesChanged(in situation: Situation) -> [Action] {
         guard phase == .awaitingNodes else { return [] }
         enter(.idle)
-        goOn(in: situation)
+        attemptOrClose(in: situation)
         return takeActions()
     }
 
@@ -50,7 +50,7 @@ extension WaitingLine {
     /// - Parameter nodesWithoutPlace: the nodes that ended the place of this client with their grant.
     package mutating func attemptSucceeded(nodesWithoutPlace: NodeSet) -> [Action] {
         enter(rules.isForOneHolder ? .holding : .idle)
-        setbacks.forget()
+        setbacks.resetAfterGrant()
         hintedLook = nil
         if let place {
             self.place = nil
@@ -75,7 +75,7 @@ extension WaitingLine {
         chance: Chance
     ) -> [Action] {
         setbacks.note(reason, mayBeSplit: mayBeSplit, at: now)
-        if let holder { (setbacks.heldName, setbacks.holderExpiry) = (holder.name, holder.expiry) }
+        if let holder { (setbacks.heldNameIndex, setbacks.holderExpiry) = (holder.name, holder.expiry) }
         backOff(at: now, chance: chance)
         return takeActions()
     }

@@ -54,7 +54,7 @@ extension WaitingLine {
     private mutating func vacate(in situation: Situation) -> Bool {
         enter(.idle)
         guard situation.first != nil else {
-            goOn(in: situation)
+            attemptOrClose(in: situation)
             return false
         }
         setbacks.note(.contended, at: situation.now)

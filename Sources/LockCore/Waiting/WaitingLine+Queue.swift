@@ -20,7 +20,9 @@ extension WaitingLine {
     ///
     /// - Parameter isEvenIfFree: whether to take it even if the lock is free, as another client is about to take the lock.
     mutating func takePlace(isEvenIfFree: Bool, in situation: Situation) {
-        guard rules.hasQueues, !situation.isShuttingDown, let name = rules.nameCount == 1 ? 0 : heldName else { return }
+        guard rules.hasQueues, !situation.isShuttingDown, let name = rules.nameCount == 1 ? 0 : heldNameIndex else {
+            return
+        }
         if place?.name != name {
             leaveQueue()
             place = QueuePlace(name: name, firstRound: roundCount + 1)
@@ -101,7 +103,7 @@ extension WaitingLine {
     /// Asks whether the lock is free, without taking it, and renews the place; with too few nodes for that, makes an attempt.
     mutating func look(in situation: Situation) {
         guard place != nil, situation.subscribedNodes.count > rules.quorum.nodesThatMayFail else {
-            return goOn(in: situation)
+            return attemptOrClose(in: situation)
         }
         hintedLook = nil
         enqueue(on: situation.subscribedNodes)
@@ -125,11 +127,11 @@ extension WaitingLine {
     private mutating func nextLook(rank: Int64, at now: Instant, chance: Chance) -> Instant {
         if isPlanted(.neverLooksForItself) { return now.advanced(byNanoseconds: 86_400_000_000_000) }
         let fallback = Self.fallbackNanoseconds.lowerBound + Int64(chance() % UInt64(Self.fallbackNanoseconds.count))
-        // If holders wake no waiter, this client looks more often.
+        // If holders wake no waiter, this client looks more often: each missed wake-up halves the time.
         var next = now.advanced(byNanoseconds: fallback >> setbacks.missedWakeUps)
         if let hint = hintedLook.take() { next = min(next, hint) }
         // The slots of a process that has died are all free at the same moment.
-        let watcherCount = max(Self.expiryWatcherCount, rules.holderLimit ?? 0)
+        let watcherCount = max(Self.expiryWatcherCount, rules.seatCount)
         guard let expiry = setbacks.holderExpiry, rank < watcherCount else { return next }
         return min(next, max(expiry, now).advanced(byNanoseconds: (2 + rank * 10) * 1_000_000))
     }
@@ -147,12 +149,12 @@ extension WaitingLine {
     /// A node says that the lock was released there, and that it is this client's turn.
     package mutating func woken(by node: Int, in situation: Situation, chance: Chance) -> [Action] {
         // Waiting readers are woken together, and only the first of them has left the queue by that.
-        place?.noteWakeUp(by: node, mayStayQueued: rules.holderLimit == nil)
+        place?.noteWakeUp(by: node, mayStayQueued: rules.areWaitersWokenTogether)
         guard let place, pause != nil || isLooking, !isPlanted(.wakeUpIgnored) else { return [] }
         if place.isWoken(in: rules.quorum) {
             setbacks.noteWakeUp()
             enter(.idle)
-            goOn(in: situation)
+            attemptOrClose(in: situation)
         } else {
             // The messages of the other nodes may come in a moment. Or a client that did not get the lock has released
             // it on a few nodes only; then all woken clients look at different times.

@@ -9,9 +9,14 @@
 /// actions in their order. No promise of a lock depends on it: a wake-up is a hint, and every pause ends by a timer.
 ///
 ///     idle ──► attempting ──granted──► holding ──► releasing ──► givingWay
-///               │    ▲                                               │
-///        failed ▼    │ woken, or the pause is over                   │
-///              pausing ◄──held── looking ◄──time to look─────────────┘
+///               │   ▲  ▲                                             │
+///        failed │   │  └────────── free, or woken ─────────┐         │ time to look
+///               ▼   │ woken, or time to ask                │         ▼
+///              pausing ──────────── time to look ────────► looking ◄─┘
+///                 ▲                                        │
+///                 └───────────────── held ─────────────────┘
+///
+/// Not drawn: `awaitingNodes`, before an attempt that has no quorum to ask yet; `closed`, after the last task has left.
 package struct WaitingLine: Hashable, Sendable {
     /// What the line waits for.
     ///
@@ -74,8 +79,10 @@ package struct WaitingLine: Hashable, Sendable {
         package let hasQueues: Bool
         /// How long a woken client has to take the lock, before the next one looks.
         package let turnNanoseconds: Int64
-        /// How many holders the lock has room for; nil if there is no limit.
-        package let holderLimit: Int?
+        /// How many waiters may get the lock at once when its holders have died.
+        package let seatCount: Int
+        /// Whether one release wakes all waiters, as it does readers.
+        package let areWaitersWokenTogether: Bool
         /// Whether the next waiter waits for the end of this client's own lease, and may take the lock over from it.
         package let isForOneHolder: Bool
         /// How many names are locked together.
@@ -85,14 +92,16 @@ package struct WaitingLine: Hashable, Sendable {
             quorum: Quorum,
             hasQueues: Bool,
             turnNanoseconds: Int64,
-            holderLimit: Int? = 1,
+            seatCount: Int = 1,
+            areWaitersWokenTogether: Bool = false,
             isForOneHolder: Bool = true,
             nameCount: Int = 1
         ) {
             self.quorum = quorum
             self.hasQueues = hasQueues
             self.turnNanoseconds = turnNanoseconds
-            self.holderLimit = holderLimit
+            self.seatCount = seatCount
+            self.areWaitersWokenTogether = areWaitersWokenTogether
             self.isForOneHolder = isForOneHolder
             self.nameCount = nameCount
         }
@@ -100,7 +109,7 @@ package struct WaitingLine: Hashable, Sendable {
 
     /// What the line must know of a waiter.
     package struct Waiter: Hashable, Sendable {
-        /// Whether it waits for a holder.
+        /// Whether it is willing to wait for a holder.
         ///
         /// If not, it takes what one attempt brings.
         package let isPatient: Bool
@@ -154,8 +163,8 @@ package struct WaitingLine: Hashable, Sendable {
     /// Why the waiters have not got the lock yet; nil if that is not known.
     package var obstacle: AcquireRound.Failure? { phase == .holding ? .contended : setbacks.last?.reason }
 
-    /// Of several names, the index of the one that was held when the nodes were last asked.
-    package var heldName: Int? { setbacks.heldName }
+    /// Of several names, the index of the name that was held when the nodes were last asked.
+    package var heldNameIndex: Int? { setbacks.heldNameIndex }
 }
 
 // MARK: Waiters come and go
@@ -181,7 +190,7 @@ extension WaitingLine {
         } else {
             shortenPause(in: situation)
         }
-        goOn(in: situation)
+        attemptOrClose(in: situation)
         return takeActions()
     }
 
@@ -193,13 +202,13 @@ extension WaitingLine {
             actions.append(.abandonAttempt)
             enter(.idle)
         }
-        if !isPlanted(.lineForgotten) || situation.first == nil { goOn(in: situation) }
+        if !isPlanted(.lineForgotten) || situation.first == nil { attemptOrClose(in: situation) }
         return takeActions()
     }
 
     /// The first waiter has left with the lock, which the nodes granted or its last holder handed over.
     package mutating func waiterServed(in situation: Situation) -> [Action] {
-        goOn(in: situation)
+        attemptOrClose(in: situation)
         // Fair means among the tasks of all clients: the next one of this client stands in the queues meanwhile.
         if phase == .holding, situation.first?.isFair == true { takePlace(isEvenIfFree: true, in: situation) }
         return takeActions()
@@ -251,7 +260,7 @@ extension WaitingLine {
 
     private mutating func take(_ step: Step, in situation: Situation) {
         switch step {
-        case .attempt: goOn(in: situation)
+        case .attempt: attemptOrClose(in: situation)
         case .look: look(in: situation)
         }
     }
@@ -261,7 +270,7 @@ extension WaitingLine {
 
 extension WaitingLine {
     /// Begins an attempt if a task waits and nothing else is under way; closes the line if no task needs it.
-    mutating func goOn(in situation: Situation) {
+    mutating func attemptOrClose(in situation: Situation) {
         if situation.first != nil {
             guard phase == .idle, !situation.isShuttingDown else { return }
             enter(.attempting)

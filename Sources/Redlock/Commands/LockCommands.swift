@@ -112,7 +112,7 @@ extension ScriptParameter<Acquire> {
         encoder.markBlank()
     }
 
-    static let reserve = number("reserve", standard: TokenCounter.tokensPerGrant) { $0.tokenCount }
+    static let optionalTokenCount = number("tokenCount", default: TokenCounter.tokensPerGrant) { $0.tokenCount }
 
     static let turn: [Self] = [
         text("member") { $0.turn?.member.text ?? "" },

@@ -38,7 +38,7 @@ package enum LockProfile: Hashable, Sendable {
                 ["EVALSHA", Script.probe.digest, "0"], ["EVAL", Script.probe.text, "0"],
             ]
         }
-        return NodeInspection.commands(recordKey: recordKey) + loading(Script.standard)
+        return NodeInspection.commands(recordKey: recordKey) + loading(Script.preloaded)
     }
 
     /// Why a node cannot be used that answered the handshake like this; nil if it can.

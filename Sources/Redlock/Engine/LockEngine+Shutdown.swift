@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import LockCore
+import Synchronization
 
 extension LockEngine {
     /// Ends the engine in good order; see `RedlockClient.shutdown`.
@@ -42,5 +43,6 @@ extension LockEngine {
         context.reporter.events.close()
         sender.auditor = nil
         admission.observer = nil
+        isDisconnected.store(true, ordering: .releasing)
     }
 }

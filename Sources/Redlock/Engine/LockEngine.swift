@@ -4,6 +4,7 @@ import Hiredis
 import LockCore
 import Logging
 import RedisTransport
+import Synchronization
 
 /// The parts of a client, put together; all of them run on one loop.
 ///
@@ -12,14 +13,14 @@ import RedisTransport
 ///     LeaseKeeper    renewal, loss, hand-over             Keeping/
 ///       │ Releasing
 ///     Releaser       releases, until they are confirmed   Releasing/
-///       │ Electorate           ▲ AdmissionObserver
+///       │ Electorate
 ///     NodeAdmission  whose votes count                    Admission/
 ///       │ CommandSending       ▲ ClockAuditing
 ///     NodeSender     commands out, replies matched        Sending/
 ///
-/// A part knows the parts below it by the protocols on the left, and answers by those on the right. No part knows the
-/// engine. The engine takes what callers submit, and passes on what concerns several parts: changes of the nodes, and
-/// the shutdown.
+/// A part calls the parts below it by the protocols on the left, and is called back by those on the right. None of them
+/// knows the engine. The engine takes what callers submit, and passes on what concerns several parts: the shutdown, and
+/// changes of the nodes, which it hears as the `AdmissionObserver`.
 ///
 /// `@unchecked Sendable`: callers only submit work and read the context; all else happens on the loop.
 final class LockEngine: @unchecked Sendable {
@@ -30,6 +31,8 @@ final class LockEngine: @unchecked Sendable {
     let releaser: Releaser
     let keeper: LeaseKeeper
     let waitingRoom: WaitingRoom
+    /// Set when the engine has ended; its loop may be gone from then on.
+    let isDisconnected = Atomic(false)
     private var connectionWaiters: [ConnectionWaiter] = []
 
     /// The parts refer to their observers until `disconnect`.

@@ -33,7 +33,7 @@ final class LoopInbox: @unchecked Sendable {
     }
 
     /// Leaves work for the loop without waking it; the caller sees to that, or the next tick of the keeper does.
-    func leave(_ work: @escaping Work) {
+    func submitWithoutWaking(_ work: @escaping Work) {
         state.withLock { $0.work.append(work) }
     }
 
@@ -41,6 +41,12 @@ final class LoopInbox: @unchecked Sendable {
     func wakeLoop() {
         let mustWake = state.withLock { !$0.work.isEmpty && !exchange(&$0.isLoopWoken, with: true) }
         if mustWake { surroundings.runOnLoop { self.drain() } }
+    }
+
+    /// Drops what the loop has not begun; for work that refers to the owner of the inbox, when no caller is left.
+    func discardWork() {
+        // Freed outside of the mutex: what it refers to may submit work when it ends.
+        _ = state.withLock { exchange(&$0.work, with: []) }
     }
 
     /// Does what was handed in; on the loop.

@@ -37,7 +37,7 @@ struct CommandFile: ~Copyable {
         append(taskCount)
         append(recordIDs.count)
         var scripts: [Data] = []
-        for script in Script.standard { scripts.append(try encoded(.plain(["SCRIPT", "LOAD", script.text]))) }
+        for script in Script.preloaded { scripts.append(try encoded(.plain(["SCRIPT", "LOAD", script.text]))) }
         for _ in recordIDs {
             append(scripts.count)
             appendCounted(scripts.reduce(into: Data()) { $0 += $1 })

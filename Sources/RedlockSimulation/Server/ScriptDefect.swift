@@ -124,7 +124,7 @@ extension ScriptDefect {
             .acquire,
             .acquireInTurn,
             .acquireSlot,
-            piece: "if last - reserve - string.sub(admitted, 18, 33) < 0 then",
+            piece: "if last - tokenCount - string.sub(admitted, 18, 33) < 0 then",
             by: "if false then"
         )
     )
@@ -136,7 +136,7 @@ extension ScriptDefect {
             .acquire,
             .acquireInTurn,
             .acquireSlot,
-            piece: "redis.call('INCRBY', fence, reserve)",
+            piece: "redis.call('INCRBY', fence, tokenCount)",
             by: "tonumber(redis.call('GET', fence) or '0')"
         )
     )

@@ -6,7 +6,7 @@ import RedlockSimulation
 /// What must be when faults have ended.
 extension Simulation {
     /// By then the quarantines are over, and clients that were told not to try again soon have tried again.
-    var longestRecovery: Int64 { 4 * (scenario.maximumTTL * 2 + .second) + 120 * .second }
+    var longestRecovery: Int64 { 4 * (scenario.maximumTTL * 2 + .second) + 120 * .second + clockSetBack }
 
     /// Expects that every client gets every lock.
     func expectEveryLockForEveryClient() {

@@ -144,6 +144,7 @@ extension Simulation {
         // One at a time: where a majority is set alike, it is the client that seems to be wrong.
         let step = Bool.random(using: &random) ? distance : -distance
         node.clock.step(by: step, at: world.now)
+        if step < 0 { clockSetBack += distance }
         note(ClockStep(node: node.number, time: world.now, distance: step))
     }
 

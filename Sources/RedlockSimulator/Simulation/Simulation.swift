@@ -88,6 +88,8 @@ final class Simulation: @unchecked Sendable {
     private var lastFault: Int64 = 0
     /// How the clocks of servers were set within the last moments.
     var recentSteps: [ClockStep] = []
+    /// By how much the clocks of nodes were set back, together: a key lives that much longer.
+    var clockSetBack: Int64 = 0
     /// The processes that died.
     private(set) var dead: Set<Int> = []
     /// What each node knew early on.

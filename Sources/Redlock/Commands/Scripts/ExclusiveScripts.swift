@@ -25,23 +25,23 @@ extension Lua {
 extension CommandScript<Acquire> {
     /// Answers the first token of the block that is granted, 0 if the record is not the admitted one, or a refusal.
     ///
-    /// The free path has four calls, and every one counts.
+    /// For a free lock it makes four calls. Add none: each one slows the server down.
     package static let acquire = CommandScript(
         keys: [.record, .key(.lock), .key(.fence), .key(.readers)],
-        arguments: [.ownerToken, .ttl, .admission, .reserve],
+        arguments: [.ownerToken, .ttl, .admission, .optionalTokenCount],
         body: """
             \(Lua.requireAdmission)
             \(Lua.requireFreeLock())
             \(Lua.takeTokens)
             redis.call('SET', lock, ownerToken, 'PX', ttl)
-            return last - reserve + 1
+            return last - tokenCount + 1
             """
     )
 
     /// The same for a client that has a place in the queue, which ends with the grant, or that is fair.
     package static let acquireInTurn = CommandScript(
         keys: [.record, .key(.lock), .key(.fence), .key(.readers)] + ScriptParameter.queueKeys,
-        arguments: [.ownerToken, .ttl, .admission] + ScriptParameter.turn + [.reserve],
+        arguments: [.ownerToken, .ttl, .admission] + ScriptParameter.turn + [.optionalTokenCount],
         body: """
             \(Lua.requireAdmission)
             \(Lua.requireFreeLock())
@@ -49,7 +49,7 @@ extension CommandScript<Acquire> {
             \(Lua.takeTokens)
             redis.call('SET', lock, ownerToken, 'PX', ttl)
             \(Lua.endPlace)
-            return last - reserve + 1
+            return last - tokenCount + 1
             """
     )
 }
@@ -112,32 +112,44 @@ extension CommandScript<Repair> {
     /// The locks that were there live as long as the others afterwards.
     package static let repair = CommandScript(
         keys: [.eachLock(.lock, .fence, .readers)],
-        arguments: [
-            .ownerToken,
-            .number("ttl") { $0.ttlMilliseconds },
-            .number("blockEnd") { $0.blockEnd },
-            .number("counterLife") { $0.counterLifeMilliseconds },
-        ],
+        arguments: ScriptParameter.repair,
         body: """
-            for each lock do
-                local owner = redis.call('GET', lock)
-                if owner and owner ~= ownerToken or redis.call('EXISTS', readers) == 1 then return 0 end
-            end
-            local outcome = 0
-            for each lock do
-                local counter = tonumber(redis.call('GET', fence) or '0')
-                if counter < tonumber(blockEnd) then redis.call('SET', fence, blockEnd, 'PX', counterLife) end
-                local left = redis.call('PTTL', lock)
-                if left == -2 then
-                    redis.call('SET', lock, ownerToken, 'PX', ttl)
-                    outcome = 1
-                elseif left < tonumber(ttl) then
-                    redis.call('PEXPIRE', lock, ttl)
-                end
-            end
+            \(Lua.repair)
             return outcome
             """
     )
+}
+
+extension ScriptParameter<Repair> {
+    /// What `Lua.repair` needs.
+    static let repair: [Self] = [
+        .ownerToken,
+        .number("ttl") { $0.ttlMilliseconds },
+        .number("blockEnd") { $0.blockEnd },
+        .number("counterLife") { $0.counterLifeMilliseconds },
+    ]
+}
+
+extension Lua {
+    /// Returns 0 if another holder has one of the locks; otherwise sets those that are missing, and leaves the answer in `outcome`.
+    static let repair = """
+        for each lock do
+            local owner = redis.call('GET', lock)
+            if owner and owner ~= ownerToken or redis.call('EXISTS', readers) == 1 then return 0 end
+        end
+        local outcome = 0
+        for each lock do
+            local counter = tonumber(redis.call('GET', fence) or '0')
+            if counter < tonumber(blockEnd) then redis.call('SET', fence, blockEnd, 'PX', counterLife) end
+            local left = redis.call('PTTL', lock)
+            if left == -2 then
+                redis.call('SET', lock, ownerToken, 'PX', ttl)
+                outcome = 1
+            elseif left < tonumber(ttl) then
+                redis.call('PEXPIRE', lock, ttl)
+            end
+        end
+        """
 }
 
 extension CommandScript<Keep> {

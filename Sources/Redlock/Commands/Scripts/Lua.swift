@@ -43,15 +43,15 @@ enum Lua {
         if math.abs(proposal - now) > tonumber(tolerance) then proposal = now end
         """
 
-    /// Takes the next `reserve` tokens from `fence`, and leaves the last of them in `last`.
+    /// Takes the next `tokenCount` tokens from `fence`, and leaves the last of them in `last`.
     ///
     /// A counter below the time of the enrolment was lost, expired or restored from an old file. It goes on from the
     /// highest of what it says, that time, and the time that is proposed.
     static let takeTokens = """
-        local last = redis.call('INCRBY', fence, reserve)
-        if last - reserve - \(enrolmentTime) < 0 then
+        local last = redis.call('INCRBY', fence, tokenCount)
+        if last - tokenCount - \(enrolmentTime) < 0 then
             \(proposeSeed)
-            last = math.max(last - reserve, proposal, tonumber(\(enrolmentTime))) + reserve
+            last = math.max(last - tokenCount, proposal, tonumber(\(enrolmentTime))) + tokenCount
             redis.call('SET', fence, string.format('%.0f', last), 'PX', life)
         end
         \(requireTokensLeft)

@@ -16,7 +16,7 @@ extension CommandScript<Acquire> {
     /// number of the first lock that is held, from 1.
     package static let acquireSeveral = CommandScript(
         keys: [.record, .eachLock(.lock, .fence, .readers)],
-        arguments: [.ownerToken, .ttl, .admission, .reserve],
+        arguments: [.ownerToken, .ttl, .admission, .optionalTokenCount],
         body: """
             \(Lua.requireAdmission)
             for each lock do
@@ -32,12 +32,12 @@ extension CommandScript<Acquire> {
                 start = math.max(start, counter, enrolled)
                 if counter < enrolled then start = math.max(start, proposal) end
             end
-            local last = start + reserve
+            local last = start + tokenCount
             \(Lua.requireTokensLeft)
             life = life + math.max(0, math.floor((last - now) / 1000))
             for each lock do
                 if counters[number] == start then
-                    redis.call('INCRBY', fence, reserve)
+                    redis.call('INCRBY', fence, tokenCount)
                 else
                     redis.call('SET', fence, string.format('%.0f', last), 'PX', string.format('%.0f', life))
                 end
@@ -45,7 +45,7 @@ extension CommandScript<Acquire> {
             for each lock do
                 redis.call('SET', lock, ownerToken, 'PX', ttl)
             end
-            return {last - reserve + 1, 0}
+            return {last - tokenCount + 1, 0}
             """
     )
 }

@@ -7,6 +7,7 @@
 extension LockScripts {
     static let slot = LockScripts(
         acquire: .acquireSlot,
+        repair: .repairSlot,
         release: .releaseSlot,
         enqueue: .enqueueForSlot,
         leaveQueue: .leaveQueueForSlot
@@ -28,6 +29,21 @@ extension Lua {
     fileprivate static func slotKey(_ number: String, start: String = "slotStart") -> String {
         "\(start) .. string.format('%0\(LockKeys.slotDigitCount)d', \(number)) .. slotEnd"
     }
+
+    /// Returns the answer if a slot is held under another number of slots, which is `agreed`.
+    fileprivate static func requireAgreement(otherwise answer: String) -> String {
+        """
+        local agreed = tonumber(redis.call('GET', agreement) or slotCount)
+        if agreed and agreed ~= tonumber(slotCount) and agreed >= 1 and agreed <= 1000 then
+            for slot = 0, agreed - 1 do
+                if redis.call('EXISTS', \(slotKey("slot"))) == 1 then return \(answer) end
+            end
+        end
+        """
+    }
+
+    /// Notes how many slots there are; only behind `requireAgreement`, as a command may arrive late.
+    fileprivate static let agree = "redis.call('SET', agreement, slotCount, 'PX', '\(TokenCounter.lifeMilliseconds)')"
 
     /// Leaves in `free` the first slot that is free, from a number on and round, and -2 in `left`.
     ///
@@ -62,25 +78,34 @@ extension CommandScript<Acquire> {
         arguments: [.ownerToken, .ttl, .admission] + ScriptParameter.slots + ScriptParameter.turn + [
             .text("fenceStart") { $0.keys.slotStart(of: .fence) },
             .number("firstSlot") { Int64($0.firstSlot) },
-            .reserve,
+            .optionalTokenCount,
         ],
         body: """
             \(Lua.requireAdmission)
-            local agreed = tonumber(redis.call('GET', agreement) or slotCount)
-            if agreed and agreed ~= tonumber(slotCount) and agreed >= 1 and agreed <= 1000 then
-                for slot = 0, agreed - 1 do
-                    if redis.call('EXISTS', \(Lua.slotKey("slot"))) == 1 then return agreed end
-                end
-            end
+            \(Lua.requireAgreement(otherwise: "agreed"))
             \(Lua.findFreeSlot(from: "firstSlot"))
             if not free then return {\(Lua.refusal), 0} end
             \(Lua.requireTurn { "{\($0), 0}" })
             local fence = \(Lua.slotKey("free", start: "fenceStart"))
             \(Lua.takeTokens)
             redis.call('SET', \(Lua.slotKey("free")), ownerToken, 'PX', ttl)
-            redis.call('SET', agreement, slotCount, 'PX', '\(TokenCounter.lifeMilliseconds)')
+            \(Lua.agree)
             \(Lua.endPlace)
-            return {last - reserve + 1, free}
+            return {last - tokenCount + 1, free}
+            """
+    )
+}
+
+extension CommandScript<Repair> {
+    /// Answers as `repair` does; 0 also if a slot is held under another number of slots.
+    package static let repairSlot = CommandScript(
+        keys: [.key(.agreement), .eachLock(.lock, .fence, .readers)],
+        arguments: ScriptParameter.repair + ScriptParameter.slots,
+        body: """
+            \(Lua.requireAgreement(otherwise: "0"))
+            \(Lua.repair)
+            \(Lua.agree)
+            return outcome
             """
     )
 }

@@ -96,6 +96,7 @@ final class NodeAdmission: Electorate, ClockAuditing {
     /// A clock that deviated, until it is known whose it is.
     @exclusivity(unchecked) var incident: ClockIncident?
     private var heartbeat: (any LoopTimer)?
+    private var isStopped = false
 
     @exclusivity(unchecked) private(set) var votingNodes: NodeSet = []
     private(set) var extendingNodes: NodeSet = []
@@ -309,7 +310,7 @@ final class NodeAdmission: Electorate, ClockAuditing {
     // MARK: Heartbeat
 
     private func startHeartbeat() {
-        guard heartbeat == nil else { return }
+        guard heartbeat == nil, !isStopped else { return }
         let next = context.now.advanced(byNanoseconds: Self.heartbeatNanoseconds)
         heartbeat = context.surroundings.schedule(at: next) { [self] in
             heartbeat = nil
@@ -334,8 +335,15 @@ final class NodeAdmission: Electorate, ClockAuditing {
         reconsider()
     }
 
+    /// Reads the clock of a node before the heartbeat would.
+    func readClock(of node: Int) {
+        if nodes[node].mayAskTime { sender.readClocks(of: [node]) }
+    }
+
     /// Ends what goes on by itself.
     func stop() {
+        // A timer that is due already fires all the same.
+        isStopped = true
         heartbeat?.cancel()
         heartbeat = nil
         incident?.timer?.cancel()

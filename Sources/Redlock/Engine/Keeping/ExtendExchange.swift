@@ -5,7 +5,7 @@ import LockCore
 import RedisTransport
 
 /// One round of extending a lease, on its way to the nodes.
-final class ExtendExchange: ScriptSender {
+final class ExtendExchange: ScriptReplyReceiver {
     /// Told the decision, and what is known of each node unless the lock was extended.
     typealias Completion = (ExtendRound.Decision, [Int: String]) -> Void
 
@@ -82,7 +82,7 @@ final class ExtendExchange: ScriptSender {
     }
 
     /// Not any more once the lease has ended: nothing is renewed behind a release.
-    func command(for node: Int) -> NodeCommand? {
+    func commandToResend(to node: Int) -> NodeCommand? {
         lease?.isKept == false ? nil : command(under: node)
     }
 

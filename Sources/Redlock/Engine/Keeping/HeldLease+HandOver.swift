@@ -42,9 +42,9 @@ extension HeldLease {
             guard case .possible = state.handOver else { return }
             var room = last.handOversLeft - state.successors.count
             guard room > 0 else { return }
-            for operation in waiters where !operation.isNamed {
+            for operation in waiters where !operation.isSuccessor {
                 guard room > 0, maySuit(operation) else { return }
-                operation.isNamed = true
+                operation.isSuccessor = true
                 state.successors.append(operation)
                 room -= 1
             }
@@ -54,7 +54,7 @@ extension HeldLease {
     /// Clears the successors: no hand-over until they are named again.
     func takeBackSuccessors() {
         withLast { _, state in
-            for operation in state.successors { operation.isNamed = false }
+            for operation in state.successors { operation.isSuccessor = false }
             state.successors = []
         }
     }
@@ -63,7 +63,7 @@ extension HeldLease {
     ///
     /// - Returns: false if the lock has gone to it, by which it has its answer.
     func withdrawSuccessor(_ operation: AcquireOperation) -> Bool {
-        guard operation.isNamed else { return true }
+        guard operation.isSuccessor else { return true }
         var hasGone = false
         withLast(passing: { if $0.operation === operation { hasGone = true } }) { _, state in
             state.successors.removeAll { $0 === operation }

@@ -239,7 +239,7 @@ extension HeldLease {
         if let next {
             let deadline = next.lease.lossDeadline
             // Left first, so that the keeper hears of the next lease before it hears of its end.
-            context.inbox.leave { [self] in
+            context.inbox.submitWithoutWaking { [self] in
                 if endsBody { keeper.unfinished.bodyCount -= 1 }
                 keeper.follow(self, to: next)
             }
@@ -252,7 +252,7 @@ extension HeldLease {
                 if endsBody { keeper.unfinished.bodyCount -= 1 }
                 guard !isFirst else { return keeper.release(self, heir: heir, resuming: continuation) }
                 continuation.resume()
-                keeper.callIdleWaiters()
+                keeper.notifyShutdownIfIdle()
             }
         }
     }

@@ -33,7 +33,7 @@ extension LeaseKeeper {
             lease.state.withLock { $0.releaseOutcome = outcome }
             lease.observer.releaseAnswered(of: lease, wokeWaiter: result.wokeWaiter)
             caller?.resume()
-            callIdleWaiters()
+            notifyShutdownIfIdle()
         }
     }
 
@@ -78,7 +78,7 @@ extension LeaseKeeper {
         case let loss?: lose(next.lease, loss)
         case nil: break
         }
-        callIdleWaiters()
+        notifyShutdownIfIdle()
     }
 
     /// Ends a lease and leaves its lock to the process that has the owner token.
@@ -119,7 +119,7 @@ extension LeaseKeeper {
     /// Ends every lease at once.
     func loseAll(_ reason: LossReason) {
         for lease in all { lose(lease, reason) }
-        callIdleWaiters()
+        notifyShutdownIfIdle()
     }
 
     // MARK: Shutdown
@@ -142,10 +142,10 @@ extension LeaseKeeper {
             waiter.complete()
         }
         unfinished.waiters.append(waiter)
-        callIdleWaiters()
+        notifyShutdownIfIdle()
     }
 
-    func callIdleWaiters() {
+    func notifyShutdownIfIdle() {
         guard !unfinished.waiters.isEmpty, count == 0, unfinished.bodyCount == 0, unfinished.releaseCount == 0 else {
             return
         }

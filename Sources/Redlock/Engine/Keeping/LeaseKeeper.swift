@@ -30,7 +30,7 @@ final class LeaseKeeper: LeaseKeeping {
     var count: Int { leases.count }
     var all: [HeldLease] { leases.elements }
 
-    func grant(_ grant: QuorumGrant, to operation: AcquireOperation, observer: any LeaseObserver) -> HeldLease {
+    func makeLease(from grant: QuorumGrant, for operation: AcquireOperation, observer: any LeaseObserver) -> HeldLease {
         let lease = HeldLease(grant, for: operation, keeper: self, observer: observer)
         keep(lease, for: operation)
         return lease
@@ -59,7 +59,7 @@ final class LeaseKeeper: LeaseKeeping {
     func stopRenewing(_ lease: HeldLease) {
         guard lease.isRenewed, lease.isKept else { return }
         lease.isRenewed = false
-        renew(lease, at: .never)
+        scheduleRenewal(lease, at: .never)
         context.reporter.forgotten(lease)
     }
 
@@ -92,20 +92,20 @@ final class LeaseKeeper: LeaseKeeping {
                 lose(lease, lease.isAtHoldEnd ? .maximumHold : .expired)
             } else if lease.nextRenewal > now {
                 // An extension has moved its deadline.
-                renew(lease, at: lease.nextRenewal)
+                scheduleRenewal(lease, at: lease.nextRenewal)
             } else if lease.isExtending {
-                renew(lease, at: retryInstant(lease))
+                scheduleRenewal(lease, at: retryInstant(lease))
             } else {
                 renewNow(lease)
             }
         }
         setTimer(at: context.now)
-        callIdleWaiters()
+        notifyShutdownIfIdle()
     }
 
     // MARK: Renewal
 
-    private func renew(_ lease: HeldLease, at instant: Instant) {
+    private func scheduleRenewal(_ lease: HeldLease, at instant: Instant) {
         lease.nextRenewal = instant
         lease.nextDue = min(instant, lease.lossDeadline)
         leases.update(lease)
@@ -132,12 +132,12 @@ final class LeaseKeeper: LeaseKeeping {
 
     private func renewNow(_ lease: HeldLease) {
         let start = context.now
-        renew(lease, at: .never)
+        scheduleRenewal(lease, at: .never)
         extend(lease, timing: lease.terms.timing) { [self] decision, _ in
             guard lease.isRenewed else { return }
             switch decision {
-            case .extended: renew(lease, at: renewalInstant(lease, from: start))
-            case .inconclusive: renew(lease, at: retryInstant(lease))
+            case .extended: scheduleRenewal(lease, at: renewalInstant(lease, from: start))
+            case .inconclusive: scheduleRenewal(lease, at: retryInstant(lease))
             case .lost, .tooLate: return
             }
             setTimer(at: context.now)
@@ -158,7 +158,7 @@ final class LeaseKeeper: LeaseKeeping {
         ExtendExchange(of: lease, timing: timing, nodes: nodes) { [self] decision, problems in
             countExtension(of: lease, -1)
             completion(conclude(decision, problems, of: lease), problems)
-            callIdleWaiters()
+            notifyShutdownIfIdle()
         }.send()
     }
 

@@ -22,7 +22,7 @@ protocol LeaseKeeping: AnyObject {
     ///
     /// Only `LineDriver` calls this, for the first waiter, when its attempt is granted. Every other lease comes from
     /// `HeldLease.handOver`.
-    func grant(_ grant: QuorumGrant, to operation: AcquireOperation, observer: any LeaseObserver) -> HeldLease
+    func makeLease(from grant: QuorumGrant, for operation: AcquireOperation, observer: any LeaseObserver) -> HeldLease
 }
 
 /// What the keeper tells the line that a lease came from, whose other waiters may wait for its end.

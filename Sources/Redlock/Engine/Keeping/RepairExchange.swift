@@ -7,7 +7,7 @@ import RedisTransport
 /// Sets the key of a lease again on one node that said, in a round that succeeded, that it does not have it.
 ///
 /// It adds to what excludes others and is no vote. The node counts in the next round, by what it says then.
-final class RepairExchange: ScriptSender {
+final class RepairExchange: ScriptReplyReceiver {
     private let command: NodeCommand
     private let lease: HeldLease
 
@@ -19,7 +19,6 @@ final class RepairExchange: ScriptSender {
     static func repair(_ lease: HeldLease, on node: Int, timing: LeaseTiming, nodes: NodeAccess) {
         let (context, footprint) = (nodes.context, lease.footprint)
         guard context.profile.isStandard, lease.isKept else { return }
-        nodes.renewAgreement(of: lease.lock, on: [node])
         let blockEnd = lease.grant.tokens?.upperBound ?? 0
         let counterLife = nodes.counterLifeMilliseconds(raisedTo: blockEnd, life: lease.grant.counterLifeMilliseconds)
         let command = NodeCommand.repair(
@@ -39,7 +38,7 @@ final class RepairExchange: ScriptSender {
     }
 
     /// Not any more once the lease is released: it would be set behind the release.
-    func command(for node: Int) -> NodeCommand? { lease.isKept ? command : nil }
+    func commandToResend(to node: Int) -> NodeCommand? { lease.isKept ? command : nil }
 
     func received(_ reply: RESPValue, from node: Int) {
         if case .integer(1) = reply { lease.context.reporter.repaired(lease.resource, on: node) }
@@ -48,14 +47,4 @@ final class RepairExchange: ScriptSender {
 
     /// What the node may have set is released with the lease.
     func failed(_ failure: NodeFailure, at node: Int) {}
-}
-
-extension NodeAccess {
-    /// Has nodes remember how many slots there are, as long as one is held.
-    func renewAgreement(of lock: LockKind, on nodes: NodeSet) {
-        guard let count = lock.slotCount else { return }
-        let key = context.profile.keys(of: lock)[.agreement]
-        let command = NodeCommand.plain(["SET", key, "\(count)", "PX", "\(TokenCounter.lifeMilliseconds)"])
-        send(command, to: nodes, receiver: ReplyCollector(replyCount: nodes.count) { _ in })
-    }
 }

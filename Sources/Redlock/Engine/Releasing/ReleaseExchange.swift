@@ -5,7 +5,7 @@ import LockCore
 import RedisTransport
 
 /// One release on its way to the nodes; or, as long as the minimum hold is not over, what has them keep the lock for the rest.
-final class ReleaseExchange: ScriptSender {
+final class ReleaseExchange: ScriptReplyReceiver {
     private let order: ReleaseOrder
     private let releaser: Releaser
     @exclusivity(unchecked) private var round: ReleaseRound
@@ -43,7 +43,7 @@ final class ReleaseExchange: ScriptSender {
         )
     }
 
-    func command(for node: Int) -> NodeCommand? { command }
+    func commandToResend(to node: Int) -> NodeCommand? { command }
 
     func received(_ reply: RESPValue, from node: Int) {
         guard let outcome = reply.integer, (0...2).contains(outcome) else { return doubt(node, reply.problem) }

@@ -31,10 +31,10 @@ protocol ClockAuditing: AnyObject {
 /// The sender of a script to nodes, some of which may not have it: they were restarted, or told to forget their scripts.
 ///
 /// Such a node has done nothing. It is sent the whole script, and the sender is told the answer to that.
-protocol ScriptSender: ReplyReceiver {
+protocol ScriptReplyReceiver: ReplyReceiver {
     /// The command as it is to be sent to the node now; nil if it must not be sent any more, and then the sender is told
     /// the answer to the first.
-    func command(for node: Int) -> NodeCommand?
+    func commandToResend(to node: Int) -> NodeCommand?
 }
 
 /// Collects the answers of one node to several commands that belong together.

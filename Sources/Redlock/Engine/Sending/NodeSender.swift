@@ -106,7 +106,7 @@ final class NodeSender: CommandSending {
     func whenAnswered(_ completion: @escaping () -> Void) {
         let nodes = NodeSet(connectedNodes.filter { !backlogs[$0].awaited.isEmpty })
         guard !nodes.isEmpty else { return completion() }
-        send(.time, to: nodes, receiver: Farewell(to: nodes, completion), form: .digest)
+        send(.time, to: nodes, receiver: DrainReceiver(to: nodes, completion), form: .digest)
     }
 }
 
@@ -121,7 +121,9 @@ extension NodeSender: ReplyReceiver {
         case .time(let sent): verifyVotes(in: backlog, by: reply, sent: sent, node: node)
         case .reply(let receiver, let isVote, let isDigest):
             // Once: a node that does not know the whole script either gives an answer like any other.
-            if isDigest, reply.isScriptMissing, let command = (receiver as? any ScriptSender)?.command(for: node) {
+            if isDigest, reply.isScriptMissing,
+                let command = (receiver as? any ScriptReplyReceiver)?.commandToResend(to: node)
+            {
                 // Most often the scripts were flushed. If it is another server behind the same connection, the
                 // inspection tells, and the answer of the script comes behind it.
                 auditor?.inspect(node)
@@ -170,7 +172,7 @@ extension NodeSender: ReplyReceiver {
 }
 
 /// The last question to every node: a node that answers it has answered all earlier commands.
-private final class Farewell: ReplyReceiver {
+private final class DrainReceiver: ReplyReceiver {
     private var nodes: NodeSet
     private let completion: () -> Void
 

@@ -32,7 +32,7 @@ struct AttemptFindings {
 ///
 /// `AcquireRound` decides. The attempt lives until the last node has answered or failed, long after the decision if need
 /// be, so that every vote that comes too late is taken back.
-final class AcquireAttempt: ScriptSender {
+final class AcquireAttempt: ScriptReplyReceiver {
     let footprint: Footprint
     @exclusivity(unchecked) private(set) var findings = AttemptFindings()
 
@@ -135,7 +135,7 @@ final class AcquireAttempt: ScriptSender {
     }
 
     /// Not any more once a release is on its way: the key would be set behind that.
-    func command(for node: Int) -> NodeCommand? {
+    func commandToResend(to node: Int) -> NodeCommand? {
         let isReleased = footprint.isClosed || footprint.takenBack.contains(node)
         return isReleased && !isPlanted(.sentAgainBehindRelease) ? nil : lateCommand
     }
@@ -288,7 +288,7 @@ final class AcquireAttempt: ScriptSender {
 }
 
 /// The request of one attempt to raise counters that stand below its token.
-private final class RaiseExchange: ScriptSender {
+private final class RaiseExchange: ScriptReplyReceiver {
     private let command: Raise
     private let attempt: AcquireAttempt
 
@@ -297,7 +297,7 @@ private final class RaiseExchange: ScriptSender {
         self.attempt = attempt
     }
 
-    func command(for node: Int) -> NodeCommand? { .raise(command) }
+    func commandToResend(to node: Int) -> NodeCommand? { .raise(command) }
 
     func received(_ reply: RESPValue, from node: Int) {
         switch reply {

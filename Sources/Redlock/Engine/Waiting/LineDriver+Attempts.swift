@@ -3,9 +3,11 @@
 import LockCore
 
 /// What one attempt of a line leaves for the next one, and for the errors of waiters that give up.
-struct AttemptLegacy {
+struct AttemptCarryOver {
     /// What the nodes said to the last attempt, if it failed.
     var findings = AttemptFindings()
+    /// Whether a waiter of the line has got the lock; the others wait for their turn then, and not for the nodes.
+    var wasGranted = false
     /// With which slot nodes are to begin when they look for a free one: they have granted different ones before.
     var firstSlot = 0
     /// How many tokens the next attempt takes.
@@ -75,7 +77,7 @@ extension LineDriver {
             seeding: seeding(lifeMilliseconds: terms.counterLifeMilliseconds),
             tokenCount: takeTokenCount(for: terms),
             turn: turn(of: operation),
-            firstSlot: legacy.firstSlot
+            firstSlot: carryOver.firstSlot
         )
     }
 
@@ -117,18 +119,22 @@ extension LineDriver {
 
     private func takeTokenCount(for terms: LeaseTerms) -> Int64 {
         if case .exclusive = lock, !terms.allowsHandOver { return 1 }
-        return exchange(&legacy.tokenCount, with: TokenCounter.tokensPerGrant)
+        return exchange(&carryOver.tokenCount, with: TokenCounter.tokensPerGrant)
     }
 
     // MARK: Failures
 
-    /// Why the waiters have not got the lock, for the error of one that gives up.
+    /// Why the waiters have not got the lock, for the error of a waiter that gives up.
     var obstacle: Obstacle {
-        Obstacle(reason: line.obstacle, heldLock: lock.part(line.heldName ?? 0), findings: legacy.findings)
+        Obstacle(
+            reason: line.obstacle ?? (carryOver.wasGranted ? .contended : nil),
+            heldLock: lock.part(line.heldNameIndex ?? 0),
+            findings: carryOver.findings
+        )
     }
 
     private func attemptFailed(_ reason: AcquireRound.Failure, _ findings: AttemptFindings) {
-        legacy.findings = findings
+        carryOver.findings = findings
         let now = context.now
         perform(
             line.attemptFailed(
@@ -141,13 +147,14 @@ extension LineDriver {
         )
         if let count = findings.agreedSlotCount { return refuseAll(agreedSlotCount: count) }
         if reason == .contended { context.reporter.contended(lock.resource) }
-        for operation in Array(waiters.all) where !keeps(operation, at: now) { room.giveUp(operation) }
+        for operation in waiters.all.filter({ !keeps($0, at: now) }) { room.giveUp(operation) }
         perform(line.waitersReviewed(in: situation))
     }
 
     private func keeps(_ operation: AcquireOperation, at now: Instant) -> Bool {
         guard operation.isPatient else {
-            operation.attemptCount += 1
+            // An attempt for a share or a slot is that of the first waiter alone.
+            if lock.isForOneHolder || operation === waiters.first { operation.attemptCount += 1 }
             return line.keepsImpatientWaiter(
                 attemptsLeft: context.configuration.mostAttemptsWithoutWaiting - operation.attemptCount,
                 hasPatientWaiters: waiters.count > waiters.impatientCount
@@ -175,11 +182,12 @@ extension LineDriver: AttemptObserver {
         self.attempt = nil
         // An attempt is abandoned when the last waiter leaves that wanted it.
         guard let operation = waiters.first else { return attempt.abandon() }
-        legacy.firstSlot = attempt.firstSlotOfNextAttempt
-        legacy.findings = AttemptFindings()
+        carryOver.firstSlot = attempt.firstSlotOfNextAttempt
+        carryOver.findings = AttemptFindings()
+        carryOver.wasGranted = true
         perform(line.attemptSucceeded(nodesWithoutPlace: attempt.nodesWithoutPlace))
         let completion = operation.completion
-        let lease = room.keeper.grant(grant, to: operation, observer: self)
+        let lease = room.keeper.makeLease(from: grant, for: operation, observer: self)
         serve(operation, with: lease)
         completion?.resume(returning: lease)
         // Waiters that do not wait have hoped for this attempt. For a share or a slot, each gets one of its own.
@@ -189,7 +197,7 @@ extension LineDriver: AttemptObserver {
 
     func attemptFailed(_ attempt: AcquireAttempt, _ reason: AcquireRound.Failure) {
         self.attempt = nil
-        legacy.firstSlot = attempt.firstSlotOfNextAttempt
+        carryOver.firstSlot = attempt.firstSlotOfNextAttempt
         attemptFailed(reason, attempt.findings)
     }
 }

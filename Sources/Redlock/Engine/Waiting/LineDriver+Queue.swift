@@ -108,7 +108,7 @@ extension LineDriver {
 }
 
 /// One round of sending a place, on its way to the nodes.
-private final class PlaceExchange: ScriptSender {
+private final class PlaceExchange: ScriptReplyReceiver {
     private let command: NodeCommand
     private let driver: LineDriver
     private var round: PlaceRound
@@ -120,7 +120,7 @@ private final class PlaceExchange: ScriptSender {
     }
 
     /// Not any more once the place was given up: it would be taken behind that.
-    func command(for node: Int) -> NodeCommand? { driver.line.hasPlace(of: round) ? command : nil }
+    func commandToResend(to node: Int) -> NodeCommand? { driver.line.hasPlace(of: round) ? command : nil }
 
     func received(_ reply: RESPValue, from node: Int) {
         let answer = PlaceRound.Answer(reply)
@@ -138,7 +138,7 @@ private final class PlaceExchange: ScriptSender {
 }
 
 /// Gives up a place; nothing waits for the answer, as the place ends by itself.
-private final class LeaveExchange: ScriptSender {
+private final class LeaveExchange: ScriptReplyReceiver {
     private let command: NodeCommand
     private let place: PlaceIdentity
     private let wakeUps: WakeUps
@@ -150,7 +150,7 @@ private final class LeaveExchange: ScriptSender {
     }
 
     /// Not any more once the client has the same place anew.
-    func command(for node: Int) -> NodeCommand? { wakeUps.hasLine(at: place.address) ? nil : command }
+    func commandToResend(to node: Int) -> NodeCommand? { wakeUps.hasLine(at: place.address) ? nil : command }
 
     func received(_ reply: RESPValue, from node: Int) {}
 

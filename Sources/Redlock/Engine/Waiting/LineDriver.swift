@@ -15,7 +15,7 @@ final class LineDriver {
     /// The attempt that is under way for the first waiter.
     @exclusivity(unchecked) var attempt: AcquireAttempt?
     /// What the last attempt has left for the next one, and for errors.
-    @exclusivity(unchecked) var legacy = AttemptLegacy()
+    @exclusivity(unchecked) var carryOver = AttemptCarryOver()
     /// The lease that the line is holding or releasing.
     @exclusivity(unchecked) var lease: HeldLease?
     /// What the nodes know the place of the line by, while it has one.
@@ -33,7 +33,8 @@ final class LineDriver {
                 quorum: context.quorum,
                 hasQueues: context.profile.isStandard,
                 turnNanoseconds: context.turnNanoseconds,
-                holderLimit: lock.holderLimit,
+                seatCount: lock.seatCount,
+                areWaitersWokenTogether: lock.isShared,
                 isForOneHolder: lock.isForOneHolder,
                 nameCount: lock.nameCount
             )
@@ -154,7 +155,7 @@ extension LineDriver: LeaseObserver {
         let turnOfOthers = wokeWaiter ? room.noteTurnOfOthers(for: lock) : nil
         guard lease === self.lease else { return }
         self.lease = nil
-        if !wokeWaiter { legacy.noteEnd(of: lease) }
+        if !wokeWaiter { carryOver.noteEnd(of: lease) }
         perform(line.releaseAnswered(turnOfOthers: turnOfOthers, in: situation))
     }
 

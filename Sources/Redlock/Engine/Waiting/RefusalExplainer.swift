@@ -6,7 +6,7 @@ import LockCore
 struct Obstacle {
     /// Nil if no attempt has ended yet.
     let reason: AcquireRound.Failure?
-    /// The lock; of several names, the one that was held when the nodes were last asked.
+    /// The lock; of several names, the name that was held when the nodes were last asked.
     let heldLock: LockKind
     let findings: AttemptFindings
 }
@@ -29,7 +29,7 @@ struct RefusalExplainer {
         guard obstacle.reason == .contended else { return explainOutage(obstacle, of: lock, completion) }
         let waited = operation.begun.nanoseconds(until: nodes.context.now) / 1_000_000
         // A lock has an end; what has none is something else.
-        guard operation.namesHolder || obstacle.findings.isHeldForEver else {
+        guard operation.looksUpHolder || obstacle.findings.isHeldForEver else {
             return completion(.timedOut(lock.resource, waitedMilliseconds: waited, holder: nil))
         }
         if let count = lock.slotCount {

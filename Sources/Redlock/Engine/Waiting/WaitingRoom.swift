@@ -23,7 +23,7 @@ final class WaitingRoom {
     /// Lines whose next attempt waits for the first connections.
     private var postponed: [LineDriver] = []
     /// Attempts that are to ask nodes which are not connected yet; emptied when every node was tried.
-    private var incomplete: [AcquireAttempt] = []
+    private var attemptsAwaitingNodes: [AcquireAttempt] = []
 
     init(nodes: NodeAccess, releaser: any Releasing, keeper: any LeaseKeeping) {
         self.nodes = nodes
@@ -138,26 +138,28 @@ final class WaitingRoom {
     }
 
     func resumePostponedAttempts() {
-        if nodes.electorate.untriedNodes.isEmpty || context.isShuttingDown { incomplete = [] }
+        if nodes.electorate.untriedNodes.isEmpty || context.isShuttingDown { attemptsAwaitingNodes = [] }
         for line in exchange(&postponed, with: []) { line.nodesChanged() }
     }
 
     /// Has an attempt ask the untried nodes when they are there, but wait for none of them longer than for a reply.
     func askUntriedNodesLater(for attempt: AcquireAttempt) {
-        if incomplete.count == incomplete.capacity { incomplete.removeAll(where: \.footprint.isClosed) }
-        incomplete.append(attempt)
+        if attemptsAwaitingNodes.count == attemptsAwaitingNodes.capacity {
+            attemptsAwaitingNodes.removeAll(where: \.footprint.isClosed)
+        }
+        attemptsAwaitingNodes.append(attempt)
         _ = context.schedule(inNanoseconds: context.nodeTimeoutNanoseconds) { [weak attempt] in
             attempt?.decideWithoutUntriedNodes()
         }
     }
 
     func nodeFailed(_ node: Int, _ failure: NodeFailure) {
-        for attempt in incomplete { attempt.cannotAsk(node, failure.message) }
+        for attempt in attemptsAwaitingNodes { attempt.cannotAsk(node, failure.message) }
     }
 
     func votesChanged() {
         let electorate = nodes.electorate
-        for attempt in incomplete {
+        for attempt in attemptsAwaitingNodes {
             for node in electorate.votingNodes { attempt.askLate(node) }
             let refused = nodes.sender.connectedNodes.subtracting(electorate.votingNodes.union(electorate.untriedNodes))
             for node in refused { attempt.cannotAsk(node, electorate.problem(of: node)) }

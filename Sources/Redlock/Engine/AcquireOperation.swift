@@ -15,7 +15,7 @@ final class AcquireOperation: @unchecked Sendable {
     let terms: LeaseTerms
     let wait: WaitPolicy
     /// Whether an error about contention is to name the holder.
-    let namesHolder: Bool
+    let looksUpHolder: Bool
 
     /// Nil once the operation has its answer.
     @exclusivity(unchecked) var completion: Completion?
@@ -23,7 +23,7 @@ final class AcquireOperation: @unchecked Sendable {
     @exclusivity(unchecked) var canceller: BodyCanceller?
     @exclusivity(unchecked) var isCancelled = false
     /// Whether it is a named successor: a holder of this client may hand the lock over to it without the engine.
-    @exclusivity(unchecked) var isNamed = false
+    @exclusivity(unchecked) var isSuccessor = false
     /// How many attempts failed for it, if it does not wait.
     var attemptCount = 0
     /// Its place among all operations of the client, from 1; 0 until it has begun.
@@ -35,14 +35,14 @@ final class AcquireOperation: @unchecked Sendable {
     /// When it came, by the clocks of the nodes; nil until that was needed and they were known.
     var arrivalMicroseconds: Int64?
 
-    init(_ lock: LockKind, terms: LeaseTerms, wait: WaitPolicy, namesHolder: Bool) {
+    init(_ lock: LockKind, terms: LeaseTerms, wait: WaitPolicy, looksUpHolder: Bool) {
         self.lock = lock
         self.terms = terms
         self.wait = wait
-        self.namesHolder = namesHolder
+        self.looksUpHolder = looksUpHolder
     }
 
-    /// Whether it waits for a holder.
+    /// Whether it is willing to wait for a holder.
     var isPatient: Bool {
         if case .never = wait { false } else { true }
     }

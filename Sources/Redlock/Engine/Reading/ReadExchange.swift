@@ -5,7 +5,7 @@ import LockCore
 import RedisTransport
 
 /// One look at a lock on every node.
-final class ReadExchange: ScriptSender {
+final class ReadExchange: ScriptReplyReceiver {
     private struct Reading {
         let value: [UInt8]
         let remainingMilliseconds: Int64?
@@ -45,7 +45,7 @@ final class ReadExchange: ScriptSender {
         for node in context.allNodes.subtracting(asked) { failed(access.electorate.problem(of: node), at: node) }
     }
 
-    func command(for node: Int) -> NodeCommand? { command }
+    func commandToResend(to node: Int) -> NodeCommand? { command }
 
     func received(_ reply: RESPValue, from node: Int) {
         if reply.isOfWrongType {

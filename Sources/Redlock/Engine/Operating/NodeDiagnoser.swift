@@ -72,6 +72,7 @@ struct NodeDiagnoser {
 
     /// Asks a node what is asked for the diagnosis alone.
     private func question(_ node: Int, _ snapshot: inout Snapshot) async {
+        await engine.onLoop { $0.admission.readClock(of: node) }
         switch await engine.ask(
             node,
             [.plain(["INFO", "commandstats"]), .plain(Self.writeWithoutEffect(on: nameless[.lock]))]
