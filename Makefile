@@ -11,11 +11,11 @@ SOURCES = Package.swift Sources Tests
 # One executable that needs no Swift at run time. Apple's systems bring the Swift runtime along. The executable
 # does not show the paths of this folder to its users. It keeps ledgers in the databases of the traits; not with GRDB, which
 # would bring 44 MB along.
-RELEASE_FLAGS = --configuration release --traits default,SQLite,PostgreSQL -Xswiftc -file-prefix-map -Xswiftc $(CURDIR)=. \
+RELEASE_FLAGS = --configuration release --traits default,SQLite,PostgreSQL,Hummingbird -Xswiftc -file-prefix-map -Xswiftc $(CURDIR)=. \
 	-Xcc -ffile-prefix-map=$(CURDIR)=. -Xcxx -ffile-prefix-map=$(CURDIR)=. $(SWIFT_FLAGS)
 COMMAND = "$$(swift build $(RELEASE_FLAGS) --show-bin-path)/redlock"
 # What redlock --version says beside its number.
-release deb demo install: export REDLOCK_COMMIT = $(shell git describe --always --dirty --exclude '*' 2>/dev/null)
+release deb examples install: export REDLOCK_COMMIT = $(shell git describe --always --dirty --exclude '*' 2>/dev/null)
 
 # make install PREFIX="$$HOME/.local"    make install SUDO=sudo    make install DESTDIR=/tmp/image PREFIX=/usr
 PREFIX ?= /usr/local
@@ -38,6 +38,7 @@ BENCHMARK_FLAGS = --configuration release --scratch-path .build/benchmarks $(BEN
 BENCHMARKS = "$$(swift build $(BENCHMARK_FLAGS) --show-bin-path)/RedlockBenchmarks"
 # make bench CHECK=1    make bench SHORT=1    make bench BENCH_OPTIONS='--only W2 --rounds 5'
 BENCH_OPTIONS ?=
+BENCH_FOLDER ?= .build
 
 ifeq ($(shell uname -s),Linux)
 # No other program looks up symbols in the command, and their table takes its room.
@@ -56,7 +57,7 @@ export SWIFT_FLAGS
 export SWIFT_DETERMINISTIC_HASHING = 1
 
 .NOTPARALLEL:
-.PHONY: help build release install uninstall deb test test-full lint check format docs demo benchmarks bench instructions timetables schedule-bench session-bench stock-bench pool-bench saga-bench election-trial schedule-trial session-trial stock-trial pool-trial saga-trial simulator simulate mutants necessity model soak clean
+.PHONY: help build release install uninstall deb test test-full lint check format docs examples demo shop report benchmarks bench instructions timetables schedule-bench session-bench stock-bench pool-bench saga-bench trials election-trial schedule-trial session-trial stock-trial pool-trial saga-trial simulator simulate mutants necessity model soak clean
 .PHONY: requirements requirements-for-simulator requirements-for-tests
 
 help: ## Lists these targets (the default)
@@ -96,17 +97,25 @@ format: ## Formats the sources in place
 docs: requirements-for-simulator ## Makes the documentation into static pages in .build/docs
 	@.scripts/docs .build/docs
 
-demo: requirements ## Shows the lock at work while servers fail (about a minute once built)
+examples: requirements
 	swift build $(RELEASE_FLAGS) --product redlock
 	swift build $(RELEASE_FLAGS) --product SagaDemo
-	@.scripts/demo $(COMMAND)
+	swift build $(RELEASE_FLAGS) --product ExampleShop
+
+# make demo ACT=sagas    make demo DEMO_PAGE=1
+demo: examples ## Shows the lock and each use case at work while things fail (about a minute once built); one with ACT=sagas
+	@.scripts/demo $(COMMAND) $(ACT)
+	@$(if $(DEMO_PAGE),echo; .scripts/shop $(COMMAND))
+
+shop: examples ## Runs the example shop and the page of redlock serve, until Ctrl-C
+	@.scripts/shop $(COMMAND)
 
 benchmarks: requirements
 	swift build $(BENCHMARK_FLAGS) --product ServerLimit
 	swift build $(BENCHMARK_FLAGS) --product RedlockBenchmarks
 
 bench: benchmarks ## Measures the client against the limit of the servers (a quarter of an hour; a minute with SHORT=1)
-	@$(BENCHMARKS) --json .build/bench.json --html .build/bench.html $(if $(SHORT),--short) $(if $(CHECK),--check) $(BENCH_OPTIONS)
+	@$(BENCHMARKS) --json $(BENCH_FOLDER)/bench.json --html $(BENCH_FOLDER)/bench.html $(if $(SHORT),--short) $(if $(CHECK),--check) $(BENCH_OPTIONS)
 
 instructions: benchmarks ## Counts the instructions of one cycle, which a busy machine does not change
 	@$(BENCHMARKS) instructions $(if $(CHECK),--check)
@@ -128,6 +137,14 @@ pool-bench: benchmarks ## Measures how fast units are claimed, and what a gate b
 
 saga-bench: benchmarks ## Measures barriers, sagas and takeovers, beside the statements of dtm and DBOS (five minutes)
 	@$(BENCHMARKS) sagas --peers .scripts/saga-peers $(if $(CHECK),--check) $(BENCH_OPTIONS)
+
+# make report STAGES='worlds model'    make report QUOTE=1
+report: ## Proves and measures all, and shows it on one page (an hour); with QUOTE=1 the documentation gets the figures
+	@.scripts/report $(if $(QUOTE),--quote) $(STAGES)
+
+trials: requirements-for-tests ## Runs the short form of the six trials below, with their controls (ten minutes)
+	$(TEST_BUILD) --build-tests
+	REDLOCK_TEST_BUILD=1 swift test --skip-build --no-parallel $(TEST_FLAGS) --filter TrialTests
 
 election-trial: requirements-for-tests ## Kills and stops leaders in ten processes, loses nodes, sets clocks (a quarter of an hour)
 	$(TEST_BUILD) --build-tests

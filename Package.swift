@@ -55,7 +55,10 @@ let package = Package(
             description: "Guards the data in SQLite databases that a program opens with GRDB",
             enabledTraits: ["SQLite"]
         ),
-        .trait(name: "Hummingbird", description: "Refuses stale requests in services made with Hummingbird"),
+        .trait(
+            name: "Hummingbird",
+            description: "Sessions, sagas and guards in services made with Hummingbird; the page of redlock serve"
+        ),
         .trait(name: "AsyncHTTPClient", description: "Calls the participants of sagas over HTTP"),
         .trait(name: "PostgreSQL", description: "Guards the data in PostgreSQL databases, through libpq"),
     ],
@@ -66,7 +69,7 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-configuration", from: "1.0.0", traits: []),
         .package(url: "https://github.com/apple/swift-crypto", "3.12.0"..<"5.0.0"),
         .package(url: "https://github.com/apple/swift-distributed-tracing", from: "1.2.0"),
-        .package(url: "https://github.com/apple/swift-log", from: "1.6.0"),
+        .package(url: "https://github.com/apple/swift-log", from: "1.16.0"),
         .package(url: "https://github.com/apple/swift-metrics", from: "2.5.0"),
         .package(url: "https://github.com/apple/swift-nio", from: "2.86.0"),
         .package(url: "https://github.com/apple/swift-nio-ssl", from: "2.29.0"),
@@ -315,6 +318,9 @@ let package = Package(
             swiftSettings: optimisedSettings
         ),
 
+        // Pages, in which no text can become markup.
+        .target(name: "HTMLMarkup", swiftSettings: strictSettings),
+
         // The commit that the command was built from.
         .target(name: "CBuild", cSettings: commit.map { [.define("REDLOCK_COMMIT", to: "\"\($0)\"")] }),
         .executableTarget(
@@ -323,6 +329,8 @@ let package = Package(
                 "CBuild",
                 "CSpawn",
                 "FencedStorage",
+                "HTMLMarkup",
+                "Hiredis",
                 "InventoryManagement",
                 "LeaderElection",
                 "LocalRedis",
@@ -334,7 +342,32 @@ let package = Package(
                 "TaskScheduling",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Configuration", package: "swift-configuration"),
+                .product(name: "HTTPTypes", package: "swift-http-types", condition: .when(traits: ["Hummingbird"])),
+                .product(name: "Hummingbird", package: "hummingbird", condition: .when(traits: ["Hummingbird"])),
+                .product(name: "HummingbirdTLS", package: "hummingbird", condition: .when(traits: ["Hummingbird"])),
                 .product(name: "Logging", package: "swift-log"),
+            ],
+            swiftSettings: strictSettings
+        ),
+
+        // A small shop that uses every module, to copy from.
+        .executableTarget(
+            name: "ExampleShop",
+            dependencies: [
+                "FencedStorage",
+                "HummingbirdSessionManagement",
+                "InventoryManagement",
+                "LeaderElection",
+                "MicroservicesCoordination",
+                "Redlock",
+                "ResourceAllocation",
+                "SessionManagement",
+                "TaskScheduling",
+                .product(name: "HTTPTypes", package: "swift-http-types", condition: .when(traits: ["Hummingbird"])),
+                .product(name: "Hummingbird", package: "hummingbird", condition: .when(traits: ["Hummingbird"])),
+                .product(name: "Logging", package: "swift-log"),
+                .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ],
             swiftSettings: strictSettings
         ),
@@ -381,6 +414,7 @@ let package = Package(
         .executableTarget(
             name: "RedlockBenchmarks",
             dependencies: [
+                "HTMLMarkup",
                 "Hiredis",
                 "LocalRedis",
                 "LockCore",
@@ -666,15 +700,29 @@ let package = Package(
         .testTarget(
             name: "RedlockCLITests",
             dependencies: [
-                "FencedStorage", "InventoryManagement", "LocalRedis", "MicroservicesCoordination", "RedisTransport",
+                "FencedStorage", "HTMLMarkup", "Hiredis", "InventoryManagement", "LocalRedis",
+                "MicroservicesCoordination",
+                "RedisTransport",
                 "Redlock", "RedlockCLI",
                 "RedlockTesting", "ResourceAllocation", "SessionManagement", "TaskScheduling", "TestSupport",
+                "TrialSupport",
+            ],
+            swiftSettings: strictSettings
+        ),
+        .testTarget(
+            name: "ExampleShopTests",
+            dependencies: [
+                "ExampleShop", "FencedStorage", "InventoryManagement", "LocalRedis", "Redlock", "TaskScheduling",
+                "TestSupport",
+                "TrialSupport",
             ],
             swiftSettings: strictSettings
         ),
         .testTarget(
             name: "RedlockBenchmarksTests",
-            dependencies: ["Hiredis", "LocalRedis", "LockCore", "Redlock", "RedlockBenchmarks", "TestSupport"],
+            dependencies: [
+                "HTMLMarkup", "Hiredis", "LocalRedis", "LockCore", "Redlock", "RedlockBenchmarks", "TestSupport",
+            ],
             swiftSettings: strictSettings
         ),
         .testTarget(

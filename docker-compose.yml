@@ -11,6 +11,12 @@
 #     docker compose kill node2          # a crash;  docker compose start node2 brings it back
 #     docker compose pause node4         # a hang;   docker compose unpause node4
 #
+# The profile "stores" adds what the use cases keep their data in. A lock server is never a store.
+#
+#     docker compose --profile stores up --detach --wait
+#     export REDLOCK_LEDGER=postgresql://redlock:development@127.0.0.1:7132/redlock REDLOCK_SESSIONS=redis://127.0.0.1:7179
+#     redlock doctor --stores
+#
 # On one host this serves development only: the five nodes share its power supply, its disk and its clock. In production
 # every node belongs on a machine of its own, with the same settings, a password (or an ACL) and TLS.
 
@@ -54,9 +60,35 @@ services:
     ports: ["127.0.0.1:7105:6379"]
     volumes: ["node5:/data"]
 
+  # Sessions and ledgers need what locks need: nothing is forgotten in a crash, and nothing is evicted.
+  data:
+    <<: *node
+    profiles: [stores]
+    ports: ["127.0.0.1:7179:6379"]
+    volumes: ["data:/data"]
+  postgresql:
+    image: postgres:15-alpine
+    profiles: [stores]
+    # These are the defaults. With one of them off, a crash can undo what was confirmed.
+    command: postgres -c fsync=on -c synchronous_commit=on -c full_page_writes=on
+    environment:
+      POSTGRES_USER: redlock
+      POSTGRES_PASSWORD: development
+    healthcheck:
+      # Over TCP: while the image makes the database, a server answers on the socket that ends again.
+      test: ["CMD", "pg_isready", "--host=127.0.0.1", "--username=redlock"]
+      interval: 2s
+      timeout: 2s
+      retries: 30
+    restart: unless-stopped
+    ports: ["127.0.0.1:7132:5432"]
+    volumes: ["postgresql:/var/lib/postgresql/data"]
+
 volumes:
   node1:
   node2:
   node3:
   node4:
   node5:
+  data:
+  postgresql:

@@ -131,7 +131,8 @@
                 case .invalidCSRFToken: (.forbidden, "load the page again, and send the form once more")
                 case .conflict, .ended, .stale: (.conflict, "the session has changed meanwhile: load the page again")
                 case .tooLarge: (.contentTooLarge, "the session has no room for that")
-                case .busy, .storeUnavailable, .locksUnavailable: (.serviceUnavailable, "try again in a moment")
+                case .busy, .storeUnavailable, .locksUnavailable, .newerSchema:
+                    (.serviceUnavailable, "try again in a moment")
                 case .outcomeUnknown: (.serviceUnavailable, "this may be done or not: look before you try again")
                 default: (.internalServerError, nil)
                 }

@@ -57,7 +57,9 @@ extension Inventory {
         var (result, hasBegun) = (Value?.none, false)
         do {
             let options = LockOptions(ttl: configuration.lockTTL, wait: .never)
-            return try await redlock.withLock("\(name)/count/\(location)/\(sku)", options: options) { lease in
+            // Else the article c at a/b would have the lock of b/c at a.
+            let place = location.replacing("%", with: "%25").replacing("/", with: "%2F")
+            return try await redlock.withLock("\(name)/count/\(place)/\(sku)", options: options) { lease in
                 hasBegun = true
                 guard let level = try await levels(of: sku).first(where: { $0.location == location }) else {
                     throw StockError.unknownArticle(at: StockPlace(sku: sku, location: location))

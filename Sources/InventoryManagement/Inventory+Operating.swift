@@ -2,16 +2,35 @@
 
 package import FencedStorage
 
+/// The buyers in a waiting room: those whose turn it is, and those behind them.
+package struct Crowd: Hashable, Sendable {
+    package let room: String
+    package let buyerCount: Int
+    package let processCount: Int
+}
+
 // MARK: What the command `redlock stock` asks besides
 
 extension Inventory {
-    /// Whether a database has the tables of a stock as this version of the package makes them; nothing is made.
+    package static let schema = Schema("stock", StockSchema.migrations)
+
+    /// The waiting rooms in which buyers are, by their names.
     ///
-    /// False as well if the user of the database may not read that.
-    ///
-    /// - Throws: `StorageError`.
-    package static func isReady(in database: any SQLDatabase) async throws -> Bool {
-        try await database.hasTables(of: "stock", StockSchema.migrations)
+    /// - Throws: ``StockError``.
+    package func crowds() async throws -> [Crowd] {
+        try await StockError.translating { [database] in
+            let rows = try await database.read {
+                try $0.rows(
+                    """
+                    SELECT room, count(*) AS buyers, count(DISTINCT process) AS processes FROM stock_room_buyers
+                    GROUP BY room ORDER BY room
+                    """
+                )
+            }
+            return try rows.map {
+                Crowd(room: try $0.get("room"), buyerCount: try $0.get("buyers"), processCount: try $0.get("processes"))
+            }
+        }
     }
 
     /// Whether a delivery, a correction or a return with this key was applied.

@@ -167,13 +167,10 @@ extension Inventory {
 
 extension StockMovement {
     fileprivate init(_ row: SQLRow) throws {
-        guard let kind = Kind(rawValue: try row.get("kind")) else {
-            throw StorageError(.newerSchema, "a newer version of this package wrote a movement: update this program")
-        }
         self.init(
             sku: try row.get("sku"),
             location: try row.get("location"),
-            kind: kind,
+            kind: try row.getCase("kind"),
             quantity: try row.get("quantity"),
             key: try row.get("cause"),
             note: try row.get("note"),

@@ -62,14 +62,15 @@ public final class Inventory: Sendable {
         guard configuration.longestHold > .zero, configuration.keyLife > configuration.longestHold else {
             throw StockError(.invalidArgument, "keys must be remembered for longer than the longest hold is kept")
         }
+        try redlock?.validate(lockTTL: configuration.lockTTL) { StockError(.invalidArgument, $0) }
         self.name = name
         self.database = database
         self.redlock = redlock
         self.configuration = configuration
-        self.logger = logger ?? Logger(label: "redlock.inventory", factory: { _ in SwiftLogNoOpLogHandler() })
+        self.logger = logger ?? .silent
         runtime = redlock?.runtime ?? .system
         desk = StockDesk(database, runtime)
         waitingRooms = WaitingRooms(database, runtime)
-        try await database.migrate("stock", StockSchema.migrations)
+        try await database.migrate(Self.schema.component, StockSchema.migrations)
     }
 }

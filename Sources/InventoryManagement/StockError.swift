@@ -10,6 +10,7 @@ public struct StockError: Error, Hashable, Sendable {
             case insufficient, unknownArticle, unknownHold, holdEnded, keyReused, keyTooOld, countOutdated,
                 countUnderWay
             case storeUnavailable, locksUnavailable, outcomeUnknown, invalidArgument
+            case newerSchema
         }
 
         private let value: Value
@@ -32,6 +33,8 @@ public struct StockError: Error, Hashable, Sendable {
         public static let countUnderWay = Code(value: .countUnderWay)
         /// The database cannot be used.
         public static let storeUnavailable = Code(value: .storeUnavailable)
+        /// A newer version of this package has written what was to be read: update this program.
+        public static let newerSchema = Code(value: .newerSchema)
         /// Too few lock nodes can be used.
         public static let locksUnavailable = Code(value: .locksUnavailable)
         /// The database did not answer, and may have made the change: make the same request again, with the same key.
@@ -104,6 +107,7 @@ extension StockError: StorageErrorTranslation {
     package init(_ error: StorageError) {
         switch error.code {
         case .outcomeUnknown: self = .outcomeUnknown
+        case .newerSchema: self.init(.newerSchema, error.message)
         default: self.init(.storeUnavailable, "the stock cannot be used now: \(error)")
         }
     }

@@ -19,6 +19,12 @@ struct ElectionNames: Sendable {
     /// A candidate has a share in it for as long as it campaigns.
     func candidacy(of identity: String) -> String { leadership + "/candidate/" + identity }
 
+    /// The election that the lock of a candidate belongs to; nil if it is no such lock.
+    static func election(ofCandidacy name: String, of identity: String) -> String? {
+        let end = ElectionNames("").candidacy(of: identity)
+        return name.hasSuffix(end) ? String(name.dropLast(end.count)) : nil
+    }
+
     /// All candidates.
     var candidacies: String { leadership + "/candidate/*" }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Redlock
+package import Redlock
 
 /// What any client can see of an election.
 extension LeaderElector {
@@ -39,11 +39,26 @@ extension LeaderElector {
     /// - Throws: `RedlockError` with `quorumUnavailable` if too few nodes answered, or let their keys be read.
     public func candidates() async throws -> [LiveCandidate] {
         let statuses = try await redlock.locks(matching: names.candidacies)
-        return statuses.flatMap(\.sharers).compactMap(LiveCandidate.init).sorted { one, other in
-            if one.priority != other.priority { return one.priority > other.priority }
-            if one.since != other.since { return one.since ?? .zero < other.since ?? .zero }
-            return one.candidate.identity < other.candidate.identity
+        return statuses.flatMap(\.sharers).compactMap(LiveCandidate.init).sorted(by: Self.isBefore)
+    }
+
+    /// The candidates of all elections that have some, by the names of the elections, in one search.
+    package static func candidates(on redlock: RedlockClient) async throws -> [String: [LiveCandidate]] {
+        var candidates: [String: [LiveCandidate]] = [:]
+        for status in try await redlock.locks(matching: ElectionNames("*").candidacies) {
+            for live in status.sharers.compactMap(LiveCandidate.init) {
+                guard let name = ElectionNames.election(ofCandidacy: status.resource, of: live.candidate.identity)
+                else { continue }
+                candidates[name, default: []].append(live)
+            }
         }
+        return candidates.mapValues { $0.sorted(by: isBefore) }
+    }
+
+    private static func isBefore(_ one: LiveCandidate, _ other: LiveCandidate) -> Bool {
+        if one.priority != other.priority { return one.priority > other.priority }
+        if one.since != other.since { return one.since ?? .zero < other.since ?? .zero }
+        return one.candidate.identity < other.candidate.identity
     }
 
     /// The last 32 terms in the order of their numbers, as far as their leaders had them written down.

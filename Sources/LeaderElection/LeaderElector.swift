@@ -113,7 +113,7 @@ public final class LeaderElector: Sendable {
         self.configuration = configuration
         self.isEligible = isEligible
         names = ElectionNames(name)
-        var logger = logger ?? Logger(label: "redlock.election", factory: { _ in SwiftLogNoOpLogHandler() })
+        var logger = logger ?? .silent
         logger[metadataKey: "election"] = "\(name)"
         logger[metadataKey: "candidate"] = "\(identity)"
         self.logger = logger

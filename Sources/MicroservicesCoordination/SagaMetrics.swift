@@ -8,7 +8,7 @@ enum SagaMetrics {
     static func called(_ call: PreparedCall, _ result: CallResult, in time: Duration) {
         let dimensions = [
             ("participant", call.code.participant), ("operation", call.call.operation.rawValue),
-            ("result", SagaEvent(call.planned, result).kind.rawValue),
+            ("outcome", SagaEvent(call.planned, result).kind.rawValue),
         ]
         Timer(label: "redlock_saga_call_seconds", dimensions: dimensions).recordNanoseconds(time.nanoseconds)
     }
@@ -17,7 +17,7 @@ enum SagaMetrics {
         guard saga.activeSteps.isEmpty else { return }
         Counter(
             label: "redlock_saga_results",
-            dimensions: [("definition", "\(saga.plan.version)"), ("result", saga.state.rawValue)]
+            dimensions: [("definition", "\(saga.plan.version)"), ("outcome", saga.state.rawValue)]
         ).increment()
     }
 

@@ -159,8 +159,14 @@ struct LeaseTerms: Sendable {
 
 extension LockClient {
     /// Throws unless locks of this client can have the TTL: for use cases whose first lock comes much later.
-    package func validate(ttl: Duration) throws(RedlockError) {
-        _ = try LeaseTerms.timing(ttl: ttl, configuration: engine.context.configuration)
+    ///
+    /// - Parameter failure: makes the error of the use case from a message.
+    package func validate<Failure>(lockTTL: Duration, failure: (String) -> Failure) throws(Failure) {
+        do {
+            _ = try LeaseTerms.timing(ttl: lockTTL, configuration: engine.context.configuration)
+        } catch {
+            throw failure("the locks cannot live for the time of lockTTL: \(error)")
+        }
     }
 
     /// The least that `LockOptions.counterLife` may be for this client.

@@ -114,7 +114,7 @@ public final class LockClientCore: Sendable {
         try configuration.validate(endpoints)
         var configuration = configuration
         if purpose == .enrolment { configuration.nodeTimeout = max(configuration.nodeTimeout, .seconds(2)) }
-        let logger = logger ?? Logger(label: "redlock", factory: { _ in SwiftLogNoOpLogHandler() })
+        let logger = logger ?? .silent
         let eventLoop = eventLoopGroup.next()
         let surroundings = NIOSurroundings(
             endpoints: endpoints,

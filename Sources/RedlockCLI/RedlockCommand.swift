@@ -24,6 +24,7 @@ struct RedlockCommand: AsyncParsableCommand {
               redlock watch          # what happens to it, until it is interrupted
               redlock init           # once, for servers that were set up just now
               redlock doctor         # do all votes count, and if not, why?
+              redlock serve          # all of it on one page
               redlock bench          # what do locks cost on these servers?
 
             SERVERS
@@ -45,6 +46,7 @@ struct RedlockCommand: AsyncParsableCommand {
               REDLOCK_POOL_STORE          where pools of units are kept
               REDLOCK_POOL                which pool claim and pool are about
               REDLOCK_SAGAS               where the log of sagas is
+              REDLOCK_ACTION_TOKEN        what actions on the page of serve ask for
               XDG_STATE_HOME              in which folder `redlock local` has its servers
               NO_COLOR                    if it is set, no colours
               What a command finds in its environment is told by `redlock help run`.
@@ -122,11 +124,11 @@ struct RedlockCommand: AsyncParsableCommand {
                         were asked); with timedOut also holder, holderSinceMilliseconds,
                         holderHost, holderProcess, holderNote, otherHolders
                         The code is timedOut, quorumUnavailable, votesMissing,
-                        notALock, enrolmentRefused, slotCountRefused, lost,
+                        storeUnfit, notALock, enrolmentRefused, slotCountRefused, lost,
                         maximumHold, notHeld, usage, systemError, internalError, notExecutable,
                         notFound, interrupted or clientShutDown; of schedule also noLedger,
                         noTasks, unknownTask, runsAlready, notConfirmed or ledgerUnavailable;
-                        of session noStore, noSession or storeUnavailable;
+                        of session noStore, noSession, storeUnavailable or outcomeUnknown;
                         of stock noStore, differences, insufficient, unknownArticle, keyReused,
                         keyTooOld, countOutdated, countUnderWay, storeUnavailable,
                         locksUnavailable or outcomeUnknown; of claim and pool noStore, neverSatisfiable,
@@ -134,14 +136,15 @@ struct RedlockCommand: AsyncParsableCommand {
                         unknownClaim, unitInUse, tokenOutdated, otherDatabase, databaseRestored,
                         outdatedHolder, gateUnavailable, storeUnavailable or outcomeUnknown;
                         of saga noStore, unknownSaga, notStuck, unrepeatable, undecodable,
-                        newerSchema, storeUnavailable or outcomeUnknown.
+                        storeUnavailable or outcomeUnknown; of all stores newerSchema.
             """,
         version: Version.text,
         subcommands: [
             RunCommand.self, ElectCommand.self, ClaimCommand.self, AcquireCommand.self, ExtendCommand.self,
             ReleaseCommand.self,
             StatusCommand.self,
-            ListCommand.self, HistoryCommand.self, WatchCommand.self, DoctorCommand.self, BenchCommand.self,
+            ListCommand.self, HistoryCommand.self, WatchCommand.self, DoctorCommand.self, ServeCommand.self,
+            BenchCommand.self,
             InitCommand.self,
             FenceCommand.self, ScheduleCommand.self, SessionCommand.self, StockCommand.self, PoolCommand.self,
             SagaCommand.self, LocalCommand.self,

@@ -105,7 +105,7 @@ struct ReleaseCommand: ResourceCommand {
         }
     }
 
-    private static func question(_ status: LockStatus) -> String {
+    static func question(_ status: LockStatus) -> String {
         if status.isNotALock { return "\"\(status.title)\" is \(StatusText.notALockText(status)). Delete it?" }
         let holders = ([status.holder].compactMap { $0 } + status.sharers).map { HolderText($0, at: Date()).present }
         let holder = holders.isEmpty ? "a holder without a quorum" : holders.joined(separator: ", and by ")
@@ -115,7 +115,7 @@ struct ReleaseCommand: ResourceCommand {
 
 extension LockStatus {
     /// Whether every node says so that says anything, and nothing could be taken away.
-    fileprivate var isFree: Bool {
+    var isFree: Bool {
         isQuorumReachable
             && !nodes.contains { node in
                 switch node.state {

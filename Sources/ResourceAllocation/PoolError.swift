@@ -10,6 +10,7 @@ public struct PoolError: Error, Hashable, Sendable {
             case neverSatisfiable, timedOut, wouldDeadlock, conflictingRequest, claimedAlready, revoked
             case unknownUnit, unknownClaim, unitInUse, tokenOutdated, otherDatabase, databaseRestored, outdatedHolder
             case storeUnavailable, gateUnavailable, outcomeUnknown, invalidArgument
+            case newerSchema
         }
 
         private let value: Value
@@ -42,6 +43,8 @@ public struct PoolError: Error, Hashable, Sendable {
         public static let outdatedHolder = Code(value: .outdatedHolder)
         /// The database cannot be used.
         public static let storeUnavailable = Code(value: .storeUnavailable)
+        /// A newer version of this package has written what was to be read: update this program.
+        public static let newerSchema = Code(value: .newerSchema)
         /// The gate of a unit does not answer.
         public static let gateUnavailable = Code(value: .gateUnavailable)
         /// The database did not answer, and may have made the change: make it again.
@@ -79,6 +82,7 @@ extension PoolError: StorageErrorTranslation {
         switch error.code {
         case .outcomeUnknown:
             self.init(.outcomeUnknown, "the database did not answer, and may have made the change: make it again")
+        case .newerSchema: self.init(.newerSchema, error.message)
         default: self.init(.storeUnavailable, "the pool cannot be used now: \(error)")
         }
     }

@@ -20,7 +20,7 @@ public struct UnitCleaner: Service {
     let mostFailures: Int
     let clean: Clean
 
-    /// Cleans until the task is cancelled or the service shuts down; what is being cleaned then is taken not to be clean.
+    /// Cleans until the task is cancelled, or the service or its client shuts down; what is being cleaned then is taken not to be clean.
     public func run() async throws {
         await cancelWhenGracefulShutdown { await cleanAll() }
     }
@@ -44,6 +44,8 @@ public struct UnitCleaner: Service {
             do {
                 while try await cleanOne() {}
             } catch is CancellationError {
+                return
+            } catch let error as RedlockError where error.code == .clientShutDown {
                 return
             } catch {
                 pool.logger.warning(

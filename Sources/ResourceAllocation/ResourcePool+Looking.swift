@@ -137,13 +137,13 @@ extension ResourcePool {
         }
     }
 
-    /// Whether a database has the tables of pools as this version of the package makes them; nothing is made.
-    ///
-    /// False as well if the user of the database may not read that.
+    package static let schema = Schema("pool", PoolSchema.migrations)
+
+    /// The names of the pools in a database that has their tables, sorted.
     ///
     /// - Throws: `StorageError`.
-    package static func isReady(in database: any SQLDatabase) async throws -> Bool {
-        try await database.hasTables(of: "pool", PoolSchema.migrations)
+    package static func names(in database: any SQLDatabase) async throws -> [String] {
+        try await database.read { try $0.rows("SELECT name FROM pools ORDER BY name").map { try $0.get("name") } }
     }
 
     /// What is wrong with the records of the pool; nothing, unless other programs have changed them.

@@ -63,10 +63,14 @@ public final class ResourcePool: Sendable {
             // The locks of its units could be those of another pool.
             throw PoolError(.invalidArgument, "\"\(name)\" cannot name a pool: only names of units may have a /")
         }
+        guard configuration.patience >= .zero, configuration.historyLife > .zero else {
+            throw PoolError(.invalidArgument, "patience is 0 or more, and historyLife above 0")
+        }
+        try redlock.validate(lockTTL: configuration.lockTTL) { PoolError(.invalidArgument, $0) }
         self.name = name
         self.redlock = redlock
         self.configuration = configuration
-        self.logger = logger ?? Logger(label: "redlock.pool", factory: { _ in SwiftLogNoOpLogHandler() })
+        self.logger = logger ?? .silent
         let client = String(redlock.runtime.randomBits(), radix: 36)
         register = ClaimRegister()
         desk = PoolDesk(
@@ -84,6 +88,6 @@ public final class ResourcePool: Sendable {
             configuration: configuration,
             logger: self.logger
         )
-        try await database.migrate("pool", PoolSchema.migrations)
+        try await database.migrate(Self.schema.component, PoolSchema.migrations)
     }
 }

@@ -11,6 +11,7 @@ public struct SessionError: Error, Hashable, Sendable {
         private enum Value: String {
             case ended, conflict, busy, stale, tooLarge, unreadable, malformedCookie, notSignedIn, invalidCSRFToken
             case storeUnavailable, locksUnavailable, outcomeUnknown, notAllowed, closed, invalidArgument
+            case newerSchema
         }
 
         private let value: Value
@@ -37,6 +38,8 @@ public struct SessionError: Error, Hashable, Sendable {
         public static let invalidCSRFToken = Code(value: .invalidCSRFToken)
         /// The store cannot be used; nothing was changed.
         public static let storeUnavailable = Code(value: .storeUnavailable)
+        /// A newer version of this package has written what was to be read: update this program.
+        public static let newerSchema = Code(value: .newerSchema)
         /// Too few lock nodes can be used for a request that needs its session alone.
         public static let locksUnavailable = Code(value: .locksUnavailable)
         /// The store did not answer, and may have kept the changes: look before the request is made again.
@@ -106,6 +109,7 @@ extension SessionError: StorageErrorTranslation {
     package init(_ error: StorageError) {
         switch error.code {
         case .outcomeUnknown: self = .outcomeUnknown
+        case .newerSchema: self.init(.newerSchema, error.message)
         default: self.init(.storeUnavailable, "the sessions cannot be used now: \(error)")
         }
     }

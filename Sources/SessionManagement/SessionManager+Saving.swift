@@ -224,7 +224,8 @@ extension SessionManager {
         while true {
             do {
                 return try await load(former.secret, isKnown: true).followingOn(from: former)
-            } catch let error as SessionError where isInDoubt && error.code == .storeUnavailable {
+            } catch let error as SessionError where isInDoubt && [.storeUnavailable, .newerSchema].contains(error.code)
+            {
                 guard pause < .seconds(2) else { throw error }
                 try await runtime.sleep(for: pause)
                 pause *= 2

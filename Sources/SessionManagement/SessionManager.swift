@@ -41,15 +41,11 @@ public final class SessionManager: Sendable {
         logger: Logger? = nil
     ) throws(SessionError) {
         try configuration.validate()
-        do throws(RedlockError) {
-            try redlock?.validate(ttl: configuration.lockTTL)
-        } catch {
-            throw SessionError(.invalidArgument, "the locks of sessions cannot live for that time: \(error)")
-        }
+        try redlock?.validate(lockTTL: configuration.lockTTL) { SessionError(.invalidArgument, $0) }
         self.store = store
         self.configuration = configuration
         self.redlock = redlock
-        self.logger = logger ?? Logger(label: "redlock.sessions", factory: { _ in SwiftLogNoOpLogHandler() })
+        self.logger = logger ?? .silent
         runtime = redlock?.runtime ?? .system
     }
 

@@ -59,12 +59,12 @@
                 tracer.finishedSpans.filter { $0.attributes.get("redlock.saga.id") == .string("\(id)") }.map(\.traceID)
             }
             #expect(traces.map(\.count) == [5, 5] && traces.map { Set($0).count } == [1, 1] && traces[0] != traces[1])
-            let call = [("participant", "traced"), ("operation", "retriableAction"), ("result", "performed")]
+            let call = [("participant", "traced"), ("operation", "retriableAction"), ("outcome", "performed")]
             #expect(try metrics.expectTimer("redlock_saga_call_seconds", call).values.count == 4)
             #expect(
                 try metrics.expectCounter(
                     "redlock_saga_results",
-                    [("definition", "traced@2"), ("result", "completed")]
+                    [("definition", "traced@2"), ("outcome", "completed")]
                 ).totalValue == 2
             )
         }

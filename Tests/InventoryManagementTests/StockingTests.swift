@@ -155,6 +155,21 @@
             }
         }
 
+        @Test
+        func countsOfOtherPlacesDoNotExcludeEachOther() async throws {
+            try await withLocalRedis(nodes: 1) { nodes in
+                try await RedlockClient.enrolNewSet(nodes: nodes.urls)
+                let redlock = try RedlockClient(nodes: nodes.urls)
+                let stock = try await Inventory(try await SQLiteDatabase.inMemory(), redlock: redlock)
+                try await stock.add(1, of: "c", at: "a/b")
+                try await stock.add(1, of: "b/c", at: "a")
+                try await stock.withCount(of: "c", at: "a/b") { _ in
+                    try await stock.withCount(of: "b/c", at: "a") { _ in }
+                }
+                await redlock.shutdown()
+            }
+        }
+
         @Test("A count is refused if units came or went since it began, or another one did")
         func countsAreOfOneMoment() async throws {
             try await withLocalRedis(nodes: 1) { nodes in

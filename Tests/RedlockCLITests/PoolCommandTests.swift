@@ -53,6 +53,16 @@ struct PoolCommandTests {
         }
     }
 
+    @Test
+    func cleanerKeepsToAShortMaximumTTL() async throws {
+        try await withLab { lab in
+            #expect(try await lab.pool("distrust", "b-1", "--note", "a test").exitCode == 0)
+            let cleaner = try lab.start("pool", "cleaner", "--max-ttl", "5s", "board", "--", "true")
+            try await eventually("it is clean") { try await lab.unit("b-1")["state"] as? String == "free" }
+            cleaner.send(SIGTERM)
+        }
+    }
+
     @Test("A command finds its units in its environment, and exits as it would without them")
     func commandsHaveUnits() async throws {
         try await withLab { lab in

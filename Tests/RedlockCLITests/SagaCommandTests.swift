@@ -121,7 +121,7 @@
                 for (words, exitCode) in refusals {
                     #expect(try await site.run(words).exitCode == exitCode, "\(words)")
                 }
-                #expect(try await !SagaLog.exists(in: database))
+                #expect(try await !database.hasTables(of: SagaLog.schema))
             }
         }
     }

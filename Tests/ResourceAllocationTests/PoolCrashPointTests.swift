@@ -96,6 +96,17 @@
             }
         }
 
+        @Test
+        func commitWithoutAnswerStaysInDoubtThroughAnOutage() async throws {
+            let database = try await SQLiteDatabase.inMemory()
+            try await database.migrate("pool", PoolSchema.migrations)
+            let outage = (2..<50).map { CrashPointStore.CrashPoint(transaction: $0, fault: .beforeBody) }
+            let failing = CrashPointStore(database, failingAt: [.init(transaction: 1, fault: .afterCommit)] + outage)
+            let desk = PoolDesk("lab", client: "a", failing, .system, patience: .seconds(1)) { _ in }
+            let error = await #expect(throws: PoolError.self) { try await desk.decide { _ in } }
+            #expect(error?.code == .outcomeUnknown)
+        }
+
         private struct Violation: Error { let problems: [String] }
 
         /// - Returns: how many runs there were.

@@ -326,6 +326,8 @@ struct LedgerConformance: Sendable {
         try expect(secondCount == 0, "entries were purged twice")
         let recordAfter = try await record(of: task)
         try expect(recordAfter != nil && recordAfter == recordBefore, "a purge changed a record")
+        let schedulers = try await secondLedger.schedulers()
+        try expect(schedulers.contains(scheduler), "a scheduler with tasks is not among \(schedulers)")
     }
 
     // MARK: Workers

@@ -129,6 +129,10 @@ struct MistakenLedger: LedgerStorage {
         }
     }
 
+    func schedulers() async throws -> Set<String> {
+        try await ledger.schedulers()
+    }
+
     func tasks(of scheduler: String, named names: Set<String>?) async throws -> LedgerTasks {
         try await ledger.tasks(of: self.scheduler(scheduler), named: mistake == .readsAllTasks ? nil : names)
     }

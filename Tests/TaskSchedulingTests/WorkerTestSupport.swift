@@ -243,6 +243,10 @@ final class LedgerLink: LedgerStorage {
         return try await ledger.decide(about: task, lookingUp: identifier, decision)
     }
 
+    func schedulers() async throws -> Set<String> {
+        try await ledger.schedulers()
+    }
+
     func tasks(of scheduler: String, named names: Set<String>?) async throws -> LedgerTasks {
         let state = try call()
         let tasks = try await ledger.tasks(of: scheduler, named: names)

@@ -26,6 +26,9 @@ package final class PostgreSQLServer: Sendable {
     /// The connection string, over TCP without TLS.
     package var url: String { "host=127.0.0.1 port=\(port) user=redlock dbname=postgres sslmode=disable" }
 
+    /// The same as the command takes it.
+    package var address: String { "postgresql://redlock@127.0.0.1:\(port)/postgres" }
+
     /// The last lines of what the server wrote.
     package var log: String {
         let text = (try? String(contentsOf: folder.appending(path: "log"), encoding: .utf8)) ?? ""
@@ -99,6 +102,14 @@ package final class PostgreSQLServer: Sendable {
             throw Failure(description: "the database \(name) was not made: \(log)")
         }
         return "\(url) dbname=\(name)"
+    }
+
+    /// Runs the statements of a file.
+    package func run(file: String) throws {
+        let psql = "'\(try Self.folderOfPrograms())/psql' -qX -v ON_ERROR_STOP=1 -o /dev/null"
+        guard Self.shell("\(psql) -f '\(file)' '\(url)'") else {
+            throw Failure(description: "\(file) was refused: \(log)")
+        }
     }
 
     /// Ends the server as a crash does, and returns when it is there again with all that was committed.

@@ -24,11 +24,16 @@ package struct TrialRequest: Sendable {
     private let method: HTTPMethod
     private let path: String
     private let cookie: String?
+    private let form: String
+    private let host: String
 
     /// - Parameters:
     ///   - method: such as `POST`.
     ///   - cookie: as in the header `Cookie`; nil for none.
-    package init(_ method: String, _ path: String, cookie: String?) {
+    ///   - form: the body, as a browser sends a form.
+    package init(_ method: String, _ path: String, cookie: String? = nil, form: String = "", host: String = "localhost")
+    {
+        (self.form, self.host) = (form, host)
         (self.method, self.path, self.cookie) = (HTTPMethod(rawValue: method), path, cookie)
     }
 
@@ -37,22 +42,31 @@ package struct TrialRequest: Sendable {
     /// - Returns: nil if the process ended before it answered.
     /// - Throws: if no process listens, so that none has had the request.
     package func send(to socket: String) async throws -> Answer? {
+        try await send(to: SocketAddress(unixDomainSocketPath: socket))
+    }
+
+    /// The same, to a port on the loopback.
+    package func send(toPort port: Int) async throws -> Answer? {
+        try await send(to: SocketAddress(ipAddress: "127.0.0.1", port: port))
+    }
+
+    private func send(to address: SocketAddress) async throws -> Answer? {
         let connection = try await ClientBootstrap(group: .singletonMultiThreadedEventLoopGroup)
-            .connect(unixDomainSocketPath: socket) { channel in
+            .connect(to: address) { channel in
                 channel.eventLoop.makeCompletedFuture {
                     let pipeline = channel.pipeline.syncOperations
                     try pipeline.addHTTPClientHandlers()
-                    try pipeline.addHandler(NIOHTTPClientResponseAggregator(maxContentLength: 1 << 20))
+                    try pipeline.addHandler(NIOHTTPClientResponseAggregator(maxContentLength: 1 << 24))
                     return try NIOAsyncChannel<NIOHTTPClientResponseFull, HTTPClientRequestPart>(
                         wrappingChannelSynchronously: channel
                     )
                 }
             }
         return try? await connection.executeThenClose { answers, requests in
-            var headers: HTTPHeaders = ["Host": "localhost", "Content-Length": "0"]
+            var headers: HTTPHeaders = ["Host": host, "Content-Length": "\(form.utf8.count)"]
             if let cookie { headers.add(name: "Cookie", value: cookie) }
             let head = HTTPRequestHead(version: .http1_1, method: method, uri: path, headers: headers)
-            try await requests.write(contentsOf: [.head(head), .end(nil)])
+            try await requests.write(contentsOf: [.head(head), .body(.byteBuffer(ByteBuffer(string: form))), .end(nil)])
             for try await answer in answers {
                 return Answer(answer)
             }

@@ -2,7 +2,11 @@
 
 #if Hummingbird
 
-    import Foundation
+    #if canImport(FoundationEssentials)
+        import FoundationEssentials
+    #else
+        import Foundation
+    #endif
     import HTTPTypes
     public import Hummingbird
     import NIOCore

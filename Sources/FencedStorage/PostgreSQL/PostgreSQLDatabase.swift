@@ -58,6 +58,18 @@
             tokenTable = try await Self.tokenTable(configuration.table, connections)
         }
 
+        /// Connects to a database that another program has prepared; nothing is made.
+        package init(existing connection: String) async throws {
+            let configuration = Configuration()
+            let connections = try PostgreSQLConnections(connection, configuration: configuration)
+            self.connections = connections
+            changeHub = ChangeHub { Self.watch(connection, configuration, for: $0) }
+            let first = try await connections.take()
+            defer { connections.giveBack(first) }
+            let wanted = FencedTokenTable(configuration.table)
+            tokenTable = try await Self.find(wanted, on: first) ?? wanted
+        }
+
         deinit {
             shutdown()
         }

@@ -39,6 +39,8 @@ package final class RedisDataConnection: @unchecked Sendable {
     private var waiting: [Question] = []
     private var isConnecting = true
 
+    /// How many connections were made so far.
+    let connectionCount = Atomic(0)
     private let nextNumber = Atomic<UInt64>(0)
 
     private struct Question {
@@ -188,6 +190,7 @@ package final class RedisDataConnection: @unchecked Sendable {
 extension RedisDataConnection: NodeLinkDelegate {
     /// Sends what has waited for the connection.
     package func linkBecameReady(_ node: Int, handshakeReplies: [RESPValue]) {
+        connectionCount.add(1, ordering: .relaxed)
         isConnecting = false
         let ready = waiting
         waiting = []

@@ -23,6 +23,9 @@ package final class RedisDataServer: RedisScriptRunner {
     /// What the server knows each script by, so that it is not sent every time.
     private let digests = Mutex<[String: String]>([:])
 
+    /// The connection on which the server was found fit last, and for what; nil if it never was examined.
+    private let examination = Mutex<(connection: Int, hasKeysThatExpire: Bool)?>(nil)
+
     /// Connects to a server.
     ///
     /// - Throws: `StorageError` with `invalidConnectionString`.
@@ -36,7 +39,7 @@ package final class RedisDataServer: RedisScriptRunner {
             connection = try RedisDataConnection(
                 RedisEndpoint(url: url),
                 configuration: configuration,
-                logger: Logger(label: configuration.name, factory: { _ in SwiftLogNoOpLogHandler() })
+                logger: .silent
             )
         } catch {
             throw StorageError(.invalidConnectionString, "\(error)")
@@ -60,6 +63,10 @@ package final class RedisDataServer: RedisScriptRunner {
         _ arguments: [String],
         isRead: Bool = false
     ) async throws -> RESPValue {
+        // It may have been started again with other settings.
+        if let last = examination.withLock({ $0 }), last.connection != connectionNumber {
+            try await examine(hasKeysThatExpire: last.hasKeysThatExpire)
+        }
         let digest = digests.withLock { digests in
             if let digest = digests[script] { return digest }
             let digest = SHA1.hexDigest(of: script)
@@ -78,6 +85,19 @@ package final class RedisDataServer: RedisScriptRunner {
     /// - Throws: `StorageError`, also for an answer that is an error; `CancellationError` if nothing was sent.
     package func ask(_ command: [String], isRead: Bool = false) async throws -> RESPValue {
         try understood(try await connection.ask(command, isRead: isRead))
+    }
+
+    /// The keys that match a pattern; the server serves other clients between the steps of the search.
+    ///
+    /// - Parameter limit: the search ends when it has so many.
+    package func keys(matching pattern: String, limit: Int = .max) async throws -> Set<String> {
+        var (cursor, keys) = ("0", Set<String>())
+        repeat {
+            let parts = try await ask(["SCAN", cursor, "MATCH", pattern, "COUNT", "1000"], isRead: true).parts(count: 2)
+            cursor = try parts[0].text ?? "0"
+            keys.formUnion(try parts[1].texts)
+        } while cursor != "0" && keys.count < limit
+        return keys
     }
 
     /// - Throws: `StorageError` for an answer that is an error.
@@ -100,7 +120,7 @@ package final class RedisDataServer: RedisScriptRunner {
 
     // MARK: Which servers will do
 
-    /// Refuses a server that loses data without a fault.
+    /// Refuses a server that loses data without a fault; from then on, scripts do so again after each new connection.
     ///
     /// - Parameter hasKeysThatExpire: whether some of the data ends by itself, which servers may be set to delete earlier.
     /// - Throws: `StorageError` with `refused`, which tells what to change.
@@ -109,15 +129,24 @@ package final class RedisDataServer: RedisScriptRunner {
         if let problem = Self.problem(ofServer: information, hasKeysThatExpire: hasKeysThatExpire) {
             throw StorageError(.refused, "\(connection.endpoint) cannot have \(contents): \(problem)")
         }
+        examination.withLock { $0 = (connectionNumber, hasKeysThatExpire) }
     }
 
-    /// What stands against a server, and what to do, by what it says of itself; see https://redis.io/docs/latest/commands/info/.
-    package static func problem(ofServer information: String, hasKeysThatExpire: Bool = false) -> String? {
+    private var connectionNumber: Int { connection.connectionCount.load(ordering: .relaxed) }
+
+    /// The fields of an answer to `INFO`.
+    package static func facts(in information: String) -> [Substring: Substring] {
         var facts: [Substring: Substring] = [:]
         for line in information.split(whereSeparator: \.isNewline) {
             let parts = line.split(separator: ":", maxSplits: 1)
             if parts.count == 2 { facts[parts[0]] = parts[1] }
         }
+        return facts
+    }
+
+    /// What stands against a server, and what to do, by what it says of itself; see https://redis.io/docs/latest/commands/info/.
+    package static func problem(ofServer information: String, hasKeysThatExpire: Bool = false) -> String? {
+        let facts = facts(in: information)
         if facts["redis_mode"] == "sentinel" {
             return "it is a Sentinel, which keeps no data; give the address of a server"
         }

@@ -88,7 +88,7 @@ public final class RedisGuard: FencedStore {
             endpoint,
             configuration: configuration.connection,
             eventLoopGroup: eventLoopGroup,
-            logger: logger ?? Logger(label: "redlock.redis-guard", factory: { _ in SwiftLogNoOpLogHandler() })
+            logger: logger ?? .silent
         )
     }
 

@@ -13,6 +13,18 @@ public struct Migration: Sendable {
     }
 }
 
+/// Which tables a module has, and which version of them this code makes.
+package struct Schema: Sendable {
+    /// Its name in the table `schema_versions`.
+    package let component: String
+    package let version: Int
+
+    package init(_ component: String, _ migrations: [Migration]) {
+        self.component = component
+        version = migrations.count
+    }
+}
+
 extension SQLDatabase {
     /// Brings the tables of a component to the version of the code: runs the migrations that have not run yet, in order, in one
     /// transaction.
@@ -45,12 +57,12 @@ extension SQLDatabase {
     /// False as well if the user of the database may not read that.
     ///
     /// - Throws: ``StorageError``.
-    package func hasTables(of component: String, _ migrations: [Migration]) async throws -> Bool {
-        try await schemaVersion(of: component).map { $0 >= migrations.count } ?? false
+    package func hasTables(of schema: Schema) async throws -> Bool {
+        try await schemaVersion(of: schema.component).map { $0 >= schema.version } ?? false
     }
 
     /// The version of a component; nil if it has none, or there is no table of versions.
-    private func schemaVersion(of component: String) async throws -> Int? {
+    package func schemaVersion(of component: String) async throws -> Int? {
         do {
             return try await read { transaction in
                 try transaction.row("SELECT version FROM schema_versions WHERE component = \(component)")?.get(

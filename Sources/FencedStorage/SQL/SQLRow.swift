@@ -34,3 +34,16 @@ public struct SQLRow: Hashable, Sendable {
         return value
     }
 }
+
+extension SQLRow {
+    /// The case of an enumeration that a column names; later versions may add cases.
+    package func getCase<Value: RawRepresentable<String>>(_ column: String) throws(StorageError) -> Value {
+        guard let value = Value(rawValue: try get(column)) else {
+            throw StorageError(
+                .newerSchema,
+                "a newer version of this package wrote the column \(column): update this program"
+            )
+        }
+        return value
+    }
+}

@@ -29,9 +29,10 @@
         /// - Parameters:
         ///   - path: where its file is, which is made if it is not there; nil for a new database in memory.
         ///   - busyTimeout: how long to wait for another process that writes.
-        init(path: String?, busyTimeout: Duration) async throws(StorageError) {
+        ///   - keepsJournalMode: whether a file without a log in front of it stays so.
+        init(path: String?, busyTimeout: Duration, keepsJournalMode: Bool = false) async throws(StorageError) {
             session = try await onThread(of: queue) { () throws(StorageError) in
-                try SQLiteSession(path: path, busyTimeout: busyTimeout)
+                try SQLiteSession(path: path, busyTimeout: busyTimeout, keepsJournalMode: keepsJournalMode)
             }
         }
 

@@ -39,6 +39,16 @@
             try await self.init(connections, path: path, tokenTable: FencedTokenTable())
         }
 
+        /// A database that another program has made; opening it changes nothing.
+        package init(existing path: String) async throws {
+            func connect() async throws -> SQLiteConnection {
+                try await SQLiteConnection(path: path, busyTimeout: .seconds(10), keepsJournalMode: true)
+            }
+            connections = SQLiteConnectionPair(writer: try await connect(), reader: try await connect())
+            tokenTable = FencedTokenTable()
+            changeHub = Self.changeHub(ofFile: path)
+        }
+
         /// A new database in memory, which ends with its last reference.
         ///
         /// - Throws: ``StorageError``.
@@ -54,10 +64,14 @@
         init(_ connections: any SQLiteConnections, path: String?, tokenTable: FencedTokenTable) async throws {
             self.connections = connections
             self.tokenTable = tokenTable
-            // SQLite writes beside the file itself, and not beside a link to it.
-            let file = path.map { (try? resolvingLinks($0)) ?? $0 }
-            changeHub = file.map { path in ChangeHub { Self.watch(path, for: $0) } } ?? ChangeHub()
+            changeHub = path.map(Self.changeHub(ofFile:)) ?? ChangeHub()
             try await write { try tokenTable.create(in: $0) }
+        }
+
+        private static func changeHub(ofFile path: String) -> ChangeHub {
+            // SQLite writes beside the file itself, and not beside a link to it.
+            let file = (try? resolvingLinks(path)) ?? path
+            return ChangeHub { watch(file, for: $0) }
         }
 
         /// Runs the body in one transaction; see ``SQLDatabase``.

@@ -32,13 +32,17 @@
         private var endOfWait = ContinuousClock.now
 
         /// Opens a database; see ``SQLiteConnection``.
-        init(path: String?, busyTimeout: Duration) throws(StorageError) {
+        init(path: String?, busyTimeout: Duration, keepsJournalMode: Bool = false) throws(StorageError) {
             database = try Self.open(path ?? ":memory:")
             self.busyTimeout = busyTimeout.bounded
             installHandlers()
             redlock_sqlite_refuse_quoted_texts(database)
             try execute("PRAGMA foreign_keys = ON")
-            if let path { try prepareFile(path) }
+            guard let path else { return }
+            if !keepsJournalMode { try putLogInFront(of: path) }
+            // A write is on the disk before it is confirmed; without the second, disks of Apple's systems may keep it in their cache.
+            try execute("PRAGMA synchronous = FULL")
+            try execute("PRAGMA fullfsync = ON")
         }
 
         deinit {
@@ -173,9 +177,8 @@
             throw StorageError(.unreachable, "the database \(path) cannot be opened: \(message)")
         }
 
-        /// Puts a log in front of the file (WAL), so that readers do not wait for a writer, and has it on the disk before
-        /// a write is confirmed.
-        private func prepareFile(_ path: String) throws(StorageError) {
+        /// Puts a log in front of the file (WAL), so that readers do not wait for a writer.
+        private func putLogInFront(of path: String) throws(StorageError) {
             let end = ContinuousClock.now + busyTimeout
             while true {
                 do throws(StorageError) {
@@ -183,9 +186,7 @@
                     guard mode == [.text("wal")] else {
                         throw StorageError(.refused, "it cannot have a log in front of it (WAL)")
                     }
-                    try execute("PRAGMA synchronous = FULL")
-                    // Without it, disks of Apple's systems may keep the log in their cache.
-                    return try execute("PRAGMA fullfsync = ON")
+                    return
                 } catch {
                     // SQLite does not wait for another process that makes the file at the same moment.
                     guard error.code == .conflict, ContinuousClock.now < end else {

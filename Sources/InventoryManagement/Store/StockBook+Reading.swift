@@ -128,12 +128,9 @@ extension StockLevel {
 
 extension Hold {
     init(_ row: SQLRow) throws {
-        guard let state = State(rawValue: try row.get("state")) else {
-            throw StorageError(.newerSchema, "a newer version of this package wrote a hold: update this program")
-        }
         self.init(
             key: try row.get("name"),
-            state: state,
+            state: try row.getCase("state"),
             lines: try StoredJSON.value([Line].self, of: row.get("lines")),
             shortfalls: try StoredJSON.value([Shortfall].self, of: row.get("shortfalls")),
             keyTime: try row.get("key_ms"),

@@ -76,8 +76,9 @@ public final class SagaCoordinator: Service {
                 "concurrency and retention are above 0; lockTTL and callTimeout are 1 ms to a day"
             )
         }
+        try redlock.validate(lockTTL: configuration.lockTTL) { SagaError(.invalidArgument, $0) }
         (self.log, self.redlock, self.configuration) = (log, redlock, configuration)
-        let logger = logger ?? Logger(label: "redlock.sagas", factory: { _ in SwiftLogNoOpLogHandler() })
+        let logger = logger ?? .silent
         self.logger = logger
         dispatchers = definitions.map {
             SagaDispatcher($0.erased, log, capacity: configuration.concurrency, logger: logger)
@@ -89,7 +90,7 @@ public final class SagaCoordinator: Service {
     ///
     /// A cancellation ends the calls that are under way; the successor repeats them.
     ///
-    /// - Throws: `RedlockError` if the client refuses ``Configuration/lockTTL`` or is shut down; ``SagaError`` if it has run before.
+    /// - Throws: `RedlockError` if the client is shut down; ``SagaError`` if it has run before.
     public func run() async throws {
         try await withGracefulShutdownHandler {
             try await coordinate()

@@ -37,10 +37,7 @@ public final class SagaLog: Sendable {
         results = ResultWatcher(database, runtime)
     }
 
-    /// Whether a database has a log; nothing is made.
-    package static func exists(in database: any SQLDatabase) async throws -> Bool {
-        try await database.hasTables(of: SagaLogSchema.component, SagaLogSchema.migrations(identity: ""))
-    }
+    package static let schema = Schema(SagaLogSchema.component, SagaLogSchema.migrations(identity: ""))
 
     /// Starts a saga, unless it was started before.
     ///

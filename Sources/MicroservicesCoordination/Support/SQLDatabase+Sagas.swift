@@ -33,13 +33,3 @@ extension SQLTransaction {
         JSONTable("\(StoredJSON.text(ofRows: rows, named: columns.map(\.key)))", as: "given", columns, for: dialect)
     }
 }
-
-extension SQLRow {
-    /// The case of an enumeration that a column names.
-    func getCase<Value: RawRepresentable<String>>(_ column: String) throws(StorageError) -> Value {
-        guard let value = Value(rawValue: try get(column)) else {
-            throw StorageError(.unexpectedValue, "the column \(column) holds a word that this version does not know")
-        }
-        return value
-    }
-}

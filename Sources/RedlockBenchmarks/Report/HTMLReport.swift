@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import HTMLMarkup
+
 /// One page that shows what a run of the benchmarks found, and needs nothing besides itself.
 struct HTMLReport {
     private let report: BenchmarkReport

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import HTMLMarkup
+
 /// Instructions of one cycle, which do not depend on how busy the machine was.
 struct InstructionTable {
     let counts: [BenchmarkReport.InstructionCount]

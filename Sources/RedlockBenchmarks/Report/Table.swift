@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import HTMLMarkup
+
 /// A table whose columns say how each row is written.
 ///
 /// A column that has nothing in any row is left out.

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import HTMLMarkup
+
 /// What was asked for, and whether it was reached.
 struct TargetTable {
     let targets: [BenchmarkReport.TargetResult]

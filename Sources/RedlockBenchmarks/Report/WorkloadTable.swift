@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import HTMLMarkup
+
 /// All rows of one workload.
 struct WorkloadTable {
     let report: BenchmarkReport

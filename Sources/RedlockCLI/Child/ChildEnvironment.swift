@@ -10,6 +10,7 @@ enum ChildEnvironment {
     /// Variables that hold a password, or the secret of a lock.
     private static let removed: Set<String> = [
         "REDLOCK_REDIS_PASSWORD", "REDISCLI_AUTH", "REDLOCK_TOKEN", "REDLOCK_TLS_KEY_PASSPHRASE",
+        "REDLOCK_ACTION_TOKEN",
     ]
 
     /// - Parameters:

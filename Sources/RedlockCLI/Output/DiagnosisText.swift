@@ -52,11 +52,11 @@ struct DiagnosisText {
     }
 
     /// The library says "has no vote" where that is not said already.
-    private static func reason(of node: Diagnosis.Node) -> String {
+    static func reason(of node: Diagnosis.Node) -> String {
         Reporter.inOneLine(String((node.reason ?? "the reason is unknown").trimmingPrefix("has no vote: ")))
     }
 
-    private var summary: String {
+    var summary: String {
         func nodes(_ count: Int) -> String { count == 1 ? "1 node" : "\(count) nodes" }
         let votes = diagnosis.nodes.count(where: \.hasVote)
         let more = diagnosis.nodesThatMayFail == 1 ? "1 more node" : "\(diagnosis.nodesThatMayFail) more nodes"
@@ -98,8 +98,8 @@ struct DiagnosisText {
         let text = [numbers, isShort ? "" : Reporter.inOneLine(finding.reason)].filter { !$0.isEmpty }
             .joined(separator: ": ")
         let verdict =
-            text.isEmpty ? Self.word(finding.verdict) : Self.word(finding.verdict).padded(to: Self.verdictWidth)
-        let line = title.padded(to: Self.titleWidth) + style.coloured(verdict, Self.colour(finding.verdict)) + text
+            text.isEmpty ? finding.verdict.word : finding.verdict.word.padded(to: Self.verdictWidth)
+        let line = title.padded(to: Self.titleWidth) + style.coloured(verdict, finding.verdict.colour) + text
         guard let remedy = finding.remedy else { return [line] }
         let indentation = String(repeating: " ", count: Self.titleWidth + Self.verdictWidth)
         return [line, "\(indentation)-> \(Reporter.inOneLine(remedy))"]
@@ -110,18 +110,6 @@ struct DiagnosisText {
         case .fail: 0
         case .unknown: 1
         case .pass: 2
-        }
-    }
-
-    private static func word(_ verdict: Diagnosis.Verdict) -> String {
-        verdict == .fail ? "FAIL" : verdict.rawValue
-    }
-
-    private static func colour(_ verdict: Diagnosis.Verdict) -> TextStyle.Colour {
-        switch verdict {
-        case .fail: .red
-        case .unknown: .yellow
-        case .pass: .green
         }
     }
 
@@ -158,6 +146,18 @@ struct DiagnosisText {
             }
         }
         return troubles.map { "\($0.nodes.joined(separator: ", ")): \($0.text)" }
+    }
+}
+
+extension Diagnosis.Verdict {
+    var word: String { self == .fail ? "FAIL" : rawValue }
+
+    var colour: TextStyle.Colour {
+        switch self {
+        case .fail: .red
+        case .unknown: .yellow
+        case .pass: .green
+        }
     }
 }
 

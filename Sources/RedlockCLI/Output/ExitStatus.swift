@@ -62,7 +62,7 @@ enum ExitStatus {
     /// The code for an error about a stock.
     static func code(for code: StockError.Code) -> Int32 {
         switch code {
-        case .storeUnavailable, .locksUnavailable, .outcomeUnknown: unavailable
+        case .storeUnavailable, .locksUnavailable, .outcomeUnknown, .newerSchema: unavailable
         case .invalidArgument: usage
         default: conflict
         }
@@ -83,7 +83,8 @@ enum ExitStatus {
         case .timedOut: conflictExitCode
         case .revoked, .outdatedHolder: lost
         case .neverSatisfiable, .wouldDeadlock, .otherDatabase, .invalidArgument: usage
-        case .tokenOutdated, .databaseRestored, .gateUnavailable, .storeUnavailable, .outcomeUnknown: unavailable
+        case .tokenOutdated, .databaseRestored, .gateUnavailable, .storeUnavailable, .outcomeUnknown, .newerSchema:
+            unavailable
         default: conflict
         }
     }
@@ -91,7 +92,7 @@ enum ExitStatus {
     /// The code for an error of a ledger.
     static func code(for code: StorageError.Code) -> Int32 {
         switch code {
-        case .invalidConnectionString, .invalidArgument, .newerSchema: usage
+        case .invalidConnectionString, .invalidArgument: usage
         case .rowMissing, .unexpectedValue: internalError
         default: unavailable
         }
@@ -176,10 +177,10 @@ struct CommandFailure: Error, CustomStringConvertible {
             )
             nodes = error.nodes
         case let error as SessionError:
-            let isOutage = [.storeUnavailable, .outcomeUnknown].contains(error.code)
+            let isOutage = [.storeUnavailable, .outcomeUnknown, .newerSchema].contains(error.code)
             self.init(
                 exitCode: isOutage ? ExitStatus.unavailable : ExitStatus.usage,
-                code: isOutage ? "storeUnavailable" : nil,
+                code: isOutage ? error.code.description : nil,
                 error.message
             )
         case let error as StockError:
@@ -208,16 +209,24 @@ struct CommandFailure: Error, CustomStringConvertible {
         }
     }
 
+    /// Any error in one line, where no exit code depends on it.
+    static func text(of error: any Error) -> String {
+        (error as? StorageError)?.message ?? CommandFailure(error).description
+    }
+
     /// An error of what many hosts share.
     ///
-    /// - Parameter address: where it is, without a password; most errors say so themselves.
-    init(_ error: StorageError, of contents: StoreURL.Contents, at address: String) {
+    /// - Parameters:
+    ///   - noun: `ledger` or `store`.
+    ///   - address: where it is, without a password; most errors say so themselves.
+    init(_ error: StorageError, of noun: String, at address: String) {
         let exitCode = ExitStatus.code(for: error.code)
         let place = "\(error)".firstRange(of: address) == nil ? " \(address)" : ""
         self.init(
             exitCode: exitCode,
-            code: exitCode == ExitStatus.unavailable ? "\(contents.name)Unavailable" : nil,
-            "the \(contents.name)\(place) cannot be used: \(error)"
+            code: error.code == .newerSchema
+                ? "newerSchema" : exitCode == ExitStatus.unavailable ? "\(noun)Unavailable" : nil,
+            "the \(noun)\(place) cannot be used: \(error)"
         )
     }
 

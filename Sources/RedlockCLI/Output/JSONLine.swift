@@ -22,6 +22,11 @@ enum JSONLine: Sendable {
         }
     }
 
+    /// An object with one more field; any other value as it is.
+    func adding(_ name: String, _ value: JSONLine) -> JSONLine {
+        if case .object(let fields) = self { .object(fields + [(name, value)]) } else { self }
+    }
+
     private static func quoted(_ value: String) -> String {
         var text = "\""
         for scalar in value.unicodeScalars {

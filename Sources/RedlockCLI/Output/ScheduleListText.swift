@@ -48,7 +48,7 @@ struct ScheduleListText {
         return style.coloured(row, endingWith: Reporter.inOneLine(last.outcome), last.colour)
     }
 
-    private func remarks(on task: TaskStatus) -> [String] {
+    func remarks(on task: TaskStatus) -> [String] {
         var remarks: [String] = []
         if tellsSchedules {
             remarks.append("\(task.schedule)" + (task.revision.map { ", revision \($0)" } ?? ""))
@@ -84,7 +84,7 @@ struct ScheduleListText {
     }
 
     /// Why a task does not start, as far as the ledger shows it; the last line tells if there is no worker at all.
-    private func remarkOnDelay(of task: TaskStatus) -> String? {
+    func remarkOnDelay(of task: TaskStatus) -> String? {
         let present = workers.filter(\.isThere)
         guard present.isEmpty || present.contains(where: { $0.tasks.contains(task.name) }) else {
             return "no worker has it in its file: `redlock schedule forget \(task.name)` deletes it"
@@ -109,7 +109,7 @@ struct ScheduleListText {
         ])
     }
 
-    private func json(of task: TaskStatus) -> JSONLine {
+    func json(of task: TaskStatus) -> JSONLine {
         func json(of runs: [RunRecord]) -> JSONLine { .array(runs.map { ScheduleRunText($0).json }) }
         return .object([
             ("name", .string(task.name)),

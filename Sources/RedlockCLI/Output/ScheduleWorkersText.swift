@@ -19,22 +19,22 @@ struct ScheduleWorkersText {
         let names = present.prefix(Self.mostNames).map(\.name).joined(separator: ", ")
         let rest = present.count > Self.mostNames ? " and \(present.count - Self.mostNames) more" : ""
         let title = present.count == 1 ? "1 worker" : "\(present.count) workers"
-        return [Reporter.inOneLine("\(title): \(names)\(rest)")] + present.compactMap(remark)
+        return [Reporter.inOneLine("\(title): \(names)\(rest)")]
+            + present.compactMap(remark).map { style.coloured(Reporter.inOneLine($0), .red) }
     }
 
-    private var absence: String {
+    var absence: String {
         let nothing = "no worker is there, so that nothing starts"
         guard let last = workers.max(by: { $0.seen < $1.seen }) else { return nothing }
         return "\(nothing); \(last.name) was seen last, \(ClockText.brief(of: last.seen, seenAt: time))"
     }
 
     /// What keeps a worker from starting tasks, as far as the ledger shows it.
-    private func remark(on worker: WorkerStatus) -> String? {
+    func remark(on worker: WorkerStatus) -> String? {
         let (offset, tolerance) = (worker.clockOffset, SchedulerConfiguration().clockTolerance)
         guard offset > tolerance || offset < .zero - tolerance else { return nil }
         let distance = offset > .zero ? "\(offset.readable) ahead of" : "\((.zero - offset).readable) behind"
-        let remark = "the clock of \(worker.name) is \(distance) the ledger's: set both by NTP"
-        return style.coloured(Reporter.inOneLine(remark), .red)
+        return "the clock of \(worker.name) is \(distance) the ledger's: set both by NTP"
     }
 
     /// The field `workers` of `redlock schedule list`.

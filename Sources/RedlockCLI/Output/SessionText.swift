@@ -70,11 +70,11 @@ struct SessionListText {
 
 /// How many sessions a service has, and what takes their room.
 struct SessionStatisticsText {
-    private let count: Int
-    private let signedInCount: Int
-    private let userCount: Int
-    private let sizes: [Int]
-    private let values: [(name: String, count: Int, size: Int)]
+    let count: Int
+    let signedInCount: Int
+    let userCount: Int
+    let sizes: [Int]
+    let values: [(name: String, count: Int, size: Int)]
 
     /// - Parameter sessions: those that are live.
     init(_ sessions: [SessionStatus]) {
@@ -126,5 +126,5 @@ struct SessionStatisticsText {
 
 extension [Int] {
     /// Of numbers in their order; 0 if there are none.
-    fileprivate var median: Int { isEmpty ? 0 : self[count / 2] }
+    var median: Int { isEmpty ? 0 : self[count / 2] }
 }

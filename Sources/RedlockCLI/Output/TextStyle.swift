@@ -12,6 +12,8 @@ struct TextStyle {
 
     let isColoured: Bool
 
+    static let plain = TextStyle(isColoured: false)
+
     /// The style for standard output.
     static var standardOutput: TextStyle {
         let environment = ProcessInfo.processInfo.environment

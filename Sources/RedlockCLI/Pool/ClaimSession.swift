@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import Logging
 import Redlock
 import ResourceAllocation
 import Synchronization
@@ -32,9 +33,7 @@ struct ClaimSession: Sendable {
     /// - Returns: why the units could not be had or kept.
     private func claim() async -> (any Error)? {
         do {
-            var configuration = ResourcePool.Configuration()
-            configuration.lockTTL = settings.values.ttl(usually: RunTiming.defaultTTL)
-            let pool = try await OpenPool(settings, client, configuration: configuration)
+            let pool = try await OpenPool(settings, client, logger: Logger { [mailbox] in mailbox.post(.warning($0)) })
             let start = ContinuousClock.now
             let noticeTask = notice.map { notice in
                 // Unstructured: it ends with the waiting, which is not the end of this function.

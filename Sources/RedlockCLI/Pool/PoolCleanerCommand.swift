@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import Foundation
+import Logging
 import Redlock
 import ResourceAllocation
 
@@ -127,7 +128,7 @@ private struct CleaningSession: Sendable {
     func run() async {
         var ending: (any Error)?
         do {
-            let pool = try await OpenPool(settings, client)
+            let pool = try await OpenPool(settings, client, logger: Logger { [mailbox] in mailbox.post(.warning($0)) })
             try await pool.use { pool in
                 if try await !pool.units().contains(where: { $0.definition.kind == kind }) {
                     mailbox.post(.warning("the pool \(pool.name) has no units of the kind \(kind) yet"))

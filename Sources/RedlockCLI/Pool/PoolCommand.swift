@@ -202,7 +202,7 @@ struct PoolHistoryCommand: ParsableCommand {
         commandName: "history",
         abstract: "Show who had a unit, and what went wrong.",
         discussion: """
-            One line for each use, the last one first, and 100 at most: when it began, how long it took, who had the unit, the \
+            One line for each use, the last one first: when it began, how long it took, who had the unit, the \
             name of the claim, and why the unit was not left clean.
 
             With --json prints {"unit", "uses": [{"claim", "label", "fencingToken", "beganMilliseconds", "endedMilliseconds", \
@@ -211,14 +211,15 @@ struct PoolHistoryCommand: ParsableCommand {
     )
 
     @OptionGroup var common: PoolCommandOptions
+    @OptionGroup var history: HistoryLimitOption
 
     @Argument(help: ArgumentHelp("Which unit.", valueName: "unit"))
     var unit: String
 
     func run() throws {
-        let unit = unit
+        let (unit, limit) = (unit, history.limit)
         try common.run { pool in
-            let text = PoolHistoryText(uses: try await pool.use { try await $0.history(of: unit, limit: 100) })
+            let text = PoolHistoryText(uses: try await pool.use { try await $0.history(of: unit, limit: limit) })
             // A name that was mistyped has no history either.
             if text.uses.isEmpty { _ = try await pool.unit(unit) }
             return (text.lines.joined(separator: "\n"), .object([("unit", .string(unit)), ("uses", text.json)]))

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import Logging
 import Redlock
 import ResourceAllocation
 
@@ -98,7 +99,7 @@ struct OpenPool: Sendable {
     init(
         _ settings: Settings,
         _ redlock: RedlockClient,
-        configuration: ResourcePool.Configuration = ResourcePool.Configuration(),
+        logger: Logger? = nil,
         isNew: Bool = false
     ) async throws {
         guard let text = settings.values.poolStore else {
@@ -111,23 +112,13 @@ struct OpenPool: Sendable {
         pool = try await url.open(
             isNew: isNew,
             sql: { database in
-                // Opening it would make the tables.
-                if !isNew, try await !ResourcePool.isReady(in: database) {
-                    throw CommandFailure(
-                        exitCode: ExitStatus.conflict,
-                        code: "noStore",
-                        "there are no pools in \(url), or older ones, or its user may not read them; `redlock pool define` makes them"
-                    )
-                }
-                return try await ResourcePool(
+                try await ResourcePool(
                     settings.values.pool ?? "default",
                     in: database,
                     redlock: redlock,
-                    configuration: configuration
+                    configuration: settings.poolConfiguration,
+                    logger: logger
                 )
-            },
-            redis: { _ in
-                throw UsageError("a pool is in PostgreSQL or SQLite, and never in Redis: name another database")
             }
         )
         self.url = url
@@ -144,5 +135,13 @@ struct OpenPool: Sendable {
             throw PoolError.unknownUnit(name)
         }
         return unit
+    }
+}
+
+extension Settings {
+    var poolConfiguration: ResourcePool.Configuration {
+        var configuration = ResourcePool.Configuration()
+        configuration.lockTTL = values.ttl(usually: RunTiming.defaultTTL)
+        return configuration
     }
 }

@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import Foundation
+import Logging
 import ResourceAllocation
 
 /// `redlock pool gate`: stands before a device that compares no tokens.
@@ -63,8 +64,10 @@ struct PoolGateCommand: ParsableCommand {
     func run() throws {
         let (unit, device, listen, printsJSON) = (unit, device, listen, output.json)
         let file = try state ?? Self.defaultFile(for: unit)
+        let reporter = output.reporter(resource: unit)
+        let logger = Logger { reporter.report(.warning($0)) }
         try InterruptibleOperation.runUntilInterrupted {
-            let gate = UnitGate(of: unit, before: device, at: listen, keepingTokenIn: file) { address in
+            let gate = UnitGate(of: unit, before: device, at: listen, keepingTokenIn: file, logger: logger) { address in
                 let json = JSONLine.object([("address", .string("\(address)"))])
                 _ = StandardOutput.write(printsJSON ? json.text : "the gate before \(device) listens at \(address)")
             }

@@ -10,12 +10,6 @@ struct PoolUnitArgument: ParsableArguments {
     var unit: String
 }
 
-/// Why an operator does something, for others to read.
-struct PoolNoteOptions: ParsableArguments {
-    @Option(name: .long, parsing: .unconditional, help: ArgumentHelp("Why, for others to read.", valueName: "text"))
-    var note: String?
-}
-
 private let jsonHelp = "With --json prints the unit as `redlock pool list` does."
 
 /// `redlock pool reserve`: keeps a unit for a person.
@@ -36,7 +30,7 @@ struct PoolReserveCommand: ParsableCommand {
 
     @OptionGroup var common: PoolCommandOptions
     @OptionGroup var unit: PoolUnitArgument
-    @OptionGroup var reason: PoolNoteOptions
+    @OptionGroup var reason: NoteOption
 
     @Option(name: .customLong("for"), parsing: .unconditional, help: ArgumentHelp("The person.", valueName: "name"))
     var person: String
@@ -161,7 +155,7 @@ struct PoolDistrustCommand: ParsableCommand {
     )
 
     @OptionGroup var common: PoolCommandOptions
-    @OptionGroup var reason: PoolNoteOptions
+    @OptionGroup var reason: NoteOption
 
     @Flag(name: .long, help: "All units of the pool.")
     var all = false

@@ -11,7 +11,7 @@ struct PoolUnitText {
 
     var line: String { Reporter.inOneLine("\(unit.definition.name) is \(state)") }
 
-    private var state: String {
+    var state: String {
         unit.state.text(at: time) + (unit.nextState.map { "; after that it is \($0.text(at: time))" } ?? "")
     }
 
@@ -69,17 +69,35 @@ struct PoolUnitText {
 }
 
 extension UnitState {
+    /// The names of all states, as scripts read them.
+    static let names = [
+        "free", "assigned", "inUse", "unclean", "cleaning", "resting", "reserved", "drained", "benched",
+    ]
+
+    var name: String {
+        switch self {
+        case .free: "free"
+        case .assigned: "assigned"
+        case .inUse: "inUse"
+        case .unclean: "unclean"
+        case .cleaning: "cleaning"
+        case .resting: "resting"
+        case .reserved: "reserved"
+        case .drained: "drained"
+        case .benched: "benched"
+        }
+    }
+
     /// What scripts read of it.
     fileprivate var fields: [(String, JSONLine)] {
         func fields(
-            _ state: String,
             holder: String? = nil,
             since: Date? = nil,
             until: Date? = nil,
             note: String? = nil
         ) -> [(String, JSONLine)] {
             [
-                ("state", .string(state)),
+                ("state", .string(name)),
                 ("holder", .optional(holder)),
                 ("sinceMilliseconds", .time(since)),
                 ("untilMilliseconds", .time(until)),
@@ -87,15 +105,15 @@ extension UnitState {
             ]
         }
         return switch self {
-        case .free: fields("free")
-        case .assigned(let holder): fields("assigned", holder: holder)
-        case .inUse(let holder, let since): fields("inUse", holder: holder, since: since)
-        case .unclean(let reason): fields("unclean", note: reason)
-        case .cleaning(let cleaner, let since): fields("cleaning", holder: cleaner, since: since)
-        case .resting(let end, let reason): fields("resting", until: end, note: reason)
-        case .reserved(let holder, let end, let note): fields("reserved", holder: holder, until: end, note: note)
-        case .drained: fields("drained")
-        case .benched(let reason): fields("benched", note: reason)
+        case .free: fields()
+        case .assigned(let holder): fields(holder: holder)
+        case .inUse(let holder, let since): fields(holder: holder, since: since)
+        case .unclean(let reason): fields(note: reason)
+        case .cleaning(let cleaner, let since): fields(holder: cleaner, since: since)
+        case .resting(let end, let reason): fields(until: end, note: reason)
+        case .reserved(let holder, let end, let note): fields(holder: holder, until: end, note: note)
+        case .drained: fields()
+        case .benched(let reason): fields(note: reason)
         }
     }
 }
@@ -106,7 +124,7 @@ struct PoolOverviewText {
     let units: [PoolUnitText]
     let waiting: [PoolClaim]
     let time = Date()
-    var style = TextStyle(isColoured: false)
+    var style = TextStyle.plain
 
     init(pool: String, units: [PoolUnit], claims: [PoolClaim]) {
         self.pool = pool

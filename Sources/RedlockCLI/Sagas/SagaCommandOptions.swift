@@ -42,22 +42,7 @@ struct SagaCommandOptions: ParsableArguments {
         let url = try StoreURL(text, of: .sagas)
         return try await url.open(
             isNew: false,
-            sql: { database in
-                // Opening it would make the tables.
-                guard try await SagaLog.exists(in: database) else {
-                    throw CommandFailure(
-                        exitCode: ExitStatus.conflict,
-                        code: "noStore",
-                        "there is no log of sagas in \(url), or its user may not read it; name the database of the coordinators"
-                    )
-                }
-                return try await SagaLog(database)
-            },
-            redis: { _ in
-                throw UsageError(
-                    "the log of sagas is in PostgreSQL or SQLite, and never in Redis: name another database"
-                )
-            }
+            sql: { try await SagaLog($0) }
         )
     }
 }

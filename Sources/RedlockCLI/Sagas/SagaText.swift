@@ -20,7 +20,7 @@ struct SagaText {
     var orphanNotice: String? { saga.isOrphaned ? "no running coordinator has \(saga.version)" : nil }
 
     /// What an operator wants to know first.
-    private var summary: String {
+    var summary: String {
         let problem = saga.steps.first { $0.state == .stuck } ?? saga.steps.first { $0.problem != nil }
         let operation = saga.abortReason == nil ? "" : "compensation of "
         let running = saga.steps.filter { $0.state == .running }.map(\.name).joined(separator: ", ")

@@ -90,7 +90,11 @@ struct ScheduleRunsCommand: ResourceCommand {
     )
     var since: Date?
 
-    @Option(name: .long, parsing: .unconditional, help: ArgumentHelp("How many lines at most.", valueName: "count"))
+    @Option(
+        name: [.long, .customLong("limit")],
+        parsing: .unconditional,
+        help: ArgumentHelp("How many lines at most.", valueName: "count")
+    )
     var last = 20
 
     @Argument(help: ArgumentHelp("Which task.", valueName: "task"))

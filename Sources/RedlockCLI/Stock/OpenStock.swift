@@ -27,26 +27,12 @@ struct OpenStock: Sendable {
                 "no stock: name the database of the shop with --store or REDLOCK_STOCK, as postgresql://HOST/DATABASE or sqlite:PATH"
             )
         }
+        var configuration = Inventory.Configuration()
+        configuration.lockTTL = settings.values.ttl(usually: configuration.lockTTL)
         let url = try StoreURL(text, of: .stock)
         stock = try await url.open(
             isNew: isNew,
-            sql: { database in
-                // Opening it would make the tables.
-                if !isNew, try await !Inventory.isReady(in: database) {
-                    throw CommandFailure(
-                        exitCode: ExitStatus.conflict,
-                        code: "noStore",
-                        "there is no stock in \(url), or an older one, or its user may not read it; the service makes it "
-                            + "when it starts, and so does `redlock stock init`"
-                    )
-                }
-                return try await Inventory(database, redlock: redlock, name: name)
-            },
-            redis: { _ in
-                throw UsageError(
-                    "a stock is in PostgreSQL or SQLite, and never in Redis: name the database of the shop"
-                )
-            }
+            sql: { try await Inventory($0, redlock: redlock, name: name, configuration: configuration) }
         )
         self.url = url
     }

@@ -24,7 +24,7 @@ struct StockAuditText {
         return table.linesInColumns + (repairedCount.map { ["repaired: \($0) of \(differences.count) levels"] } ?? [])
     }
 
-    private static func rows(for entry: StockAudit.Entry) -> [[String]] {
+    static func rows(for entry: StockAudit.Entry) -> [[String]] {
         let level = entry.level
         func row(_ kept: Int, _ found: Int, _ name: String, by source: String, repair: String) -> [String]? {
             guard kept != found else { return nil }

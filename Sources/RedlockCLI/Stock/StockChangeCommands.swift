@@ -26,7 +26,7 @@ struct StockReceiveCommand: ParsableCommand {
 
     @OptionGroup var common: StockCommandOptions
     @OptionGroup var key: StockKeyOptions
-    @OptionGroup var reason: StockNoteOptions
+    @OptionGroup var reason: NoteOption
 
     @Option(
         name: .customLong("at"),
@@ -78,7 +78,7 @@ struct StockAdjustCommand: ParsableCommand {
 
     @OptionGroup var common: StockCommandOptions
     @OptionGroup var key: StockKeyOptions
-    @OptionGroup var reason: StockNoteOptions
+    @OptionGroup var reason: NoteOption
 
     @Option(name: .customLong("at"), parsing: .unconditional, help: ArgumentHelp("Where it is.", valueName: "location"))
     var location: String

@@ -113,7 +113,7 @@ struct StockHistoryCommand: ParsableCommand {
         commandName: "history",
         abstract: "Show what came and went of an article, and why.",
         discussion: """
-            One line for each movement, the newest first, and 100 at most: when it was, how many units came or went, why, \
+            One line for each movement, the newest first: when it was, how many units came or went, why, \
             where, the key of the hold, the delivery or the correction, and its note. The exit code is 1 if there is no such \
             article.
 
@@ -123,14 +123,15 @@ struct StockHistoryCommand: ParsableCommand {
     )
 
     @OptionGroup var common: StockCommandOptions
+    @OptionGroup var history: HistoryLimitOption
 
     @Argument(help: ArgumentHelp("Which article.", valueName: "sku"))
     var sku: String
 
     func run() throws {
-        let sku = sku
+        let (sku, limit) = (sku, history.limit)
         try common.run { stock in
-            let text = StockHistoryText(movements: try await stock.use { try await $0.history(of: sku, limit: 100) })
+            let text = StockHistoryText(movements: try await stock.use { try await $0.history(of: sku, limit: limit) })
             // An article that was mistyped has no movements either.
             if text.movements.isEmpty { _ = try await stock.levels(of: sku) }
             return (text.lines.joined(separator: "\n"), .object([("sku", .string(sku)), ("movements", text.json)]))

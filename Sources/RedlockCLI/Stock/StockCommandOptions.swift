@@ -82,16 +82,6 @@ struct StockKeyOptions: ParsableArguments {
     var requestKey: IdempotencyKey { IdempotencyKey(key, created: created ?? Date()) }
 }
 
-/// What stands beside a change in the history.
-struct StockNoteOptions: ParsableArguments {
-    @Option(
-        name: .long,
-        parsing: .unconditional,
-        help: ArgumentHelp("Why, for others who look at the history.", valueName: "text")
-    )
-    var note: String?
-}
-
 /// Numbers of units as operators write them.
 enum UnitsArgument {
     /// As many as the stock takes in one request.

@@ -18,20 +18,18 @@ struct StockLevelsText {
         return ([header] + rows).withNumbers(from: 2).linesInColumns
     }
 
-    var json: JSONLine {
-        .array(
-            levels.map { level in
-                .object([
-                    ("sku", .string(level.sku)),
-                    ("location", .string(level.location)),
-                    ("onHand", .integer(Int64(level.onHand))),
-                    ("held", .integer(Int64(level.held))),
-                    ("available", .integer(Int64(level.available))),
-                    ("backordered", .integer(Int64(level.backordered))),
-                    ("incoming", .integer(Int64(level.incoming))),
-                ])
-            }
-        )
+    var json: JSONLine { .array(levels.map(Self.json(of:))) }
+
+    static func json(of level: StockLevel) -> JSONLine {
+        .object([
+            ("sku", .string(level.sku)),
+            ("location", .string(level.location)),
+            ("onHand", .integer(Int64(level.onHand))),
+            ("held", .integer(Int64(level.held))),
+            ("available", .integer(Int64(level.available))),
+            ("backordered", .integer(Int64(level.backordered))),
+            ("incoming", .integer(Int64(level.incoming))),
+        ])
     }
 }
 

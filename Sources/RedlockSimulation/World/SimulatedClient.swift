@@ -34,7 +34,7 @@ package final class SimulatedClient: @unchecked Sendable {
             surroundings: surroundings,
             taskExecutor: process.executor,
             runtime: Runtime(process, origin: surroundings.clockInstant(of: Instant(nanoseconds: 0))),
-            logger: Logger(label: "simulation", factory: { _ in SwiftLogNoOpLogHandler() })
+            logger: .silent
         )
         surroundings.link(
             to: nodes,

@@ -61,6 +61,10 @@ struct LedgerRoute: LedgerStorage {
         }
     }
 
+    func schedulers() async throws -> Set<String> {
+        try await ledger.carryOut(for: self) { try await ledger.memory.schedulers() }
+    }
+
     func tasks(of scheduler: String, named names: Set<String>?) async throws -> LedgerTasks {
         try await ledger.carryOut(for: self) { try await ledger.memory.tasks(of: scheduler, named: names) }
     }

@@ -43,7 +43,7 @@ public struct UnitGate: Service {
     ) {
         (self.unit, self.device, self.address) = (unit, device, address)
         (self.tokenFile, self.began) = (tokenFile, began)
-        self.logger = logger ?? Logger(label: "redlock.gate", factory: { _ in SwiftLogNoOpLogHandler() })
+        self.logger = logger ?? .silent
     }
 
     /// Lets holders through until the task is cancelled or the service shuts down.

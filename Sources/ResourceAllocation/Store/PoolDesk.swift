@@ -63,12 +63,15 @@ final class PoolDesk: Sendable {
     ) async throws -> Answer {
         let end = runtime.now() + patience
         var pause = Duration.milliseconds(20)
+        // A commit without an answer stays in doubt, whatever goes wrong afterwards.
+        var doubt: StorageError?
         while true {
             do {
                 return try await withCheckedThrowingContinuation { add(PendingDecision(for: $0, decision)) }
             } catch let error as StorageError {
+                if error.code == .outcomeUnknown { doubt = error }
                 let mayPass = [.conflict, .outcomeUnknown, .unreachable, .timedOut].contains(error.code)
-                guard mayPass, runtime.now() + pause < end else { throw PoolError(error) }
+                guard mayPass, runtime.now() + pause < end else { throw PoolError(doubt ?? error) }
                 try await runtime.sleep(for: pause)
                 pause = min(pause * 2, .seconds(1))
             }

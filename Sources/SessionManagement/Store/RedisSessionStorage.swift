@@ -14,7 +14,7 @@ package import Redlock
 ///
 /// A user is written as `=NAME`, with white space escaped; a visitor who has not signed in, as `-`.
 package struct RedisSessionStorage: SessionStorage {
-    private static let kept = "sessions/kept/"
+    static let kept = "sessions/kept/"
     private static let users = "sessions/users/"
     private static let revocations = "sessions/revocations/"
 

@@ -10,7 +10,7 @@ struct SQLSessionStorage: SessionStorage {
     /// Sessions whose tables are made if they are not there.
     init(_ database: any SQLDatabase) async throws {
         self.database = database
-        try await database.migrate("session", Self.migrations)
+        try await database.migrate(SessionStore.schema.component, Self.migrations)
     }
 
     // MARK: Reading
@@ -178,7 +178,7 @@ struct SQLSessionStorage: SessionStorage {
     // MARK: Tables
 
     /// Times are milliseconds since 1970, by the clock of the database.
-    private static let migrations = [
+    static let migrations = [
         Migration { transaction in
             let (text, integer) = (transaction.dialect.textType, transaction.dialect.integerType)
             try transaction.run(

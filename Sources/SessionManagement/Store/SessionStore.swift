@@ -7,6 +7,13 @@ import Redlock
 ///
 /// It is also what operators look at, and through which they end sessions.
 public struct SessionStore: Sendable {
+    package static let schema = Schema("session", SQLSessionStorage.migrations)
+
+    /// Whether a server has a session; nothing is written.
+    package static func exists(in server: RedisDataServer) async throws -> Bool {
+        try await !server.keys(matching: RedisSessionStorage.kept + "*", limit: 1).isEmpty
+    }
+
     private let storage: any SessionStorage
 
     package init(_ storage: any SessionStorage) {

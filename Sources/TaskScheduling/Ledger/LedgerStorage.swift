@@ -25,6 +25,9 @@ package protocol LedgerStorage: Sendable {
         _ decision: @escaping @Sendable (inout TaskRecord?, LedgerReading) throws -> Answer
     ) async throws -> Answer
 
+    /// The names of the schedulers that have tasks.
+    func schedulers() async throws -> Set<String>
+
     /// The records of a scheduler's tasks.
     ///
     /// - Parameter names: of the tasks that are asked for; nil for all.

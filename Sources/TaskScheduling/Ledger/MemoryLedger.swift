@@ -82,6 +82,10 @@ package final class MemoryLedger: LedgerStorage {
         return answer
     }
 
+    package func schedulers() async throws -> Set<String> {
+        state.withLock { Set($0.records.keys.map(\.scheduler)) }
+    }
+
     package func tasks(of scheduler: String, named names: Set<String>?) async throws -> LedgerTasks {
         state.withLock { state in
             var records: [String: TaskRecord] = [:]

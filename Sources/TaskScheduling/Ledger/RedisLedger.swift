@@ -103,6 +103,11 @@ final class RedisLedger: LedgerStorage {
         return reply.integer == 1
     }
 
+    func schedulers() async throws -> Set<String> {
+        let keys = try await server.keys(matching: RedisLedgerKeys(scheduler: "*").tasks)
+        return Set(keys.map(RedisLedgerKeys.scheduler(ofTasks:)))
+    }
+
     func forget(_ task: TaskKey) async throws -> Bool {
         let keys = RedisLedgerKeys(scheduler: task.scheduler)
         return try await run(scripts.forget, keys: keys.all(of: task.task), [task.task, keys.changes]).integer == 1
@@ -122,7 +127,7 @@ final class RedisLedger: LedgerStorage {
     }
 
     func report(_ worker: WorkerReport, of scheduler: String) async throws -> LedgerWorkers {
-        // It may have been started again with other settings.
+        // Its settings may have been changed while it runs.
         try await server.examine()
         let keys = RedisLedgerKeys(scheduler: scheduler)
         let said = [worker.worker, try StoredJSON.text(of: worker)]

@@ -35,5 +35,10 @@ struct RedisLedgerKeys {
         [tasks, versions, entries(of: task), attempts(of: task), times(of: task), ends(of: task)]
     }
 
+    /// The scheduler whose ``tasks`` a key is.
+    static func scheduler(ofTasks key: String) -> String {
+        key.split(separator: "/", omittingEmptySubsequences: false).dropFirst().dropLast().joined(separator: "/")
+    }
+
     private func key(_ end: String) -> String { "schedule-ledger/\(scheduler)/\(end)" }
 }

@@ -19,7 +19,7 @@ struct SQLLedger: LedgerStorage {
     /// A ledger whose tables are made if they are not there.
     init(_ database: any SQLDatabase) async throws {
         self.database = database
-        try await database.migrate("schedule", Self.migrations)
+        try await database.migrate(ScheduleLedger.schema.component, Self.migrations)
     }
 
     func decide<Answer: Sendable>(
@@ -35,6 +35,12 @@ struct SQLLedger: LedgerStorage {
         if let (change, version) = kept { known.note(change.record, as: change.text, of: task, version) }
         known.settle(task)
         return answer
+    }
+
+    func schedulers() async throws -> Set<String> {
+        try await database.read { transaction in
+            Set(try transaction.rows("SELECT DISTINCT scheduler FROM schedule_tasks").map { try $0.get("scheduler") })
+        }
     }
 
     func tasks(of scheduler: String, named names: Set<String>?) async throws -> LedgerTasks {

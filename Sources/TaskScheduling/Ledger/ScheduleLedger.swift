@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import FencedStorage
+import Hiredis
 import Redlock
 
 #if canImport(FoundationEssentials)
@@ -14,6 +15,13 @@ import Redlock
 /// It is also what operators look at, and through which they pause a task or have it run now. A ledger can be shared by many
 /// schedulers; what they do does not mix.
 public struct ScheduleLedger: Sendable {
+    package static let schema = Schema("schedule", SQLLedger.migrations)
+
+    /// Whether a server has a ledger; nothing is written.
+    package static func exists(in server: RedisDataServer) async throws -> Bool {
+        try await server.ask(["EXISTS", RedisLedgerKeys.layout], isRead: true) == .integer(1)
+    }
+
     let storage: any LedgerStorage
     /// Workers with this ledger use them as well.
     let timetables: Timetables
@@ -51,6 +59,13 @@ public struct ScheduleLedger: Sendable {
 // MARK: - Looking
 
 extension ScheduleLedger {
+    /// The names of the schedulers that have tasks, sorted.
+    ///
+    /// - Throws: `StorageError`.
+    public func schedulers() async throws -> [String] {
+        try await storage.schedulers().sorted()
+    }
+
     /// The tasks of a scheduler, by their names, without those that ``problems(of:)`` is about.
     ///
     /// - Throws: `StorageError`.

@@ -76,11 +76,7 @@ public final class TaskScheduler: Sendable {
         try TaskDefinition.validate(name, "the name of a scheduler")
         try TaskDefinition.validate(worker, "the name of a worker")
         try configuration.validate()
-        do throws(RedlockError) {
-            try redlock.validate(ttl: configuration.lockTTL)
-        } catch {
-            throw ScheduleError(.invalidArgument, "the locks of tasks cannot live for that time: \(error)")
-        }
+        try redlock.validate(lockTTL: configuration.lockTTL) { ScheduleError(.invalidArgument, $0) }
         self.redlock = redlock
         self.name = name
         self.worker = worker
@@ -88,7 +84,7 @@ public final class TaskScheduler: Sendable {
         storage = ledger.storage
         timetables = ledger.timetables
         view = LedgerView(worker: worker, lockTTL: configuration.lockTTL)
-        var logger = logger ?? Logger(label: "redlock.schedule", factory: { _ in SwiftLogNoOpLogHandler() })
+        var logger = logger ?? .silent
         logger[metadataKey: "scheduler"] = "\(name)"
         logger[metadataKey: "worker"] = "\(worker)"
         self.logger = logger

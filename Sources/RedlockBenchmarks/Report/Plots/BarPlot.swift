@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import HTMLMarkup
+
 /// Bars from left to right, each below its label, which leaves room for long labels on small screens.
 struct BarPlot {
     struct Bar {

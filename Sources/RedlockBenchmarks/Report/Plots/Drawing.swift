@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import HTMLMarkup
 
 /// The shapes that plots are drawn with, and what they know of their sizes, in units of the drawing.
 enum Drawing {

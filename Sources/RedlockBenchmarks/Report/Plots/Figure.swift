@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import HTMLMarkup
+
 /// A drawing with its title and what to know of it, for eyes and for screen readers.
 struct Figure {
     /// A word that is the figure's own in the page.

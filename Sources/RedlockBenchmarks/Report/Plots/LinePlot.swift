@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import HTMLMarkup
+
 /// Lines over two axes, each with its name at its end.
 struct LinePlot {
     struct Axis {

@@ -1,0 +1,218 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import MicroservicesCoordination
+import Redlock
+import ResourceAllocation
+import TaskScheduling
+
+/// What an operator can do on the page, and to what.
+struct Action: Sendable {
+    enum Kind: String, Sendable {
+        case release, pause, resume, retry, reserve, unreserve
+
+        var verb: String {
+            switch self {
+            case .release: "Release"
+            case .pause: "Pause"
+            case .resume: "Resume"
+            case .retry: "Retry"
+            case .reserve: "Reserve"
+            case .unreserve: "Unreserve"
+            }
+        }
+
+        var part: Part {
+            switch self {
+            case .release: .locks
+            case .pause, .resume: .schedules
+            case .retry: .sagas
+            case .reserve, .unreserve: .pools
+            }
+        }
+    }
+
+    let kind: Kind
+    /// The lock, task, saga or unit.
+    let name: String
+    /// The scheduler or the pool.
+    let group: String?
+    let store: String?
+    let slot: Int?
+
+    init(_ kind: Kind, _ name: String, of group: String? = nil, in store: String? = nil, slot: Int? = nil) {
+        (self.kind, self.name, self.group, self.store, self.slot) = (kind, name, group, store, slot)
+    }
+
+    init(_ fields: FormFields) throws(UsageError) {
+        guard let kind = fields["kind"].flatMap(Kind.init), let name = fields["name"],
+            fields["slot"].map({ Int($0) != nil }) ?? true
+        else { throw UsageError("this is no action of the page") }
+        self.init(kind, name, of: fields["group"], in: fields["store"], slot: fields["slot"].flatMap { Int($0) })
+    }
+
+    var fields: FormFields {
+        FormFields(["kind": kind.rawValue, "name": name, "group": group, "store": store, "slot": slot.map { "\($0)" }])
+    }
+
+    var title: String {
+        switch kind {
+        case .release: "Release the lock \(name)\(slot.map { ", slot \($0)," } ?? "") by force"
+        case .pause, .resume: "\(kind.verb) the task \(name) of \(group ?? "")"
+        case .retry: "Retry the saga \(name)"
+        case .reserve, .unreserve: "\(kind.verb) the unit \(name) of \(group ?? "")"
+        }
+    }
+}
+
+// MARK: Asking again
+
+extension Action {
+    /// What the operator must know before the action.
+    struct Question: Sendable {
+        let text: String
+        /// Tells one holder of a lock from the next; empty for the other actions.
+        var holding = ""
+    }
+
+    /// Looks at what the action is about, and changes nothing.
+    func question(in sources: Sources) async throws -> Question {
+        switch kind {
+        case .release:
+            let status = try await lock(in: sources)
+            guard !status.isFree else { throw Self.conflict("\"\(status.title)\" is not held any more") }
+            let warning = "Its process is not stopped: it finds out at its next renewal."
+            return Question(text: "\(ReleaseCommand.question(status)) \(warning)", holding: Self.holding(of: status))
+        case .pause:
+            _ = try await task(in: sources)
+            return Question(text: "No run starts until the task is resumed. A run that is under way goes on.")
+        case .resume:
+            let note = try await task(in: sources).pauseNote.map { "It was paused with the note \"\($0)\". " } ?? ""
+            return Question(text: note + "It runs again from its next time on; the times of the pause are left out.")
+        case .retry:
+            let saga = SagaText(saga: try await sagaLog(in: sources).status(of: found(SagaID(name))))
+            return Question(text: "It is \(saga.saga.state) at \(saga.summary). Its stuck steps are called again.")
+        case .reserve:
+            return Question(
+                text:
+                    "\(try await unit(in: sources).line). Only claims with your name get it; a job that has it goes on."
+            )
+        case .unreserve:
+            return Question(text: "\(try await unit(in: sources).line). Any claim can get it afterwards.")
+        }
+    }
+
+    private static func holding(of status: LockStatus) -> String {
+        let holders = ([status.holder].compactMap(\.self) + status.sharers).map {
+            "\($0.name) \($0.since?.milliseconds ?? 0)"
+        }
+        return (holders.sorted() + [status.holderFencingToken?.description ?? "no token"]).joined(separator: ", ")
+    }
+}
+
+// MARK: Doing it
+
+extension Action {
+    /// What the operator has answered.
+    struct Consent: Sendable {
+        let person: String
+        let reason: String
+        /// ``Question/holding``.
+        let holding: String
+        /// For how long a unit is reserved.
+        let duration: Duration
+
+        init(_ fields: FormFields) throws {
+            func text(_ name: String, _ what: String) throws -> String {
+                let text = Reporter.inOneLine(fields[name] ?? "").withoutBlankEnds
+                guard (1...80).contains(text.utf8.count) else { throw UsageError("\(what) has 1 to 80 bytes") }
+                return text
+            }
+            (person, reason) = (try text("person", "your name"), try text("reason", "the reason"))
+            holding = fields["holding"] ?? ""
+            duration = try DurationArgument.parse(fields["duration"] ?? "1h")
+        }
+    }
+
+    /// Does it, and tells how things are afterwards.
+    func perform(with consent: Consent, in sources: Sources) async throws -> String {
+        let note = "\(consent.person): \(consent.reason)"
+        switch kind {
+        case .release:
+            let status = try await lock(in: sources)
+            guard Self.holding(of: status) == consent.holding else {
+                throw Self.conflict(
+                    "nothing was released: \"\(status.title)\" has changed its holder since the question"
+                )
+            }
+            guard try await sources.client.releaseByForce(status) else {
+                throw Self.conflict("\"\(status.title)\" was not held by a quorum any more")
+            }
+            return "\"\(status.title)\" is released"
+        case .pause, .resume:
+            let (ledger, scheduler) = (try await ledger(in: sources), group ?? "")
+            try await kind == .pause
+                ? ledger.pause(name, in: scheduler, note: note) : ledger.resume(name, in: scheduler)
+            return try await task(in: sources).pausedSince == nil ? "\(name) is not paused" : "\(name) is paused"
+        case .retry:
+            let saga = try await sagaLog(in: sources).retry(
+                found(SagaID(name)),
+                by: consent.person,
+                note: consent.reason
+            )
+            return SagaText(saga: saga).line(after: "retried")
+        case .reserve:
+            let end = Date() + consent.duration / .seconds(1)
+            try await pool(in: sources).reserve(name, for: consent.person, until: end, note: consent.reason)
+            return try await unit(in: sources).line
+        case .unreserve:
+            try await pool(in: sources).unreserve(name)
+            return try await unit(in: sources).line
+        }
+    }
+}
+
+// MARK: What it is about
+
+extension Action {
+    private static func conflict(_ text: String) -> CommandFailure {
+        CommandFailure(exitCode: ExitStatus.conflict, text)
+    }
+
+    private func found<Value>(_ value: Value?) throws -> Value {
+        guard let value else { throw Self.conflict("there is no \(name) in \(store ?? "the stores")") }
+        return value
+    }
+
+    private func watched(in sources: Sources) throws -> WatchedStore {
+        try found(sources.stores.first { $0.name == store })
+    }
+
+    private func lock(in sources: Sources) async throws -> LockStatus {
+        if let slot {
+            try await sources.client.inspect(name, slot: slot)
+        } else {
+            try await sources.client.inspect(name)
+        }
+    }
+
+    private func ledger(in sources: Sources) async throws -> ScheduleLedger {
+        try found(await watched(in: sources).ledger())
+    }
+
+    private func task(in sources: Sources) async throws -> TaskStatus {
+        try found(await ledger(in: sources).status(of: group ?? "").first { $0.name == name })
+    }
+
+    private func sagaLog(in sources: Sources) async throws -> SagaLog {
+        try found(await watched(in: sources).sagaLog())
+    }
+
+    private func pool(in sources: Sources) async throws -> ResourcePool {
+        try found(await watched(in: sources).pools(sources.client).first { $0.name == group })
+    }
+
+    private func unit(in sources: Sources) async throws -> PoolUnitText {
+        PoolUnitText(unit: try found(await pool(in: sources).units().first { $0.definition.name == name }))
+    }
+}

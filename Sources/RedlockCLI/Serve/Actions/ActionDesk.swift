@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import HTMLMarkup
+import Synchronization
+
+/// The secret that allows actions.
+struct ActionToken: Sendable {
+    /// Too long to be guessed over a network.
+    static let leastLength = 16
+
+    private let bytes: [UInt8]
+
+    /// Nil for a text that is too short.
+    init?(_ text: String) {
+        guard text.count >= Self.leastLength else { return nil }
+        bytes = Array(text.utf8)
+    }
+
+    /// Takes the same time however many of the first bytes are right.
+    func matches(_ text: String) -> Bool {
+        let given = Array(text.utf8)
+        return zip(bytes, given).reduce(0) { $0 | ($1.0 ^ $1.1) } == 0 && given.count == bytes.count
+    }
+}
+
+/// Asks an operator again, checks the token, records the action, and does it.
+///
+/// The token is part of each form, and no cookie is set: so another site cannot act through the browser of an operator.
+struct ActionDesk: Sendable {
+    /// A page, and its status of HTTP.
+    struct Answer {
+        let status: Int
+        let page: String
+    }
+
+    let overview: Overview
+    let token: ActionToken
+
+    /// Lines of two actions must not mix.
+    private static let output = Mutex(())
+
+    func ask(_ fields: FormFields) async -> Answer {
+        do {
+            let action = try Action(fields)
+            return Answer(status: 200, page: Self.form(action, try await action.question(in: overview.sources)))
+        } catch {
+            return Self.refusal(error)
+        }
+    }
+
+    /// - Parameter peer: the address that the request came from.
+    func act(_ fields: FormFields, from peer: String) async -> Answer {
+        do {
+            let (action, consent) = (try Action(fields), try Action.Consent(fields))
+            func record(_ event: String, _ detail: String? = nil) throws {
+                try Self.record(event, of: action, consent, from: peer, detail: detail)
+            }
+            guard token.matches(fields["token"] ?? "") else {
+                try record("actionRefused", "wrong token")
+                return Self.outcome(403, "Nothing was done", .bad, "The token is wrong. Go back, and try again.")
+            }
+            // An action that cannot be recorded does not begin.
+            try record("actionBegun")
+            // In a task of its own: an operator who closes the browser does not cancel it half-way.
+            let result = await Task { try await action.perform(with: consent, in: overview.sources) }.result
+            let (event, detail) =
+                switch result {
+                case .success(let state): ("actionDone", state)
+                case .failure(let error): ("actionFailed", CommandFailure.text(of: error))
+                }
+            let text = "\(consent.person): \(action.title), because \"\(consent.reason)\": \(detail)"
+            overview.note(Journal.Entry(time: Date(), kind: .action, text: text))
+            try record(event, detail)
+            await overview.read(action.kind.part)
+            return Self.outcome(200, "Done", .good, try result.get() + ".", back: action.kind.part)
+        } catch {
+            return Self.refusal(error)
+        }
+    }
+
+    private static func record(
+        _ event: String,
+        of action: Action,
+        _ consent: Action.Consent,
+        from peer: String,
+        detail: String?
+    ) throws(CommandFailure) {
+        let line = JSONLine.object(
+            [("event", .string(event)), ("timeMilliseconds", .time(Date()))]
+                + action.fields.pairs.map { ($0.name, .string($0.value)) } + [
+                    ("person", .string(consent.person)), ("reason", .string(consent.reason)), ("peer", .string(peer)),
+                    ("detail", .optional(detail)),
+                ]
+        )
+        guard output.withLock({ _ in StandardOutput.write(line.text) }) else {
+            throw CommandFailure(exitCode: ExitStatus.systemError, "the action cannot be recorded on standard output")
+        }
+    }
+
+    // MARK: Pages
+
+    private static func form(_ action: Action, _ question: Action.Question) -> String {
+        let hidden = (action.fields.pairs + [("holding", question.holding)]).map {
+            Markup.html("<input type=\"hidden\" name=\"\($0.0)\" value=\"\($0.1)\">")
+        }
+        let duration = Markup.html(
+            "<label>For how long, such as 30m, 4h or 2d<input name=\"duration\" value=\"1h\" required></label>"
+        )
+        return Page.document(
+            title: "\(action.title)?",
+            .html(
+                """
+                <main><section class="question"><h1>\(action.title)?</h1><p>\(Markup.prose(question.text))</p>
+                <form method="post" action="action">\(hidden)\(action.kind == .reserve ? duration : nil)
+                <label>Your name<input name="person" maxlength="80" autocomplete="username" required></label>
+                <label>Reason<input name="reason" maxlength="80" required></label>
+                <label>Token, from REDLOCK_ACTION_TOKEN<input name="token" type="password" autocomplete="current-password" \
+                required></label>
+                <button>\(action.kind.verb)</button><a href="./#\(action.kind.part.rawValue)">Cancel</a></form></section></main>
+                """
+            )
+        )
+    }
+
+    private static func refusal(_ error: any Error) -> Answer {
+        let status =
+            switch CommandFailure(error).exitCode {
+            case ExitStatus.usage: 400
+            case ExitStatus.conflict: 409
+            default: 503
+            }
+        // Where a store does not answer, it may have taken the action all the same.
+        return outcome(
+            status,
+            status == 503 ? "Not confirmed" : "Nothing was done",
+            .bad,
+            CommandFailure.text(of: error)
+        )
+    }
+
+    private static func outcome(_ status: Int, _ title: String, _ tone: Tone, _ text: String, back: Part? = nil)
+        -> Answer
+    {
+        let body = Markup.html(
+            """
+            <main><section class="question"><h1>\(Markup.state(title, tone))</h1><p>\(Markup.prose(text))</p>
+            <p><a href="./#\(back?.rawValue ?? "")">Back to the page</a></p></section></main>
+            """
+        )
+        return Answer(status: status, page: Page.document(title: title, body))
+    }
+}

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import Synchronization
+
+/// The latest reading of each part, and what has happened since the start.
+///
+/// Visitors get what was read last: however many there are, servers and stores have the same load.
+final class Overview: Sendable {
+    /// Everything at one moment.
+    struct Snapshot: Sendable {
+        /// A part is missing until it was read for the first time.
+        var readings: [Part: Reading] = [:]
+        var journal = Journal()
+
+        /// The failures first.
+        var troubles: [(part: Part, trouble: Trouble)] {
+            let all = Part.allCases.flatMap { part in (readings[part]?.troubles ?? []).map { (part, $0) } }
+            return all.filter { $0.1.severity == .failure } + all.filter { $0.1.severity == .warning }
+        }
+    }
+
+    let sources: Sources
+    let interval: Duration
+    private let state = Mutex(Snapshot())
+
+    /// A part rests for so many times as long as it took to read: it keeps a server busy for a tenth of the time at most.
+    private static let restFactor = 9
+
+    init(of sources: Sources, every interval: Duration) {
+        self.sources = sources
+        self.interval = interval
+    }
+
+    var snapshot: Snapshot { state.withLock { $0 } }
+
+    /// Reads all parts again and again, each at its own pace, until the task is cancelled.
+    func follow() async {
+        await withDiscardingTaskGroup { group in
+            for part in Part.allCases {
+                group.addTask {
+                    while !Task.isCancelled {
+                        let began = ContinuousClock.now
+                        let hasFailed = await !self.read(part).failures.isEmpty
+                        // A server that does not answer has had no work, and its return is to show soon.
+                        let rest = hasFailed ? .zero : (ContinuousClock.now - began) * Self.restFactor
+                        try? await Task.sleep(for: max(self.interval, min(rest, .seconds(300))))
+                    }
+                }
+            }
+        }
+    }
+
+    /// Reads a part now.
+    @discardableResult
+    func read(_ part: Part) async -> Reading {
+        let reading = await sources.read(part, after: snapshot.readings[part])
+        state.withLock { state in
+            let former = state.readings[part]
+            // An action has its part read out of turn, which may overtake a slow reading.
+            guard former.map({ $0.number < reading.number }) ?? true else { return }
+            state.journal.note(reading)
+            state.readings[part] = reading
+        }
+        return reading
+    }
+
+    func note(_ entry: Journal.Entry) {
+        state.withLock { $0.journal.add(entry) }
+    }
+}

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import HTMLMarkup
+import Redlock
+
+/// How something is; the style sheet gives each a colour and a sign.
+enum Tone: String, Sendable {
+    case good, busy, doubtful, bad, neutral
+
+    init(_ colour: TextStyle.Colour?) {
+        switch colour {
+        case .green: self = .good
+        case .yellow: self = .doubtful
+        case .red: self = .bad
+        case nil: self = .neutral
+        }
+    }
+
+    init(_ severity: Trouble.Severity) {
+        self = severity == .failure ? .bad : .doubtful
+    }
+}
+
+/// What the panels are made of.
+extension Markup {
+    static func name(_ text: String) -> Markup { .html("<code>\(text)</code>") }
+
+    /// A number or a time, which stays in one line.
+    static func brief(_ text: String?) -> Markup {
+        guard let text, !text.isEmpty else { return "" }
+        return .html("<span class=\"brief\">\(text)</span>")
+    }
+
+    static func state(_ text: String, _ tone: Tone) -> Markup {
+        .html("<span class=\"state \(tone.rawValue)\">\(text)</span>")
+    }
+
+    static func verdict(_ verdict: Diagnosis.Verdict) -> Markup { .state(verdict.rawValue, Tone(verdict.colour)) }
+
+    /// A message, with the commands in it set as code.
+    static func prose(_ text: String) -> Markup {
+        let pieces = text.split(separator: "`", omittingEmptySubsequences: false).map(String.init)
+        guard pieces.count % 2 == 1 else { return Markup(text) }
+        return .html("\(pieces.enumerated().map { $0 % 2 == 1 ? Markup.name($1) : Markup($1) })")
+    }
+
+    static func note(_ text: String) -> Markup { .html("<p class=\"note\">\(Markup.prose(text))</p>") }
+
+    static func folded(_ summary: String, _ content: Markup) -> Markup {
+        .html("<details><summary>\(summary)</summary>\(content)</details>")
+    }
+
+    /// One thing on a board.
+    static func card(_ title: String, tone: Tone, state: String, lines: [String?], action: Markup = "") -> Markup {
+        let lines = lines.compactMap(\.self).map { Markup.html("<small>\(Markup.prose($0))</small>") }
+        return .html("<li class=\"\(tone.rawValue)\"><b>\(title)</b>\(Markup.state(state, tone))\(lines)\(action)</li>")
+    }
+
+    /// A table whose first column names the rows; nothing without rows, and no column without a text.
+    ///
+    /// - Parameter label: what a screen reader calls it.
+    static func table<Row>(_ label: String, _ titles: [String], _ rows: [Row], cells: (Row) -> [Markup]) -> Markup {
+        guard !rows.isEmpty else { return "" }
+        let rows = rows.map(cells)
+        let columns = titles.indices.dropFirst().filter { column in rows.contains { $0[column] != "" } }
+        let head = ([0] + columns).map { Markup.html("<th scope=\"col\">\(titles[$0])</th>") }
+        let body = rows.map { row in
+            // On a narrow screen each cell stands behind its title.
+            let cells = columns.map { Markup.html("<td data-title=\"\(titles[$0])\">\(row[$0])</td>") }
+            return Markup.html("<tr><th scope=\"row\">\(row[0])</th>\(cells)</tr>")
+        }
+        return .html("<table aria-label=\"\(label)\"><thead><tr>\(head)</tr></thead><tbody>\(body)</tbody></table>")
+    }
+}

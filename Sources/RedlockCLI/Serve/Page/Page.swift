@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import HTMLMarkup
+
+/// The page, as one visitor sees it.
+struct Page {
+    let snapshot: Overview.Snapshot
+    let viewer: Viewer
+
+    /// A whole document around its body.
+    static func document(title: String, head: Markup = "", _ body: Markup) -> String {
+        Markup.html(
+            """
+            <!DOCTYPE html>
+            <html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">
+            <meta name="color-scheme" content="light dark"><title>\(title)</title><link rel="icon" href="data:,">
+            <link rel="stylesheet" href="page.css">\(head)</head>
+            <body>\(body)</body></html>
+
+            """
+        ).text
+    }
+
+    var text: String {
+        let head = Markup.html(
+            "<script src=\"page.js\" defer></script><noscript><meta http-equiv=\"refresh\" content=\"30\"></noscript>"
+        )
+        let body = Markup.html(
+            """
+            <header><h1>redlock</h1><p role="status">\(status)</p>
+            <form role="search" action="."><input type="search" name="search" value="\(viewer.search)" aria-label="Search" \
+            placeholder="Lock, holder, task, unit, saga, article"><button>Search</button></form>
+            <button id="follow" type="button" hidden>Stop following</button></header>
+            <p id="offline" class="bad" role="alert" hidden>No connection to <code>redlock serve</code>: what you see is old.</p>
+            <main>\(Piece.all.map(markup(of:)))</main>
+            <footer>\(viewer.mayAct ? "Actions are allowed" : "Read only") · times are \(ClockText.zone(at: Date())) · \
+            <a href="json">JSON</a> · <a href="metrics">metrics</a></footer>
+            """
+        )
+        return Self.document(title: title, head: head, body)
+    }
+
+    /// What follows by itself: each is one element, known by its `id`.
+    enum Piece: Hashable {
+        case tiles
+        case troubles
+        case part(Part)
+        case journal
+
+        static let all: [Piece] = [.tiles, .troubles, .journal] + Part.allCases.map(part)
+    }
+
+    func markup(of piece: Piece) -> Markup {
+        switch piece {
+        case .tiles: .html("<nav id=\"tiles\" aria-label=\"Parts\"><ul>\(Part.allCases.map(tile))</ul></nav>")
+        case .troubles: troubles
+        case .part(let part): section(part)
+        case .journal: journal
+        }
+    }
+
+    // MARK: At a glance
+
+    private var verdict: (text: String, tone: Tone) {
+        let troubles = snapshot.troubles.map(\.trouble)
+        guard let worst = troubles.first else {
+            return snapshot.readings.count == Part.allCases.count ? ("All is well", .good) : ("Reading", .neutral)
+        }
+        let failures = troubles.count { $0.severity == .failure }
+        let counts = [(failures, "failure"), (troubles.count - failures, "warning")].filter { $0.0 > 0 }
+        return (counts.map { $0.counting($1) }.joined(separator: ", "), Tone(worst.severity))
+    }
+
+    var title: String { "\(verdict.text) · redlock" }
+
+    var status: Markup { .html("<span id=\"status\" class=\"state \(verdict.tone.rawValue)\">\(verdict.text)</span>") }
+
+    private func tile(_ part: Part) -> Markup {
+        let reading = snapshot.readings[part]
+        let severities = Set(reading?.troubles.map(\.severity) ?? [])
+        let worst = [Trouble.Severity.failure, .warning].first(where: severities.contains)
+        let tone = worst.map(Tone.init) ?? (reading?.items.isEmpty == false ? .good : .neutral)
+        return .html(
+            """
+            <li><a class="\(tone.rawValue)" href="#\(part.rawValue)"><b class="state \(tone.rawValue)">\(part.title)</b> \
+            <span>\(reading?.headline ?? "being read")</span><span class="unseen">\(worst.map { ", \($0.rawValue)" } ?? "")</span></a></li>
+            """
+        )
+    }
+
+    private var troubles: Markup {
+        let lines = snapshot.troubles.map { part, trouble in
+            Markup.html(
+                """
+                <li>\(Markup.state(trouble.severity.rawValue, Tone(trouble.severity)))<span>\(Markup.prose(trouble.text)) \
+                <a href="#\(part.rawValue)">\(part.title)</a></span></li>
+                """
+            )
+        }
+        return list("troubles", "Needs attention", lines, shown: 10)
+    }
+
+    private var journal: Markup {
+        let now = Date()
+        let lines = snapshot.journal.entries.map { entry in
+            let state: Markup =
+                switch entry.kind {
+                case .began(let severity): .state("began", Tone(severity))
+                case .ended: .state("is over", .good)
+                case .roleTaken: .state("began", .neutral)
+                case .roleLeft: .state("is over", .neutral)
+                case .action: .state("action", .busy)
+                }
+            let time = Markup.brief(ClockText.text(of: entry.time, seenAt: now))
+            return Markup.html("<li>\(time)\(state)<span>\(Markup.prose(entry.text))</span></li>")
+        }
+        return list("journal", "What happened", lines, shown: 6)
+    }
+
+    private func list(_ id: String, _ title: String, _ lines: [Markup], shown: Int) -> Markup {
+        guard !lines.isEmpty else { return .html("<section id=\"\(id)\" hidden></section>") }
+        let rest = Array(lines.dropFirst(shown).prefix(Journal.capacity))
+        let more: Markup? =
+            rest.isEmpty ? nil : .folded("\(rest.count) more", .html("<ul class=\"lines\">\(rest)</ul>"))
+        return .html(
+            """
+            <section id="\(id)" aria-labelledby="\(id)-title"><h2 id="\(id)-title">\(title)</h2>\
+            <ul class="lines">\(Array(lines.prefix(shown)))</ul>\(more)</section>
+            """
+        )
+    }
+
+    // MARK: Parts
+
+    private func section(_ part: Part) -> Markup {
+        let (id, reading) = (part.rawValue, snapshot.readings[part])
+        let time = reading.map { "read at \(ClockText.text(of: $0.time, seenAt: Date())) · " } ?? ""
+        return .html(
+            """
+            <section id="\(id)" aria-labelledby="\(id)-title"><div class="heading"><h2 id="\(id)-title">\(part.title)</h2>\
+            <small>\(time)<a href="json/\(id)" aria-label="\(part.title) as JSON">JSON</a></small></div>\
+            \(reading.map(content) ?? .note("Being read."))</section>
+            """
+        )
+    }
+
+    private func content(of reading: Reading) -> Markup {
+        guard !reading.items.isEmpty || !reading.failures.isEmpty else { return .note(reading.part.absence) }
+        let failures = reading.failures.map { store, reason in
+            Markup.html(
+                "<p>\(Markup.state((store.map { "\($0) " } ?? "") + "cannot be read", .bad)) \(Markup.prose(reason))</p>"
+            )
+        }
+        // Elections are searched for by their names; the other panels search in their own rows.
+        let selection: (shown: [Reading.Item], remark: Markup?) =
+            reading.part == .elections
+            ? viewer.select(reading.items, reading.part.nounOfPanel) { [$0.panel.name, $0.panel.headline] }
+            : (reading.items, nil)
+        let panels = selection.shown.map { item in
+            let place = item.store.map { Markup.html("<small>\($0)</small>") }
+            let heading: Markup? =
+                item.panel.name == nil && place == nil ? nil : .html("<h3>\(item.panel.name ?? "") \(place)</h3>")
+            return Markup.html("\(heading)\(item.panel.markup(for: viewer))")
+        }
+        return .html("\(failures)\(panels)\(selection.remark)")
+    }
+}
+
+/// What a visitor's page lacks, as server-sent events; see https://html.spec.whatwg.org/multipage/server-sent-events.html.
+struct PageUpdates {
+    let viewer: Viewer
+    /// The number of the reading that the visitor has of each part.
+    private var sent: [Part: Int] = [:]
+    private var sentMarkup: [Page.Piece: Markup] = [:]
+
+    init(for viewer: Viewer) {
+        self.viewer = viewer
+    }
+
+    /// The next event; without news it has the status alone, which tells that the server is there.
+    mutating func event(for snapshot: Overview.Snapshot) -> String {
+        let (page, numbers) = (Page(snapshot: snapshot, viewer: viewer), snapshot.readings.mapValues(\.number))
+        var pieces = [page.status]
+        for piece in Page.Piece.all {
+            if case .part(let part) = piece, sentMarkup[piece] != nil, sent[part] == numbers[part] { continue }
+            let markup = page.markup(of: piece)
+            if sentMarkup.updateValue(markup, forKey: piece) != markup { pieces.append(markup) }
+        }
+        sent = numbers
+        let data = JSONLine.object([
+            ("title", .string(page.title)), ("pieces", .array(pieces.map { .string($0.text) })),
+        ])
+        return "data: \(data.text)\n\n"
+    }
+}

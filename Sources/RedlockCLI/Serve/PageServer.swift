@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#if Hummingbird
+
+    import HTTPTypes
+    import Hummingbird
+    import HummingbirdCore
+    import HummingbirdTLS
+    import Logging
+    import NIOCore
+    import NIOSSL
+    import Redlock
+
+    /// The paths of `redlock serve`.
+    struct PageServer: Sendable {
+        let overview: Overview
+        let site: SiteOptions
+        /// Nil if the page only reads.
+        let token: ActionToken?
+
+        fileprivate struct Context: RequestContext {
+            var coreContext: CoreRequestContextStorage
+            let peer: String
+
+            init(source: ApplicationRequestContextSource) {
+                coreContext = CoreRequestContextStorage(source: source)
+                peer = source.channel.remoteAddress?.ipAddress ?? "unknown"
+            }
+        }
+
+        /// Serves until the task is cancelled.
+        ///
+        /// - Parameter listening: is told the address of the page.
+        func run(listening: @escaping @Sendable (String) -> Void) async throws {
+            let host = site.bind.contains(":") ? "[\(site.bind)]" : site.bind
+            let scheme = site.certificateFile == nil ? "http" : "https"
+            let application = Application(
+                router: router,
+                server: try server,
+                configuration: ApplicationConfiguration(address: .hostname(site.bind, port: site.port)),
+                onServerRunning: { listening("\(scheme)://\(host):\($0.localAddress?.port ?? site.port)/") },
+                logger: .silent
+            )
+            do {
+                try await application.run()
+            } catch {
+                let reason = (error as? IOError).map { SystemError.text(of: $0.errnoCode) } ?? "no such address"
+                throw CommandFailure(
+                    exitCode: ExitStatus.systemError,
+                    "cannot listen on \(host):\(site.port): \(reason); see --bind and --port"
+                )
+            }
+        }
+
+        private var server: HTTPServerBuilder {
+            get throws {
+                // Connections that ask for nothing are not kept for ever.
+                let plain = HTTPServerBuilder.http1(configuration: .init(idleTimeout: .seconds(60)))
+                guard let certificate = site.certificateFile, let key = site.keyFile else { return plain }
+                do {
+                    let configuration = TLSConfiguration.makeServerConfiguration(
+                        certificateChain: try NIOSSLCertificate.fromPEMFile(certificate).map { .certificate($0) },
+                        privateKey: .privateKey(try NIOSSLPrivateKey(file: key, format: .pem))
+                    )
+                    _ = try NIOSSLContext(configuration: configuration)
+                    return try .tls(plain, tlsConfiguration: configuration)
+                } catch {
+                    throw UsageError(
+                        "\(certificate) and \(key) are not a certificate and its key in PEM, or cannot be read"
+                    )
+                }
+            }
+        }
+
+        private var router: Router<Context> {
+            let router = Router(context: Context.self, options: .autoGenerateHeadEndpoints)
+            router.add(middleware: Protection(site: site))
+            router.get("/") { request, _ in
+                Response(Page(snapshot: overview.snapshot, viewer: viewer(of: request)).text, type: "text/html")
+            }
+            router.get("page.css") { _, _ in Response(Page.style, type: "text/css") }
+            router.get("page.js") { _, _ in Response(Page.script, type: "text/javascript") }
+            router.get("events") { request, _ in events(for: viewer(of: request)) }
+            router.get("metrics") { _, _ in Response(overview.snapshot.metrics, type: "text/plain; version=0.0.4") }
+            router.get("json") { _, _ in Response(overview.snapshot.json) }
+            router.get("json/:part") { _, context in json(ofPart: context.parameters.get("part") ?? "") }
+            router.get("action") { request, _ in
+                await atDesk { await $0.ask(FormFields(query: request.uri.query ?? "")) }
+            }
+            router.post("action") { request, context in
+                let form = String(buffer: try await request.body.collect(upTo: 64 * 1_024))
+                return await atDesk { await $0.act(FormFields(query: form), from: context.peer) }
+            }
+            return router
+        }
+
+        private func viewer(of request: Request) -> Viewer {
+            let search = FormFields(query: request.uri.query ?? "")["search"] ?? ""
+            return Viewer(search: search.prefix(200).withoutBlankEnds, mayAct: token != nil)
+        }
+
+        private func json(ofPart name: String) -> Response {
+            guard let part = Part(rawValue: name) else {
+                return Response(
+                    refusal: "the parts are \(Part.allCases.map(\.rawValue).joined(separator: ", "))",
+                    .notFound
+                )
+            }
+            return overview.snapshot.readings[part].map { Response($0.json) }
+                ?? Response(refusal: "it is being read for the first time; ask again", .serviceUnavailable)
+        }
+
+        private func atDesk(_ body: (ActionDesk) async -> ActionDesk.Answer) async -> Response {
+            guard let token else { return Response(refusal: "this page only reads; see --allow-actions", .forbidden) }
+            let answer = await body(ActionDesk(overview: overview, token: token))
+            return Response(answer.page, type: "text/html", status: .init(code: answer.status))
+        }
+
+        /// Ends when the visitor has left, as the next event cannot be written then.
+        private func events(for viewer: Viewer) -> Response {
+            let body = ResponseBody { writer in
+                var updates = PageUpdates(for: viewer)
+                while true {
+                    try await writer.write(ByteBuffer(string: updates.event(for: overview.snapshot)))
+                    try await Task.sleep(for: min(overview.interval, .seconds(1)))
+                }
+            }
+            var headers: HTTPFields = [.contentType: "text/event-stream"]
+            // Else nginx holds events back.
+            if let name = HTTPField.Name("X-Accel-Buffering") { headers[name] = "no" }
+            return Response(status: .ok, headers: headers, body: body)
+        }
+    }
+
+    /// Keeps other sites from reading the page, from framing it, and from running code in it.
+    private struct Protection: RouterMiddleware {
+        let site: SiteOptions
+
+        func handle(
+            _ request: Request,
+            context: PageServer.Context,
+            next: (Request, PageServer.Context) async throws -> Response
+        ) async throws -> Response {
+            guard site.accepts(host: request.head.authority ?? "") else {
+                return Response(refusal: "the page is not served under this name; see --host-name", .misdirectedRequest)
+            }
+            var response = try await next(request, context)
+            response.headers[.contentSecurityPolicy] =
+                "default-src 'self'; img-src data:; base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
+            response.headers[.xContentTypeOptions] = "nosniff"
+            response.headers[.cacheControl] = "no-store"
+            return response
+        }
+    }
+
+    extension Response {
+        fileprivate init(_ text: String, type: String, status: HTTPResponse.Status = .ok) {
+            self.init(
+                status: status,
+                headers: [.contentType: "\(type); charset=utf-8"],
+                body: ResponseBody(byteBuffer: ByteBuffer(string: text))
+            )
+        }
+
+        fileprivate init(_ json: JSONLine) {
+            self.init(json.text + "\n", type: "application/json")
+        }
+
+        fileprivate init(refusal: String, _ status: HTTPResponse.Status) {
+            self.init(refusal + "\n", type: "text/plain", status: status)
+        }
+    }
+
+#endif

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import HTMLMarkup
+import LeaderElection
+import Redlock
+
+/// One election: its leader, its candidates and its last terms.
+struct ElectionPanel: Panel {
+    private let election: ElectionText
+    /// When it had a candidate for the last time.
+    private let lastSeen: Date
+
+    /// For how long an election without candidates is shown, in seconds: the nodes keep no list of elections.
+    private static let memory: TimeInterval = 3_600
+    private static let termsShown = 8
+
+    static func all(on client: RedlockClient, after former: Reading?) async throws -> [ElectionPanel] {
+        let (candidates, now) = (try await LeaderElector.candidates(on: client), Date())
+        var lastSeen = candidates.mapValues { _ in now }
+        for case let panel as ElectionPanel in former?.items.map(\.panel) ?? [] {
+            guard now.timeIntervalSince(panel.lastSeen) < memory else { continue }
+            lastSeen[panel.election.name] = lastSeen[panel.election.name] ?? panel.lastSeen
+        }
+        var panels: [ElectionPanel] = []
+        for (name, time) in lastSeen.sorted(by: { $0.key < $1.key }) {
+            let observer = try LeaderElector(client, name: name, identity: "observer")
+            let election = ElectionText(
+                name: name,
+                leader: try await observer.currentLeader(),
+                candidates: candidates[name] ?? [],
+                terms: try await observer.history()
+            )
+            panels.append(ElectionPanel(election: election, lastSeen: time))
+        }
+        return panels
+    }
+
+    var name: String? { election.name }
+
+    var headline: String { election.leader.map { "\($0.candidate.identity) leads" } ?? "vacant" }
+
+    var troubles: [Trouble] {
+        guard election.leader == nil else { return [] }
+        let reason = election.candidates.isEmpty ? "no candidate is left" : "its candidates do not get the lock"
+        return [
+            Trouble(
+                severity: .warning,
+                subject: "vacant",
+                text: "The election \"\(election.name)\" has no leader: \(reason)"
+            )
+        ]
+    }
+
+    var roles: Set<String> {
+        let leader = election.leader.map { ["\($0.candidate.identity) leads \"\(election.name)\""] } ?? []
+        return Set(leader + election.candidates.map { "\($0.candidate.identity) campaigns for \"\(election.name)\"" })
+    }
+
+    var json: JSONLine { election.json }
+
+    var gauges: [Gauge] {
+        [
+            Gauge(
+                "election_has_leader",
+                "Whether a candidate leads.",
+                ["election": election.name],
+                election.leader != nil
+            ),
+            Gauge(
+                "election_candidates",
+                "How many candidates campaign.",
+                ["election": election.name],
+                election.candidates.count
+            ),
+        ]
+    }
+
+    func markup(for viewer: Viewer) -> Markup {
+        let leader = election.leader?.candidate.identity
+        let others = election.candidates.map(\.candidate.identity).filter { $0 != leader }
+        let successors =
+            others.isEmpty ? "No other candidate campaigns." : "Next in line: \(others.joined(separator: ", "))."
+        let terms = Array(election.terms.suffix(Self.termsShown).reversed())
+        let table = Markup.table("Terms", ["Term", "Leader", "From", "To", "Ended"], terms) { term in
+            let row = GrantRow(term, isCurrent: term.number == election.leader?.term)
+            return [
+                .name("\(row.number)"), Markup(row.holder + (row.host.map { " on \($0)" } ?? "")),
+                .brief(GrantRow.text(of: row.began, seenAt: election.time)),
+                .brief(GrantRow.text(of: row.ended, seenAt: election.time)), Markup(row.ending),
+            ]
+        }
+        return .html("<p>\(Markup.state(headline, leader == nil ? .doubtful : .good)) · \(successors)</p>\(table)")
+    }
+}

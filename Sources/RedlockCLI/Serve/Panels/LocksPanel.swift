@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import HTMLMarkup
+import Redlock
+
+/// The locks that are held.
+struct LocksPanel: Panel {
+    /// What is wrong first, then the locks with the most waiters, then those that are held longest.
+    private let locks: [LockStatus]
+    private let time = Date()
+    private let waiterCount: Int
+    let troubles: [Trouble]
+
+    init(_ locks: [LockStatus]) {
+        func rank(_ lock: LockStatus) -> (Int, Int, Duration) {
+            (lock.isHeld ? 1 : 0, -(lock.waitingClients ?? 0), lock.firstHolder?.since ?? .zero)
+        }
+        self.locks = locks.map { (rank($0), $0) }.sorted { $0.0 < $1.0 }.map(\.1)
+        waiterCount = locks.reduce(0) { $0 + ($1.waitingClients ?? 0) }
+        troubles =
+            Self.trouble(locks.filter(\.isNotALock), "other data lies in place of", "release by force deletes it")
+            + Self.trouble(locks.filter { !$0.isQuorumReachable }, "too few nodes tell of", "see the servers")
+    }
+
+    private static func trouble(_ locks: [LockStatus], _ problem: String, _ remedy: String) -> [Trouble] {
+        guard let first = locks.first else { return [] }
+        let names = "\"\(first.title)\"" + (locks.count > 1 ? " and \((locks.count - 1).grouped) more" : "")
+        return [Trouble(severity: .warning, subject: problem, text: "Locks: \(problem) \(names); \(remedy)")]
+    }
+
+    private var heldCount: Int { locks.count(where: \.isHeld) }
+
+    var headline: String { "\(heldCount.grouped) held, \(waiterCount.grouped) waiting" }
+
+    var json: JSONLine { ListText(locks, time: time).json }
+
+    var gauges: [Gauge] {
+        let oldest = locks.compactMap { $0.firstHolder?.since }.min()
+        let age = oldest.map { max(0, time.timeIntervalSince(Date(since1970: $0))) } ?? 0
+        return [
+            Gauge("locks_held", "How many locks and slots are held.", [:], heldCount),
+            Gauge("locks_waiting_clients", "How many clients wait for them.", [:], waiterCount),
+            Gauge("locks_oldest_age_seconds", "For how long the oldest is held, by the clock of its holder.", [:], age),
+        ]
+    }
+
+    func markup(for viewer: Viewer) -> Markup {
+        guard !locks.isEmpty else { return .note("No lock is held.") }
+        let selection = viewer.select(locks, "lock") {
+            [$0.title, $0.firstHolder?.label, $0.firstHolder?.host, $0.firstHolder?.note]
+        }
+        let titles = ["Lock", "Holder", "Held for", "Waiters", "Left unless renewed", "Note", "Action"]
+        let table = Markup.table("Locks", titles, selection.shown) { lock in
+            let holder = lock.firstHolder
+            let age = holder?.since.map { Duration(from: Date(since1970: $0), to: time).briefText }
+            return [
+                .name(lock.title), holders(of: lock), .brief(age),
+                lock.waitingClients.flatMap { $0 > 0 ? .state("\($0) waiting", .busy) : nil } ?? "",
+                .brief(holder?.remaining?.briefText), Markup(holder?.note ?? ""),
+                viewer.link(to: Action(.release, lock.resource, slot: lock.slot)),
+            ]
+        }
+        return .html("\(table)\(selection.remark)")
+    }
+
+    private func holders(of lock: LockStatus) -> Markup {
+        guard let first = lock.firstHolder else {
+            return .state(lock.isNotALock ? "not a lock" : "cannot be read", .bad)
+        }
+        let others = lock.sharers.count > 1 ? " and \(lock.sharers.count - 1) more" : ""
+        return Markup((lock.holder == nil ? "shared by " : "") + HolderText(first, at: time).described + others)
+    }
+}
+
+extension LockStatus {
+    fileprivate var firstHolder: Holder? { holder ?? sharers.first }
+}

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import HTMLMarkup
+import Redlock
+import ResourceAllocation
+
+/// One pool: its units as a board, and the claims that wait.
+struct PoolPanel: Panel {
+    private let store: String
+    private let pool: PoolOverviewText
+
+    static func all(in store: WatchedStore, _ client: RedlockClient) async throws -> [PoolPanel] {
+        var panels: [PoolPanel] = []
+        for pool in try await store.pools(client) {
+            let text = PoolOverviewText(pool: pool.name, units: try await pool.units(), claims: try await pool.claims())
+            panels.append(PoolPanel(store: store.name, pool: text))
+        }
+        return panels
+    }
+
+    var name: String? { pool.pool }
+
+    var headline: String {
+        let waiting = pool.waiting.isEmpty ? "" : ", \(pool.waiting.count) waiting"
+        return "\(pool.units.count { $0.unit.state == .free }) of \(pool.units.count) free\(waiting)"
+    }
+
+    var troubles: [Trouble] {
+        pool.units.compactMap { text in
+            guard case .benched = text.unit.state else { return nil }
+            let name = text.unit.definition.name
+            let advice = "mend it, then run `redlock pool restore --pool \(pool.pool) \(name)`"
+            return Trouble(severity: .warning, subject: name, text: "Pool \"\(pool.pool)\": \(text.line); \(advice)")
+        }
+    }
+
+    var json: JSONLine { pool.json }
+
+    var gauges: [Gauge] {
+        [Gauge("pool_waiting_claims", "How many claims wait.", ["pool": pool.pool], pool.waiting.count)]
+            + UnitState.names.map { state in
+                let count = pool.units.count { $0.unit.state.name == state }
+                return Gauge(
+                    "pool_units",
+                    "How many units are in the state.",
+                    ["pool": pool.pool, "state": state],
+                    count
+                )
+            }
+    }
+
+    func markup(for viewer: Viewer) -> Markup {
+        let selection = viewer.select(pool.units, "unit") { $0.columns }
+        let cards = selection.shown.map { text in
+            let isReserved = [text.unit.state, text.unit.nextState].contains { $0?.name == "reserved" }
+            let action = Action(isReserved ? .unreserve : .reserve, text.unit.definition.name, of: pool.pool, in: store)
+            return Markup.card(
+                text.unit.definition.name,
+                tone: text.colour.map { Tone($0) } ?? .busy,
+                state: text.state,
+                lines: ["\(text.unit.definition.kind) \(text.columns[3])"],
+                action: viewer.link(to: action)
+            )
+        }
+        let claims = viewer.select(pool.waiting, "claim") { [$0.name, $0.label] }
+        let waiting = Markup.table("Claims that wait", ["Waiting claim", "By", "Wants", "For"], claims.shown) { claim in
+            [
+                .name(claim.name),
+                Markup(claim.label + (claim.isProcessAlive ? "" : " (its process seems to be gone)")),
+                Markup("\(claim.request)"), .brief(PoolOverviewText.age(since: claim.since, at: pool.time)),
+            ]
+        }
+        return .html("<ul class=\"board\">\(cards)</ul>\(selection.remark)\(waiting)\(claims.remark)")
+    }
+}

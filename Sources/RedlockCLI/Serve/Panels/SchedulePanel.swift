@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import HTMLMarkup
+import Redlock
+import TaskScheduling
+
+/// One scheduler: its tasks, each with its last 24 hours, and its workers.
+struct SchedulePanel: Panel {
+    private let store: String
+    private let list: ScheduleListText
+    private let strips: [String: TaskStrip]
+    /// Why records of tasks cannot be read, by the names of the tasks.
+    private let problems: [String: ScheduleError]
+
+    static func all(in store: WatchedStore, after former: Reading?) async throws -> [SchedulePanel] {
+        guard let ledger = try await store.ledger() else { return [] }
+        var panels: [SchedulePanel] = []
+        for scheduler in try await ledger.schedulers() {
+            let formerPanel: SchedulePanel? = former?.panel(named: scheduler, in: store.name)
+            let (tasks, now) = (try await ledger.status(of: scheduler), Date())
+            var strips: [String: TaskStrip] = [:]
+            for task in tasks {
+                var strip = formerPanel?.strips[task.name] ?? TaskStrip()
+                let start = strip.startOfNextReading(at: now)
+                let entries = try await ledger.account(
+                    of: task.name,
+                    in: scheduler,
+                    since: start,
+                    limit: TaskStrip.mostEntries
+                )
+                strip.take(entries, since: start, at: now)
+                strips[task.name] = strip
+            }
+            let list = ScheduleListText(
+                scheduler: scheduler,
+                tasks: tasks,
+                workers: try await ledger.workers(of: scheduler),
+                style: .plain
+            )
+            panels.append(
+                SchedulePanel(
+                    store: store.name,
+                    list: list,
+                    strips: strips,
+                    problems: try await ledger.problems(of: scheduler)
+                )
+            )
+        }
+        return panels
+    }
+
+    private var workers: ScheduleWorkersText {
+        ScheduleWorkersText(workers: list.workers, style: .plain, time: list.time)
+    }
+    private var workerCount: Int { list.workers.count(where: \.isThere) }
+
+    var name: String? { list.scheduler }
+
+    var headline: String { "\(list.tasks.count.counting("task")), \(workerCount.counting("worker"))" }
+
+    var troubles: [Trouble] {
+        var troubles: [Trouble] = []
+        func add(_ severity: Trouble.Severity, _ subject: String, _ text: String?) {
+            guard let text else { return }
+            troubles.append(
+                Trouble(severity: severity, subject: subject, text: "Scheduler \"\(list.scheduler)\": \(text)")
+            )
+        }
+        if workerCount == 0 { add(.failure, "workers", workers.absence) }
+        for worker in list.workers where worker.isThere {
+            add(.warning, "clock \(worker.name)", workers.remark(on: worker))
+        }
+        for (task, problem) in problems.sorted(by: { $0.key < $1.key }) {
+            add(.failure, "record \(task)", "\(problem)")
+        }
+        for task in list.tasks {
+            if task.failuresInARow > 0 {
+                add(.warning, "failure \(task.name)", task.last.map(ScheduleRunText.init)?.sentence(about: task.name))
+            }
+            if task.running.isEmpty {
+                add(.warning, "delay \(task.name)", list.remarkOnDelay(of: task).map { "\(task.name): \($0)" })
+            }
+        }
+        return troubles
+    }
+
+    var roles: Set<String> {
+        Set(list.workers.filter(\.isThere).map { "\($0.name) works for the scheduler \"\(list.scheduler)\"" })
+    }
+
+    var json: JSONLine {
+        let strips = list.tasks.map { ($0.name, self.strips[$0.name]?.json ?? .null) }
+        return list.json.adding("strips", .object(strips))
+    }
+
+    var gauges: [Gauge] {
+        [Gauge("scheduler_workers", "How many workers are there.", ["scheduler": list.scheduler], workerCount)]
+            + list.tasks.flatMap { task in
+                let labels: KeyValuePairs = ["scheduler": list.scheduler, "task": task.name]
+                let overdue = task.next.map { max(0, list.time.timeIntervalSince($0)) } ?? 0
+                return [
+                    Gauge("task_paused", "Whether the task is paused.", labels, task.pausedSince != nil),
+                    Gauge("task_running", "How many runs are under way.", labels, task.running.count),
+                    Gauge(
+                        "task_failures_in_a_row",
+                        "How many runs have failed since the last success.",
+                        labels,
+                        task.failuresInARow
+                    ),
+                    Gauge("task_overdue_seconds", "For how long the task is due and has not started.", labels, overdue),
+                    Gauge(
+                        "task_previous_success_timestamp_seconds",
+                        "For when the last run was scheduled that succeeded; 0 if none did.",
+                        labels,
+                        task.previousSuccess?.timeIntervalSince1970 ?? 0
+                    ),
+                ]
+            }
+    }
+
+    func markup(for viewer: Viewer) -> Markup {
+        let tasks = list.tasks.filter { $0.failuresInARow > 0 } + list.tasks.filter { $0.failuresInARow == 0 }
+        let selection = viewer.select(tasks, "task") { [$0.name] }
+        let titles = ["Task", "Last 24 hours", "Last run", "Next", "Now", "Action"]
+        let table = Markup.table("Tasks", titles, selection.shown) { task in
+            let isPaused = task.pausedSince != nil
+            return [
+                .html("\(Markup.name(task.name))<small>\(String(describing: task.schedule))</small>"),
+                strips[task.name]?.markup ?? "", lastRun(of: task),
+                isPaused
+                    ? .state("paused", .doubtful)
+                    : .brief(task.next.map { ClockText.brief(of: $0, seenAt: list.time) }),
+                .prose(list.remarks(on: task).joined(separator: "; ")),
+                viewer.link(to: Action(isPaused ? .resume : .pause, task.name, of: list.scheduler, in: store)),
+            ]
+        }
+        return .html("<p>\(workers.lines.joined(separator: "; "))</p>\(table)\(selection.remark)\(TaskStrip.legend)")
+    }
+
+    private func lastRun(of task: TaskStatus) -> Markup {
+        guard let last = task.last else { return "has not run yet" }
+        let (text, time) = (ScheduleRunText(last), ClockText.brief(of: last.occurrence.scheduledFor, seenAt: list.time))
+        return .html(
+            "\(Markup.state(text.outcome, Tone(text.colour)))<small>\(time), on \(last.worker ?? "a worker")</small>"
+        )
+    }
+}

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import HTMLMarkup
+import Redlock
+
+/// The nodes and their votes.
+struct ServersPanel: Panel {
+    let diagnosis: Diagnosis
+
+    private var text: DiagnosisText { DiagnosisText(diagnosis: diagnosis, style: .plain, isVerbose: false) }
+    private var voteCount: Int { diagnosis.nodes.count(where: \.hasVote) }
+
+    var headline: String { "\(voteCount) of \(diagnosis.nodes.count) votes count" }
+
+    var troubles: [Trouble] {
+        let outage = Trouble(
+            severity: .failure,
+            subject: "quorum",
+            text: "No lock is granted: \(headline), and \(diagnosis.quorum) are needed"
+        )
+        return (diagnosis.hasQuorum ? [] : [outage])
+            + diagnosis.nodes.filter { !$0.hasVote }.map { node in
+                Trouble(
+                    severity: .warning,
+                    // A node that comes back into a quarantine has a new trouble.
+                    subject: "\(node.name) \(node.quarantineRemaining == nil)",
+                    text: "The vote of \(node.name) does not count: \(Self.explanation(of: node))"
+                )
+            }
+    }
+
+    private static func explanation(of node: Diagnosis.Node) -> String {
+        let remedy = node.remedy ?? node.quarantineRemaining.map { _ in "wait, and it votes again by itself" }
+        return DiagnosisText.reason(of: node) + (remedy.map { "; \($0)" } ?? "")
+    }
+
+    var json: JSONLine { text.json }
+
+    var gauges: [Gauge] {
+        [
+            Gauge("quorum_reached", "Whether enough votes count to grant locks.", [:], diagnosis.hasQuorum),
+            Gauge("nodes_that_may_fail", "How many more nodes may fail.", [:], diagnosis.nodesThatMayFail),
+        ]
+            + diagnosis.nodes.map {
+                Gauge("node_vote_counts", "Whether the vote of the node counts.", ["node": $0.name], $0.hasVote)
+            }
+    }
+
+    func markup(for viewer: Viewer) -> Markup {
+        let cards = diagnosis.nodes.enumerated().map { index, node in
+            Markup.card(
+                "\(index + 1) · \(node.name)",
+                tone: node.hasVote ? .good : .bad,
+                state: node.hasVote ? "vote counts" : "vote does not count",
+                lines: [node.server, node.hasVote ? nil : Self.explanation(of: node)]
+            )
+        }
+        return .html("<p>\(text.summary).</p><ul class=\"board wide\">\(cards)</ul>\(assumptions)")
+    }
+
+    /// What does not pass, once for all nodes of which it is said.
+    private var assumptions: Markup? {
+        var groups: [(finding: Diagnosis.Finding, nodes: [String])] = []
+        let findings =
+            diagnosis.nodes.enumerated().flatMap { index, node in node.findings.map { ($0, "\(index + 1)") } }
+            + diagnosis.client.map { ($0, "this client") }
+        for (finding, node) in findings where finding.verdict != .pass {
+            if let index = groups.firstIndex(where: { $0.finding == finding }) {
+                groups[index].nodes.append(node)
+            } else {
+                groups.append((finding, [node]))
+            }
+        }
+        guard !groups.isEmpty else { return nil }
+        let table = Markup.table("Assumptions", ["Assumption", "Verdict", "Nodes", "Reason", "What to do"], groups) {
+            [
+                Markup($0.finding.assumption.title), .verdict($0.finding.verdict),
+                Markup($0.nodes.joined(separator: ", ")),
+                Markup($0.finding.reason), .prose($0.finding.remedy ?? ""),
+            ]
+        }
+        let failed = groups.count { $0.finding.verdict == .fail }
+        return .folded("What the votes rest on: \(failed) failed, \(groups.count - failed) not known", table)
+    }
+}

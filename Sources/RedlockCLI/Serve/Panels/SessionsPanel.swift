@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import HTMLMarkup
+import SessionManagement
+
+/// The sessions of one store in numbers; no user and no identifier is shown.
+struct SessionsPanel: Panel {
+    private let statistics: SessionStatisticsText
+
+    init(_ store: SessionStore) async throws {
+        statistics = SessionStatisticsText(try await store.sessions(withPrefix: "").filter { $0.endReason == nil })
+    }
+
+    var headline: String { "\(statistics.count.grouped) live, \(statistics.signedInCount.grouped) signed in" }
+
+    var json: JSONLine { statistics.json }
+
+    var gauges: [Gauge] {
+        [
+            Gauge("sessions_live", "How many sessions are live.", [:], statistics.count),
+            Gauge("sessions_signed_in", "How many of them are signed in.", [:], statistics.signedInCount),
+            Gauge("sessions_largest_bytes", "The size of the values of the largest.", [:], statistics.sizes.last ?? 0),
+        ]
+    }
+
+    func markup(for viewer: Viewer) -> Markup {
+        let figures = [
+            ("live", statistics.count), ("signed in", statistics.signedInCount), ("users", statistics.userCount),
+            ("bytes, median", statistics.sizes.median), ("bytes, largest", statistics.sizes.last ?? 0),
+        ]
+        .map { Markup.html("<div><dt>\($0)</dt><dd>\($1.grouped)</dd></div>") }
+        let selection = viewer.select(statistics.values, "value") { [$0.name] }
+        let values = Markup.table("Values", ["Value", "In sessions", "Bytes on average"], selection.shown) {
+            [.name($0.name), .brief($0.count.grouped), .brief(($0.size / $0.count).grouped)]
+        }
+        return .html("<dl class=\"figures\">\(figures)</dl>\(values)\(selection.remark)")
+    }
+}

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import HTMLMarkup
+import InventoryManagement
+import Redlock
+
+/// One stock: whether its numbers agree, and which articles are in demand.
+struct StockPanel: Panel {
+    /// How much an article is fought over, by what the database shows.
+    enum Rung: String {
+        /// No buyer holds a unit.
+        case quiet
+        /// Buyers hold units, and the database decides between them.
+        case contended
+        /// A waiting room with the name of the article lets its buyers in.
+        case waitingRoom
+    }
+
+    private let audit: StockAuditText
+    private let crowds: [Crowd]
+    /// Those whose numbers differ first, then those of which most is held.
+    private let entries: [StockAudit.Entry]
+
+    init(_ stock: Inventory) async throws {
+        audit = StockAuditText(audit: try await stock.audit(), repairedCount: nil)
+        crowds = try await stock.crowds()
+        entries = audit.audit.entries.sorted {
+            ($0.isRight ? 1 : 0, -$0.level.held) < ($1.isRight ? 1 : 0, -$1.level.held)
+        }
+    }
+
+    private var levels: [StockLevel] { entries.map(\.level) }
+
+    private func rung(of level: StockLevel) -> Rung {
+        crowds.contains { $0.room == level.sku } ? .waitingRoom : level.held > 0 ? .contended : .quiet
+    }
+
+    var headline: String {
+        "\(Set(levels.map(\.sku)).count.counting("article")), "
+            + (audit.remaining.isEmpty ? "audit agrees" : "audit differs")
+    }
+
+    var troubles: [Trouble] {
+        audit.advice.map { [Trouble(severity: .warning, subject: "audit", text: "Stock: \($0)")] } ?? []
+    }
+
+    var json: JSONLine {
+        let rooms = crowds.map {
+            JSONLine.object([
+                ("room", .string($0.room)), ("buyers", .optional($0.buyerCount)),
+                ("processes", .optional($0.processCount)),
+            ])
+        }
+        let levels = levels.map { StockLevelsText.json(of: $0).adding("rung", .string(rung(of: $0).rawValue)) }
+        return .object([("levels", .array(levels)), ("waitingRooms", .array(rooms)), ("audit", audit.json)])
+    }
+
+    var gauges: [Gauge] {
+        let levels = levels
+        func total(_ number: (StockLevel) -> Int) -> Double { levels.reduce(0) { $0 + Double(number($1)) } }
+        return [
+            Gauge(
+                "stock_audit_differences",
+                "How many levels do not agree with holds or history.",
+                [:],
+                audit.remaining.count
+            ),
+            Gauge(
+                "stock_levels_sold_out",
+                "Of how many levels nothing is available.",
+                [:],
+                levels.count { $0.available <= 0 }
+            ),
+            Gauge("stock_units_on_hand", "How many units there are.", [:], total(\.onHand)),
+            Gauge("stock_units_held", "How many units are held for buyers.", [:], total(\.held)),
+            Gauge("stock_units_backordered", "How many units are sold and still to come.", [:], total(\.backordered)),
+        ]
+            + crowds.map {
+                Gauge("stock_room_buyers", "How many buyers are in the waiting room.", ["room": $0.room], $0.buyerCount)
+            }
+    }
+
+    func markup(for viewer: Viewer) -> Markup {
+        guard !entries.isEmpty else { return .note("There is no article yet.") }
+        let selection = viewer.select(entries, "level") { [$0.level.sku, $0.level.location] }
+        let titles = ["Article", "Location", "On hand", "Held", "Available", "Backordered", "Demand", "Audit"]
+        let table = Markup.table("Stock", titles, selection.shown) { entry in
+            let level = entry.level
+            let findings = StockAuditText.rows(for: entry).map { $0[2] }.joined(separator: "; ")
+            return [
+                .name(level.sku), Markup(level.location), .brief(level.onHand.grouped), .brief(level.held.grouped),
+                level.available > 0 ? .brief(level.available.grouped) : .state("sold out", .neutral),
+                .brief(
+                    level.backorderLimit > 0 ? "\(level.backordered.grouped) of \(level.backorderLimit.grouped)" : nil
+                ),
+                demand(rung(of: level)), entry.isRight ? .state("agrees", .good) : .state(findings, .bad),
+            ]
+        }
+        let rooms = viewer.select(crowds, "room") { [$0.room] }
+        let waiting = Markup.table("Waiting rooms", ["Waiting room", "Buyers", "Processes"], rooms.shown) {
+            [.name($0.room), .brief($0.buyerCount.grouped), .brief($0.processCount.grouped)]
+        }
+        return .html("\(table)\(selection.remark)\(waiting)\(rooms.remark)")
+    }
+
+    private func demand(_ rung: Rung) -> Markup {
+        switch rung {
+        case .quiet: "quiet"
+        case .contended: .state("buyers hold units", .busy)
+        case .waitingRoom: .state("waiting room", .doubtful)
+        }
+    }
+}

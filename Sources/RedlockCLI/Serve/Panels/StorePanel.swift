@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import HTMLMarkup
+import Redlock
+
+/// Whether a store is what the use cases need.
+struct StorePanel: Panel {
+    let diagnosis: StoreDiagnosis
+
+    private var text: StoreDiagnosisText { StoreDiagnosisText(diagnosis: diagnosis) }
+    private var answers: Bool { !diagnosis.failures.contains { $0.need == .answers } }
+
+    var headline: String { answers ? diagnosis.server ?? "answers" : "does not answer" }
+
+    var troubles: [Trouble] {
+        diagnosis.failures.map { finding in
+            Trouble(
+                severity: [.answers, .primary, .schemas].contains(finding.need) ? .failure : .warning,
+                subject: finding.need.rawValue,
+                text: "The store \(diagnosis.store): \(finding.reason); \(finding.remedy ?? "")"
+            )
+        }
+    }
+
+    var json: JSONLine { text.json }
+
+    var gauges: [Gauge] {
+        [
+            Gauge("store_up", "Whether the store answers.", [:], answers),
+            Gauge("store_failed_checks", "How many checks of redlock doctor fail.", [:], diagnosis.failures.count),
+        ]
+    }
+
+    func markup(for viewer: Viewer) -> Markup {
+        let table = Markup.table("Checks", ["Check", "Verdict", "Reason", "What to do"], diagnosis.findings) {
+            [Markup($0.need.title), .verdict($0.verdict), Markup($0.reason), .prose($0.remedy ?? "")]
+        }
+        guard answers else { return table }
+        let passed = diagnosis.findings.count { $0.verdict == .pass }
+        let summary = "\(headline), with \(text.contents): \(passed) of \(diagnosis.findings.count) checks pass"
+        return .folded(summary, table)
+    }
+}

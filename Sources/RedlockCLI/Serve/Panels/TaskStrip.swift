@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import HTMLMarkup
+import TaskScheduling
+
+/// The last 24 hours of a task, in half hours.
+///
+/// A task may run each second. So only the newest cells are read each time, and all of them now and then, for late
+/// attempts and backfills.
+struct TaskStrip: Sendable {
+    /// What became of the times within one half hour.
+    struct Cell: Hashable, Sendable {
+        var succeeded = 0
+        /// Attempts that failed, were lost or were cancelled.
+        var failed = 0
+        var running = 0
+        /// Whether times were left out; the account does not tell how many in which half hour.
+        var hasOmissions = false
+
+        var tone: Tone {
+            if failed > 0 { return .bad }
+            return hasOmissions ? .doubtful : running > 0 ? .busy : succeeded > 0 ? .good : .neutral
+        }
+
+        var text: String {
+            let counts = [(succeeded, "succeeded"), (failed, "failed"), (running, "running")].filter { $0.0 > 0 }
+            let parts = counts.map { "\($0.grouped) \($1)" } + (hasOmissions ? ["some left out"] : [])
+            return parts.isEmpty ? "nothing was due" : parts.joined(separator: ", ")
+        }
+    }
+
+    static let mostEntries = 200_000
+    private static let cellSeconds: TimeInterval = 1_800
+    private static let cellCount = 48
+    private static let secondsBetweenWholeReadings: TimeInterval = 600
+
+    /// By the number of the half hour since 1970.
+    private var cells: [Int: Cell] = [:]
+    private var newest = 0
+    private var lastWholeReading = Date.distantPast
+
+    private static func number(of date: Date) -> Int { Int((date.timeIntervalSince1970 / cellSeconds).rounded(.down)) }
+    private static func start(of number: Int) -> Date { Date(timeIntervalSince1970: Double(number) * cellSeconds) }
+
+    /// From when on the account is to be read.
+    func startOfNextReading(at now: Date) -> Date {
+        let present = Self.number(of: now)
+        guard now.timeIntervalSince(lastWholeReading) < Self.secondsBetweenWholeReadings else {
+            return Self.start(of: present - Self.cellCount + 1)
+        }
+        let unsettled = cells.filter { $0.value.running > 0 }.keys.min() ?? present
+        return Self.start(of: min(unsettled, Self.number(of: now - 300)))
+    }
+
+    /// Replaces the cells from the start on.
+    mutating func take(_ entries: [AccountEntry], since start: Date, at now: Date) {
+        newest = Self.number(of: now)
+        let (first, oldest) = (Self.number(of: start), newest - Self.cellCount + 1)
+        if first <= oldest { lastWholeReading = now }
+        cells = cells.filter { $0.key >= oldest && $0.key < first }
+        for entry in entries {
+            switch entry {
+            case .run(let run):
+                let number = Self.number(of: run.occurrence.scheduledFor)
+                if number >= first { cells[number, default: Cell()].count(run.state) }
+            case .omission(let omission):
+                let (from, to) = (
+                    Self.number(of: omission.first.scheduledFor), Self.number(of: omission.last.scheduledFor)
+                )
+                for number in stride(from: max(from, oldest), through: min(to, newest), by: 1) {
+                    cells[number, default: Cell()].hasOmissions = true
+                }
+            }
+        }
+    }
+
+    /// The oldest first.
+    var halfHours: [(start: Date, cell: Cell)] {
+        (newest - Self.cellCount + 1...newest).map { (Self.start(of: $0), cells[$0] ?? Cell()) }
+    }
+
+    var json: JSONLine {
+        .array(
+            halfHours.map { start, cell in
+                .object([
+                    ("startMilliseconds", .time(start)), ("succeeded", .optional(cell.succeeded)),
+                    ("failed", .optional(cell.failed)), ("running", .optional(cell.running)),
+                    ("hasOmissions", .boolean(cell.hasOmissions)),
+                ])
+            }
+        )
+    }
+
+    /// The height of a mark tells the same as its colour.
+    var markup: Markup {
+        var total = Cell()
+        for (_, cell) in halfHours {
+            (total.succeeded, total.failed, total.running) = (
+                total.succeeded + cell.succeeded, total.failed + cell.failed, total.running + cell.running
+            )
+            total.hasOmissions = total.hasOmissions || cell.hasOmissions
+        }
+        let now = Self.start(of: newest)
+        let marks = halfHours.map { start, cell in
+            cell == Cell()
+                ? Markup.html("<i></i>")
+                : .html(
+                    "<i class=\"\(cell.tone.rawValue)\" title=\"\(ClockText.brief(of: start, seenAt: now)): \(cell.text)\"></i>"
+                )
+        }
+        return .html("<span class=\"strip\" aria-hidden=\"true\">\(marks)</span><small>\(total.text)</small>")
+    }
+
+    static let legend = Markup.html(
+        """
+        <p class="note legend" aria-hidden="true">Each mark is half an hour, the newest on the right: \
+        <span class="strip"><i class="good"></i></span> succeeded <span class="strip"><i class="busy"></i></span> running \
+        <span class="strip"><i class="doubtful"></i></span> left out <span class="strip"><i class="bad"></i></span> failed</p>
+        """
+    )
+}
+
+extension TaskStrip.Cell {
+    fileprivate mutating func count(_ state: RunRecord.State) {
+        switch state {
+        case .succeeded: succeeded += 1
+        case .running, .waiting: running += 1
+        default: failed += 1
+        }
+    }
+}

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+
+/// The parts as programs read them.
+extension Reading {
+    var json: JSONLine {
+        let items = items.map { JSONLine.object([("store", .optional($0.store)), ("state", $0.panel.json)]) }
+        return .object(summary + [("items", .array(items))])
+    }
+
+    fileprivate var summary: [(String, JSONLine)] {
+        let troubles = troubles.map {
+            JSONLine.object([("severity", .string($0.severity.rawValue)), ("text", .string($0.text))])
+        }
+        return [
+            ("part", .string(part.rawValue)), ("readMilliseconds", .time(time)), ("headline", .string(headline)),
+            ("troubles", .array(troubles)),
+        ]
+    }
+
+    fileprivate var gauges: [Gauge] {
+        let (part, troubles) = (part.rawValue, troubles)
+        let own =
+            [
+                Gauge("part_up", "Whether all of the part could be read.", ["part": part], failures.isEmpty),
+                Gauge(
+                    "part_read_timestamp_seconds",
+                    "When the part was read.",
+                    ["part": part],
+                    time.timeIntervalSince1970
+                ),
+            ]
+            + [Trouble.Severity.warning, .failure].map { severity in
+                let count = troubles.count { $0.severity == severity }
+                return Gauge(
+                    "troubles",
+                    "What needs an operator.",
+                    ["part": part, "severity": severity.rawValue],
+                    count
+                )
+            }
+        return own
+            + items.flatMap { item in
+                item.panel.gauges.map { gauge in
+                    var gauge = gauge
+                    if let store = item.store { gauge.labels.insert(("store", store), at: 0) }
+                    return gauge
+                }
+            }
+    }
+}
+
+extension Overview.Snapshot {
+    private var inOrder: [Reading] { Part.allCases.compactMap { readings[$0] } }
+
+    var json: JSONLine { .object([("parts", .array(inOrder.map { .object($0.summary) }))]) }
+
+    /// See https://prometheus.io/docs/instrumenting/exposition_formats/.
+    var metrics: String {
+        let families = Dictionary(grouping: inOrder.flatMap(\.gauges), by: \.name).sorted { $0.key < $1.key }
+        return families.flatMap { name, gauges in
+            ["# HELP redlock_\(name) \(gauges[0].help)", "# TYPE redlock_\(name) gauge"] + gauges.map(\.line)
+        }
+        .map { $0 + "\n" }.joined()
+    }
+}
+
+extension Gauge {
+    fileprivate var line: String {
+        let pairs = labels.map { name, value in
+            let escaped = value.unicodeScalars.map {
+                $0 == "\n" ? "\\n" : $0 == "\\" || $0 == "\"" ? "\\\($0)" : "\($0)"
+            }
+            return "\(name)=\"\(escaped.joined())\""
+        }
+        let number = Int(exactly: value).map { "\($0)" } ?? "\(value)"
+        return "redlock_\(name)\(pairs.isEmpty ? "" : "{\(pairs.joined(separator: ","))}") \(number)"
+    }
+}

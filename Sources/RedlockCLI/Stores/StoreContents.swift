@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import FencedStorage
+import InventoryManagement
+import MicroservicesCoordination
+import ResourceAllocation
+import SessionManagement
+import TaskScheduling
+
+/// What a use case keeps in a store; one store can have several.
+enum StoreContents: String, CaseIterable, Sendable {
+    case ledger
+    case pools
+    case sagas
+    case barrier
+    case stock
+    case sessions
+
+    var schema: Schema {
+        switch self {
+        case .ledger: ScheduleLedger.schema
+        case .pools: ResourcePool.schema
+        case .sagas: SagaLog.schema
+        case .barrier: SagaBarrier.schema
+        case .stock: Inventory.schema
+        case .sessions: SessionStore.schema
+        }
+    }
+
+    /// What messages call its store.
+    var noun: String { self == .ledger ? "ledger" : "store" }
+
+    /// What makes it.
+    var maker: String {
+        switch self {
+        case .ledger: "`redlock schedule run` makes it"
+        case .sessions, .sagas, .barrier: "the service makes it"
+        case .stock: "the service makes it, and so does `redlock stock init`"
+        case .pools: "`redlock pool define` makes it"
+        }
+    }
+
+    /// The URLs that its store can have.
+    var urls: String {
+        switch self {
+        case .ledger, .sessions, .barrier: "sqlite:PATH, postgresql://HOST/DATABASE or redis://HOST"
+        case .stock, .pools, .sagas: "sqlite:PATH or postgresql://HOST/DATABASE"
+        }
+    }
+
+    var codeOfAbsence: String { self == .ledger ? "noLedger" : "noStore" }
+
+    /// The failure of a command that needs it in a store which does not have it.
+    func absence(from url: StoreURL) -> CommandFailure {
+        let missing =
+            switch self {
+            case .ledger: "there is no ledger"
+            case .pools: "there are no pools"
+            case .sagas: "there is no log of sagas"
+            case .barrier: "there is no barrier"
+            case .stock: "there is no stock"
+            case .sessions: "there are no sessions"
+            }
+        return CommandFailure(
+            exitCode: ExitStatus.conflict,
+            code: codeOfAbsence,
+            "\(missing) in \(url), or the version is older, or its user may not read it; \(maker)"
+        )
+    }
+}
+
+/// A store that a command is connected to.
+enum StoreConnection: Sendable {
+    case sql(any SQLDatabase)
+    case redis(RedisDataServer, url: String)
+
+    /// Whether it has the contents, as this version writes them or a newer one; nothing is written.
+    func has(_ contents: StoreContents) async throws -> Bool {
+        switch (self, contents) {
+        case (.sql(let database), _): try await database.hasTables(of: contents.schema)
+        case (.redis(let server, _), .ledger): try await ScheduleLedger.exists(in: server)
+        case (.redis(let server, _), .sessions): try await SessionStore.exists(in: server)
+        case (.redis, _): false
+        }
+    }
+
+    /// Whether opening the contents would write, to make them.
+    func wouldMake(_ contents: StoreContents) async throws -> Bool {
+        if case .redis = self, contents != .ledger { return false }
+        return try await !has(contents)
+    }
+}

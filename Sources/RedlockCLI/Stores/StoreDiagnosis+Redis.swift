@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import FencedStorage
+import Hiredis
+import Redlock
+
+/// See https://redis.io/docs/latest/commands/info/.
+extension StoreDiagnosis {
+    struct RedisFacts: Sendable {
+        /// The fields of `INFO`.
+        var information: [Substring: Substring]
+        /// The settings about fsync; nil if this user may not read them.
+        var settings: [String: String]?
+        var grantsLocks = false
+        /// Whether keys that expire are in it, or may come: those of sessions.
+        var hasKeysThatExpire = true
+    }
+
+    mutating func examine(_ redis: RedisDataServer, keyPrefix: String) async throws {
+        let information = RedisDataServer.facts(in: try await redis.ask(["INFO"], isRead: true).text ?? "")
+        server =
+            information["valkey_version"].map { "Valkey \($0)" } ?? information["redis_version"].map { "Redis \($0)" }
+        // Hosted servers refuse CONFIG, and a user may be kept from the keys of locks.
+        let settings = try? await redis.ask(["CONFIG", "GET", "*appendfsync*"], isRead: true).texts
+        let record = try? await redis.ask(["EXISTS", keyPrefix + "node"], isRead: true)
+        let facts = RedisFacts(
+            information: information,
+            settings: settings.map { words in
+                Dictionary(stride(from: 1, to: words.count, by: 2).map { (words[$0 - 1], words[$0]) }) { $1 }
+            },
+            grantsLocks: record == .integer(1),
+            hasKeysThatExpire: contents != [.ledger]
+        )
+        findings = Self.findings(facts)
+        findings.append(
+            try await Self.clock {
+                try await redis.run(RedisDataServer.clock + "\nreturn now", keys: [], [], isRead: true).time
+                    .milliseconds
+            }
+        )
+    }
+
+    static func findings(_ facts: RedisFacts) -> [Finding] {
+        let failover: Finding =
+            facts.information["connected_slaves"] ?? "0" == "0"
+            ? .pass(.failover, "no replica is connected")
+            : .unknown(.failover, "if a replica takes over, the last writes are undone", "let no replica take over")
+        let separation: Finding =
+            facts.grantsLocks
+            ? .fail(
+                .separation,
+                "it is a node that grants locks, and may be emptied as one",
+                "take a server of its own"
+            )
+            : .pass(.separation, "it has no record of a node")
+        return [durability(facts), eviction(facts), primary(facts), failover, separation]
+    }
+
+    private static func durability(_ facts: RedisFacts) -> Finding {
+        guard facts.information["aof_enabled"] != "0" else {
+            return .fail(.durability, "it writes no append-only file", "set appendonly yes and appendfsync always")
+        }
+        guard let policy = facts.settings?["appendfsync"] else {
+            return .unknown(.durability, "it does not tell appendfsync", "see that it is always, or allow +config|get")
+        }
+        guard policy == "always" else {
+            return .fail(
+                .durability,
+                "appendfsync is \(policy): a power cut undoes the last writes",
+                "set appendfsync always"
+            )
+        }
+        guard facts.settings?["no-appendfsync-on-rewrite"] != "yes" else {
+            return .fail(.durability, "it does not sync while it rewrites its file", "set no-appendfsync-on-rewrite no")
+        }
+        return .pass(.durability, "appendfsync is always")
+    }
+
+    private static func eviction(_ facts: RedisFacts) -> Finding {
+        guard let policy = facts.information["maxmemory_policy"] else {
+            return .unknown(.eviction, "it does not tell maxmemory-policy", "see that it is noeviction")
+        }
+        if facts.information["maxmemory"] == "0" { return .pass(.eviction, "it has no limit of memory") }
+        guard policy.hasPrefix("allkeys") || facts.hasKeysThatExpire && policy.hasPrefix("volatile") else {
+            return .pass(.eviction, "maxmemory-policy is \(policy)")
+        }
+        return .fail(.eviction, "maxmemory-policy is \(policy)", "set maxmemory-policy noeviction")
+    }
+
+    private static func primary(_ facts: RedisFacts) -> Finding {
+        if facts.information["cluster_enabled"] == "1" {
+            return .fail(.primary, "it is a part of a cluster", "take a server of its own")
+        }
+        guard facts.information["role"] == "master" else {
+            return .fail(.primary, "it is a replica", "give the address of its master")
+        }
+        return .pass(.primary, "it is a master")
+    }
+}

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Redlock
+
+/// What `redlock doctor` found of a store, for people and as JSON.
+struct StoreDiagnosisText {
+    let diagnosis: StoreDiagnosis
+
+    /// What the store has, in words.
+    var contents: String {
+        diagnosis.contents.isEmpty ? "nothing of redlock" : diagnosis.contents.map(\.rawValue).joined(separator: ", ")
+    }
+
+    func lines(_ style: TextStyle) -> [String] {
+        let title = diagnosis.store + (diagnosis.server.map { "  \($0), with \(contents)" } ?? "")
+        let (titleWidth, verdictWidth) = (StoreDiagnosis.Need.durability.title.count + 2, "unknown".count + 2)
+        return [Reporter.inOneLine(title)]
+            + diagnosis.findings.flatMap { finding in
+                let verdict = style.coloured(finding.verdict.word.padded(to: verdictWidth), finding.verdict.colour)
+                let remedy = finding.remedy.map { "".padded(to: titleWidth + verdictWidth) + "-> " + $0 }
+                return [
+                    finding.need.title.padded(to: titleWidth) + verdict + Reporter.inOneLine(finding.reason), remedy,
+                ]
+                .compactMap(\.self)
+            }
+    }
+
+    /// The fields that the help of `redlock doctor` names.
+    var json: JSONLine {
+        let checks = diagnosis.findings.map {
+            JSONLine.object([
+                ("check", .string($0.need.rawValue)), ("verdict", .string($0.verdict.rawValue)),
+                ("reason", .string($0.reason)), ("remedy", .optional($0.remedy)),
+            ])
+        }
+        return .object([
+            ("store", .string(diagnosis.store)), ("server", .optional(diagnosis.server)),
+            ("contents", .array(diagnosis.contents.map { .string($0.rawValue) })), ("checks", .array(checks)),
+        ])
+    }
+}

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import HTMLMarkup
+import Redlock
+import ResourceAllocation
+import Testing
+
+@testable import RedlockCLI
+@testable import TaskScheduling
+
+/// What the page of `redlock serve` works out without a server.
+struct PagePartsTests {
+    private struct FixedPanel: Panel {
+        var troubles: [Trouble] = []
+        var roles: Set<String> = []
+        var gauges: [Gauge] = []
+        let headline = "fixed"
+        let json = JSONLine.null
+
+        func markup(for viewer: Viewer) -> Markup { "" }
+    }
+
+    private func reading(_ panel: FixedPanel?, number: Int = 0) -> Reading {
+        var reading = Reading(part: .pools, number: number, time: Date())
+        if let panel {
+            reading.items = [Reading.Item(store: "a.db", panel: panel)]
+        } else {
+            reading.failures = [("a.db", "down")]
+        }
+        return reading
+    }
+
+    @Test
+    func whatCannotBeReadIsNotOver() {
+        func jammed(_ text: String) -> FixedPanel {
+            FixedPanel(troubles: [Trouble(severity: .warning, subject: "left", text: text)], roles: ["ann leads"])
+        }
+        var journal = Journal()
+        for panel in [jammed("for 1 s"), jammed("for 2 s"), nil, jammed("for 9 s"), FixedPanel(roles: ["bob leads"])] {
+            journal.note(reading(panel))
+        }
+        #expect(
+            journal.entries.reversed().map(\.kind) == [
+                .began(.warning), .began(.failure), .ended, .roleLeft, .roleTaken, .ended,
+            ]
+        )
+        for number in 0..<Journal.capacity { journal.note(reading(FixedPanel(roles: ["\(number)"]))) }
+        #expect(journal.entries.count == Journal.capacity)
+    }
+
+    @Test
+    func onlyWhatHasChangedIsSentAgain() {
+        var (snapshot, updates) = (Overview.Snapshot(), PageUpdates(for: Viewer()))
+        #expect(updates.event(for: snapshot).contains("Being read"))
+        #expect(!updates.event(for: snapshot).contains("section"))
+        snapshot.readings[.pools] = reading(FixedPanel(), number: 1)
+        let event = updates.event(for: snapshot)
+        #expect(event.contains("pools-title") && !event.contains("locks-title") && event.ranges(of: "\n").count == 2)
+    }
+
+    @Test
+    func storesAreToldApartWithoutTheirPasswords() throws {
+        let urls = [
+            "u:Wc903z@db:5432/shop", "u:Wc903z@db:5432/bank", "db/bank?password=Wc903z", "db/bank?host=other",
+            "u:1/Wc903z?@db",
+        ]
+        let names = WatchedStore.watching(
+            try urls.map { try StoreURL("postgresql://\($0)") },
+            poolConfiguration: .init()
+        ).map(\.name)
+        #expect(
+            Array(names.prefix(4))
+                == ["db:5432/shop", "db:5432/bank", "db/bank", "db/bank (2)"].map { "postgresql://\($0)" }
+        )
+        #expect(!names[4].contains("Wc903z"))
+    }
+
+    @Test
+    func labelsOfMetricsAreEscaped() {
+        let gauge = Gauge("units", "How many.", ["pool": "a\"b\\c\nd"], 2.5)
+        let snapshot = Overview.Snapshot(readings: [.pools: reading(FixedPanel(gauges: [gauge, gauge]))])
+        #expect(snapshot.metrics.contains(#"redlock_units{store="a.db",pool="a\"b\\c\nd"} 2.5"#))
+        #expect(snapshot.metrics.ranges(of: "# TYPE redlock_units gauge").count == 1)
+    }
+
+    @Test(arguments: ["a b+c&d=e%41", "ü/€\n", ""])
+    func namesComeBackFromAQuery(_ name: String) {
+        #expect(FormFields(query: FormFields(["name": name, "other": "1"]).query)["name"] == name)
+    }
+
+    @Test
+    func aStripKeepsOldCellsAndReadsThemAgainNowAndThen() {
+        let noon = Date(timeIntervalSince1970: 100 * 86_400 + 12 * 3_600 + 1_000)
+        func run(_ state: RunRecord.State, hoursAgo: Double) -> AccountEntry {
+            var run = RunRecord(
+                Occurrence("\(hoursAgo)", .schedule, UnixTime(noon - hoursAgo * 3_600)),
+                due: UnixTime(noon)
+            )
+            run.state = state
+            return .run(run)
+        }
+        var strip = TaskStrip()
+        func read(_ entries: [AccountEntry], after seconds: Double) -> Double {
+            let start = strip.startOfNextReading(at: noon + seconds)
+            strip.take(entries, since: start, at: noon + seconds)
+            return (noon.timeIntervalSince(start) / 3_600).rounded()
+        }
+        #expect(
+            read([run(.failed, hoursAgo: 10), run(.running, hoursAgo: 3), run(.succeeded, hoursAgo: 0)], after: 0) == 24
+        )
+        #expect(read([run(.succeeded, hoursAgo: 3), run(.succeeded, hoursAgo: 0)], after: 2) == 3)
+        #expect(read([run(.succeeded, hoursAgo: 0)], after: 4) == 0)
+        #expect(strip.halfHours.map(\.cell.tone).filter { $0 != .neutral } == [.bad, .good, .good])
+        #expect(strip.halfHours.count == 48 && strip.halfHours[27].cell.failed == 1)
+        #expect(read([], after: 700) == 24)
+    }
+}

@@ -1,0 +1,277 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#if Hummingbird && SQLite && PostgreSQL
+
+    import FencedStorage
+    import Foundation
+    import InventoryManagement
+    import LocalRedis
+    import Redlock
+    import ResourceAllocation
+    import SessionManagement
+    import TestSupport
+    import Testing
+    import TrialSupport
+
+    /// `redlock serve`, as programs see it; `Tests/Browser` has the page in a browser.
+    @Suite(.timeLimit(.minutes(3)))
+    struct ServeTests {
+        private static let token = "open-sesame-0123456789"
+
+        private struct Site {
+            let running: Executable.Running
+            let port: Int
+
+            init(_ options: [String] = [], redis: [String], environment: [String: String] = [:]) async throws {
+                running = try Executable.Running(
+                    ["serve", "--port", "0", "--every", "100ms"] + options,
+                    environment: Executable.environment(
+                        redis,
+                        environment.merging(["REDLOCK_ACTION_TOKEN": token]) { $1 }
+                    )
+                )
+                try await running.waitFor("the page is at")
+                port = try #require(running.output.firstMatch(of: /:(\d+)\//).flatMap { Int($0.1) })
+            }
+
+            func get(_ path: String, host: String = "localhost") async throws -> TrialRequest.Answer {
+                try #require(try await TrialRequest("GET", path, host: host).send(toPort: port))
+            }
+
+            func act(_ form: String, token: String = token) async throws -> TrialRequest.Answer {
+                let form = "\(form)&person=ann&reason=a+test&token=\(token)"
+                return try #require(try await TrialRequest("POST", "/action", form: form).send(toPort: port))
+            }
+
+            @discardableResult
+            func waitFor(_ text: String, at path: String, sourceLocation: SourceLocation = #_sourceLocation)
+                async throws -> String
+            {
+                var body = ""
+                try await eventually("\(text) at \(path)", within: .seconds(90), sourceLocation: sourceLocation) {
+                    try await Task.sleep(for: .milliseconds(50))
+                    body = try await get(path).body
+                    return body.contains(text)
+                }
+                return body
+            }
+
+            /// What the question about the release of a lock has to tell its holder by.
+            func holding(of lock: String) async throws -> String {
+                let page = try await get("/action?kind=release&name=\(lock)").body
+                return String(try #require(page.firstMatch(of: /name="holding" value="([^"]*)"/)).1)
+            }
+
+            var records: [String] { running.output.matches(of: /"event":"(\w+)"/).map { String($0.1) } }
+        }
+
+        @Test
+        func lookingWritesNothing() async throws {
+            try await withEnrolledRedis(nodes: 3) { redis in
+                try await withPostgreSQL { postgres in
+                    try await withLocalRedis(nodes: 1, options: LocalRedisOptions(persistence: .appendOnlyAlways)) {
+                        data in
+                        // A client that wants locks would enrol it.
+                        _ = try await redis[0].send("FLUSHALL")
+                        let database = try await PostgreSQLDatabase(existing: postgres.url)
+                        func tableCount() async throws -> Int? {
+                            try await database.read {
+                                try $0.row("SELECT count(*) AS tables FROM pg_tables WHERE schemaname = 'public'")?.get(
+                                    "tables"
+                                )
+                            }
+                        }
+                        let site = try await Site(
+                            ["--store", postgres.address, "--store", data[0].url],
+                            redis: redis.urls
+                        )
+                        try await site.waitFor("2 of 3 votes count", at: "/json/servers")
+                        try await site.waitFor("PostgreSQL 1", at: "/json/stores")
+                        for store in [postgres.address, data[0].url] {
+                            for words in ["schedule list --ledger", "session stats --store", "doctor --store"] {
+                                _ = try await Executable.run(words.split(separator: " ").map(String.init) + [store])
+                            }
+                        }
+                        #expect(try await redis[0].send("DBSIZE") == "0")
+                        #expect(try await data[0].send("DBSIZE") == "0")
+                        #expect(try await tableCount() == 0)
+
+                        // The control, and tables that come later are found.
+                        _ = try await Inventory(database).receive(
+                            [StockLine("mug", 3)],
+                            at: "shop",
+                            key: .init("a", created: Date())
+                        )
+                        #expect(try await tableCount() != 0)
+                        try await site.waitFor(
+                            #"redlock_stock_units_on_hand{store="\#(postgres.address.replacing("redlock@", with: ""))"} 3"#,
+                            at: "/metrics"
+                        )
+                    }
+                }
+            }
+        }
+
+        @Test
+        func nothingSecretIsShown() async throws {
+            var options = LocalRedisOptions(persistence: .appendOnlyAlways)
+            options.extraConfiguration = ["user app on >hunter2 ~* &* +@all"]
+            try await withEnrolledRedis(nodes: 2, options: options) { redis in
+                let urls = redis.urls.map { $0.replacing("//", with: "//app:hunter2@") }
+                let sessions = try SessionManager(store: try await .redis(urls[1]))
+                let cookie = try await sessions.withSession(cookieHeaders: []) { try $0.signIn(as: "private-name") }
+                    .setCookieHeaders[0]
+                let owner = try await Executable.run(["acquire", "batch", "--ttl", "30s"], redis: urls).output.prefix(
+                    32
+                )
+                let site = try await Site(
+                    ["--allow-actions"],
+                    redis: urls,
+                    environment: [
+                        "REDLOCK_SESSIONS": urls[1], "REDLOCK_STOCK": "postgresql://app:hunter2@127.0.0.1:1/shop",
+                    ]
+                )
+                for text in ["batch", "1 signed in", "start it, or correct its URL"] {
+                    try await site.waitFor(text, at: "/")
+                }
+                let paths =
+                    ["/", "/json", "/metrics", "/action?kind=release&name=batch"]
+                    + ["servers", "locks", "sessions", "stores"].map { "/json/\($0)" }
+                for path in paths {
+                    let body = try await site.get(path).body
+                    for secret in [
+                        "hunter2", Self.token, "private-name", String(owner), String(cookie.dropFirst(20).prefix(16)),
+                    ] {
+                        #expect(!body.contains(secret), "\(path)")
+                    }
+                }
+            }
+        }
+
+        @Test
+        func releaseNeedsTheTokenAndTheHolderThatWasShown() async throws {
+            try await withEnrolledRedis(nodes: 3) { redis in
+                let client = try RedlockClient(nodes: redis.urls)
+                let (readOnly, site) = (
+                    try await Site(redis: redis.urls), try await Site(["--allow-actions"], redis: redis.urls)
+                )
+                let first = try await client.acquire("deploy", renewal: .automatic)
+                try await site.waitFor("Release…", at: "/")
+                #expect(try await !readOnly.waitFor("deploy", at: "/").contains("Release"))
+                let formOfFirst = "kind=release&name=deploy&holding=\(try await site.holding(of: "deploy"))"
+                #expect(try await readOnly.act(formOfFirst).status == 403)
+                #expect(try await site.act(formOfFirst, token: Self.token + "x").status == 403)
+                #expect(try await site.act(formOfFirst, token: "").status == 403)
+
+                await first.release()
+                let second = try await client.acquire("deploy", renewal: .automatic)
+                #expect(try await site.act(formOfFirst).status == 409)
+                #expect(try await client.inspect("deploy").isHeld)
+
+                #expect(
+                    try await site.act("kind=release&name=deploy&holding=\(try await site.holding(of: "deploy"))")
+                        .status == 200
+                )
+                #expect(try await !client.inspect("deploy").isHeld)
+                #expect(
+                    site.records == [
+                        "actionRefused", "actionRefused", "actionBegun", "actionFailed", "actionBegun", "actionDone",
+                    ]
+                )
+                await second.release()
+                await client.shutdown()
+            }
+        }
+
+        @Test
+        func tasksArePausedAndUnitsReserved() async throws {
+            try await withScheduleSite { schedule in
+                let path = schedule.folder.path + "/ledger.db"
+                let worker = try await schedule.worker(scheduledTask("backup", "false"))
+                _ = try await schedule.schedule("trigger", "backup")
+                let client = try RedlockClient(nodes: schedule.redis.urls)
+                let pool = try await ResourcePool("lab", in: SQLiteDatabase(path: path), redlock: client)
+                _ = try await pool.define([UnitDefinition("board", kind: "imx8", protectedBy: .processGroup)])
+                let site = try await Site(["--allow-actions", "--store", "sqlite:\(path)"], redis: schedule.redis.urls)
+                try await site.waitFor(#""failed":1"#, at: "/json/schedules")
+                try await site.waitFor("of backup failed", at: "/json")
+
+                #expect(try await site.act("kind=pause&name=backup&group=default&store=\(path)").status == 200)
+                #expect(try await schedule.schedule("list").output.contains("ann: a test"))
+                #expect(
+                    try await site.get("/metrics").body.contains(
+                        #"task_paused{store="\#(path)",scheduler="default",task="backup"} 1"#
+                    )
+                )
+                #expect(
+                    try await site.act("kind=resume&name=backup&group=default&store=\(path)").body.contains(
+                        "is not paused"
+                    )
+                )
+                #expect(try await site.act("kind=pause&name=other&group=default&store=\(path)").status == 409)
+
+                let board = "name=board&group=lab&store=\(path)"
+                #expect(try await site.act("kind=reserve&\(board)&duration=soon").status == 400)
+                #expect(try await site.act("kind=reserve&\(board)&duration=2h").body.contains("reserved for ann"))
+                #expect(try await site.act("kind=unreserve&\(board)").status == 200)
+                #expect(try await pool.units().map(\.state) == [.free])
+
+                worker.send(SIGTERM)
+                try await site.waitFor("no worker is there", at: "/json")
+                await client.shutdown()
+            }
+        }
+
+        @Test
+        func tenThousandLocksMakeASmallPage() async throws {
+            try await withEnrolledRedis(nodes: 1) { redis in
+                let fill =
+                    "for n = 1, 10000 do redis.call('SET', 'redlock:lock:job/' .. n, 'holder', 'PX', 300000) end return 1"
+                _ = try await redis[0].send("EVAL", fill, "0")
+                let site = try await Site(["--node-timeout", "2s"], redis: redis.urls)
+                #expect(try await site.waitFor("10,000 held", at: "/").utf8.count < 50_000)
+                #expect(try await site.get("/?search=JOB%2F9999").body.contains("1 of 10,000 locks"))
+                #expect(try await site.get("/json/locks").body.ranges(of: #""name":"job/"#).count == 10_000)
+            }
+        }
+
+        @Test
+        func otherSitesCannotReadIt() async throws {
+            let site = try await Site(["--host-name", "locks.example"], redis: ["redis://127.0.0.1:1"])
+            #expect(try await site.get("/json", host: "evil.example:7180").status == 421)
+            #expect(try await site.get("/json", host: "locks.example").status == 200)
+            #expect(try await site.get("/", host: "[::1]:7180").headers("Content-Security-Policy").count == 1)
+            #expect(try await site.get("/json/nothing").status == 404)
+            try await site.waitFor("No lock is granted", at: "/")
+            let second = try await Executable.run(["serve", "--port", "\(site.port)"])
+            #expect(second.exitCode == 71 && second.errors.contains("already in use"))
+        }
+
+        @Test
+        func itSpeaksTLS() async throws {
+            try await withCertificates { files in
+                let options = ["--https-certificate", files.path("server.crt"), "--https-key"]
+                let site = try await Site(options + [files.path("server.key")], redis: ["redis://127.0.0.1:1"])
+                let answer = try await Executable.shell(
+                    """
+                    printf 'GET /json HTTP/1.1\\r\\nHost: localhost\\r\\nConnection: close\\r\\n\\r\\n' |
+                        openssl s_client -quiet -verify_return_error -CAfile \(files.path("ca.crt")) -connect 127.0.0.1:\(site.port)
+                    """
+                )
+                #expect(answer.output.contains("200 OK"))
+                #expect(try await Executable.run(["serve"] + options + [files.path("ca.crt")]).exitCode == 64)
+            }
+        }
+
+        @Test(arguments: [
+            ("--allow-actions", "REDLOCK_ACTION_TOKEN"), ("--allow-actions --bind 0.0.0.0", "--https-certificate"),
+            ("--https-key key.pem", "go together"), ("--port 70000", "65535"), ("--every 1ms", "100ms"),
+            ("--store mysql://db", "no URL of a known kind"), ("--store redis://:Wc903z@db", "can see a password"),
+        ])
+        func wrongUsageIsTold(_ options: String, _ message: String) async throws {
+            let result = try await Executable.run(["serve"] + options.split(separator: " ").map(String.init))
+            #expect(result.exitCode == 64 && result.errors.contains(message), "\(result.errors)")
+        }
+    }
+
+#endif

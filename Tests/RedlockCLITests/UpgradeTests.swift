@@ -1,0 +1,256 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#if SQLite && PostgreSQL
+
+    import FencedStorage
+    import Foundation
+    import Hiredis
+    import LocalRedis
+    import Redlock
+    import SessionManagement
+    import TestSupport
+    import Testing
+
+    /// What the first versions have written is read, and work goes on with it; see `Tests/Fixtures/README.md`.
+    @Suite(.serialized, .timeLimit(.minutes(2)))
+    struct UpgradeTests {
+        enum Store: String, CaseIterable { case sqlite, postgresql, redis }
+
+        @Test
+        func nodes() async throws {
+            try await withLocalRedis(nodes: 3, options: LocalRedisOptions(persistence: .appendOnlyAlways)) { redis in
+                let first = try Fixture("node-1.redis.json")
+                for index in 0..<3 { try Fixture("node-\(index + 1).redis.json", with: first).load(into: redis[index]) }
+                // They are known by the names that they were enrolled under.
+                let urls = (0..<3).map { "\(redis[$0].url)#127.0.0.1:740\($0 + 1)" }
+                func output(_ words: String) async throws -> String {
+                    try await run(words, ["REDLOCK_REDIS": urls.joined(separator: ",")]).output
+                }
+                #expect(try await output("status deploy").contains("migration"))
+                #expect(try await output("status archive").contains("bob"))
+                #expect(try await output("history report").ranges(of: "released").count == 2)
+                #expect(try await output("doctor").contains("3 of 3 votes count"))
+
+                let client = try RedlockClient(nodes: urls)
+                #expect(try await client.tryAcquire("deploy") == nil)
+                #expect(try await client.tryAcquire("archive") == nil)
+                let last = try #require(try await client.inspect("report").lastFencingToken)
+                #expect(try await client.withLock("report") { $0.fencingToken } > last)
+                await client.shutdown()
+            }
+        }
+
+        @Test(arguments: Store.allCases)
+        func ledger(in store: Store) async throws {
+            try await withStore(store, "ledger") { url, folder in
+                try await withEnrolledRedis(nodes: 1) { (redis) async throws in
+                    let environment = ["REDLOCK_LEDGER": url, "REDLOCK_REDIS": redis[0].url]
+                    let list = try await run("schedule list", environment).output
+                    #expect(
+                        list.contains("succeeded") && list.contains("exit code 1") && list.contains("\"broken\""),
+                        "\(list)"
+                    )
+                    try Data(scheduledTask("backup", "true").utf8).write(to: folder.appending(path: "crontab"))
+                    let worker = try Executable.Running(
+                        ["schedule", "run", folder.path + "/crontab"],
+                        environment: Executable.environment([], environment)
+                    )
+                    try await worker.waitFor("ready for")
+                    #expect(try await run("schedule trigger backup", environment).exitCode == 0)
+                    try await eventually("a second run") {
+                        try await run("schedule runs backup", environment).output.ranges(of: "succeeded").count == 2
+                    }
+                }
+            }
+        }
+
+        @Test(arguments: Store.allCases)
+        func sessions(in store: Store) async throws {
+            try await withStore(store, "sessions") { url, _ in
+                let opened: SessionStore =
+                    switch store {
+                    case .sqlite: try await .sql(SQLiteDatabase(path: String(url.dropFirst(7))))
+                    case .postgresql: try await .sql(PostgreSQLDatabase(url))
+                    case .redis: try await .redis(url)
+                    }
+                let sessions = try SessionManager(store: opened)
+                func addToCart(_ user: String) async throws -> String {
+                    try await sessions.withSession(cookieHeaders: [Fixture.cookie(of: user, in: store.rawValue)]) {
+                        session in
+                        let cart = SessionKey("cart", default: 0, .counter)
+                        try session.update(cart) { $0 += 1 }
+                        return "\(session.user ?? "visitor") \(try session[cart])"
+                    }.value
+                }
+                #expect(
+                    try await [addToCart("ada"), addToCart("ada"), addToCart("bob")] == ["ada 4", "ada 5", "visitor 1"]
+                )
+            }
+        }
+
+        @Test(arguments: [Store.sqlite, .postgresql])
+        func stock(in store: Store) async throws {
+            try await withStore(store, "stock") { (url, _) async throws in
+                let environment = ["REDLOCK_STOCK": url]
+                #expect(try await run("stock levels", environment).output.contains(/berlin +8 +3 +5/))
+                #expect(try await run("stock commit held", environment).exitCode == 0)
+                #expect(
+                    try await run("stock receive mug 10 --at berlin --key delivery", environment).output.contains(
+                        "applied before"
+                    )
+                )
+                #expect(try await run("stock levels", environment).output.contains(/berlin +5 +0 +5/))
+                #expect(try await run("stock audit", environment).exitCode == 0)
+            }
+        }
+
+        @Test(arguments: [Store.sqlite, .postgresql])
+        func pools(in store: Store) async throws {
+            try await withStore(store, "pools") { url, _ in
+                try await withEnrolledRedis(nodes: 1) { (redis) async throws in
+                    let environment = ["REDLOCK_POOL_STORE": url, "REDLOCK_REDIS": redis[0].url]
+                    #expect(try await run("pool list", environment).output.contains("smoke"))
+                    #expect(
+                        try await run("claim --label bob board -- printenv REDLOCK_UNITS", environment).output
+                            == "board-1\n"
+                    )
+                    #expect(try await run("pool history board-1", environment).output.contains(/(?s)bob.*ann/))
+                    #expect(try await !run("pool history board-1 --limit 1", environment).output.contains("ann"))
+                }
+            }
+        }
+
+        @Test
+        func sagas() async throws {
+            try await withFolder { folder in
+                let (log, url) = (try Fixture("sagas.sqlite.sql"), "sqlite:\(folder.path)/log.db")
+                try await log.load(intoFile: folder.path + "/log.db")
+                try await withEnrolledRedis(nodes: 1) { (redis) async throws in
+                    func start(_ words: String) throws -> Executable.Running {
+                        let line = "cd '\(folder.path)' && exec '\(BuiltProgram.path("SagaDemo"))' \(words)"
+                        return try Executable.Running(program: "/bin/sh", ["-c", line], redis: redis.urls)
+                    }
+                    var processes: [Executable.Running] = []
+                    for service in ["warehouse", "bank", "shop"] {
+                        try await Fixture("sagas-\(service).sqlite.sql", with: log).load(
+                            intoFile: folder.path + "/\(service).db"
+                        )
+                        processes.append(try start("serve \(service)"))
+                    }
+                    #expect(try await run("saga list --store \(url)").output.contains(/(?s)running.*completed/))
+                    processes.append(try start("coordinate successor"))
+                    try await eventually("the second saga ends") {
+                        try await run("saga list --store \(url)").output.ranges(of: "completed").count == 2
+                    }
+                    #expect(try await start("count").result().output == "20 mugs and 7500 cents\n")
+                    withExtendedLifetime(processes) {}
+                }
+            }
+        }
+
+        @Test(arguments: [
+            ("schedule list --ledger", "ledger"), ("session stats --store", "sessions"),
+            ("stock levels --store", "stock"), ("pool list --store", "pools"), ("saga list --store", "sagas"),
+        ])
+        func whatANewerVersionHasWrittenSaysSo(_ command: String, _ fixture: String) async throws {
+            try await withStore(.sqlite, fixture) { url, _ in
+                try await SQLiteDatabase(path: String(url.dropFirst(7))).run("UPDATE schema_versions SET version = 99")
+                let result = try await run("\(command) \(url) --json")
+                #expect(
+                    result.exitCode == 69 && result.event("error")?["code"] as? String == "newerSchema",
+                    "\(result.errors)"
+                )
+            }
+        }
+
+        @Test
+        func whatCannotBeReadSaysSo() async throws {
+            try await withStore(.sqlite, "draft") { url, _ in
+                let result = try await run("session stats --store \(url)")
+                #expect(result.exitCode == 69 && result.output.isEmpty && result.errorLines.count == 1, "\(result)")
+            }
+        }
+
+        private func run(_ words: String, _ environment: [String: String] = [:]) async throws -> Executable.Result {
+            try await Executable.run(words.split(separator: " ").map(String.init), environment: environment)
+        }
+
+        private func withStore(
+            _ store: Store,
+            _ name: String,
+            _ body: (_ url: String, _ folder: URL) async throws -> Void
+        ) async throws {
+            try await withFolder { folder in
+                switch store {
+                case .sqlite:
+                    try await Fixture("\(name).sqlite.sql").load(intoFile: folder.path + "/store.db")
+                    try await body("sqlite:\(folder.path)/store.db", folder)
+                case .postgresql:
+                    try await withPostgreSQL { server in
+                        try Data(Fixture("\(name).postgresql.sql").text.utf8).write(to: folder.appending(path: "dump"))
+                        try server.run(file: folder.path + "/dump")
+                        try await body(server.address, folder)
+                    }
+                case .redis:
+                    try await withLocalRedis(nodes: 1, options: LocalRedisOptions(persistence: .appendOnlyAlways)) {
+                        redis in
+                        try Fixture("\(name).redis.json").load(into: redis[0])
+                        try await body(redis[0].url, folder)
+                    }
+                }
+            }
+        }
+    }
+
+    /// A file of `Tests/Fixtures`, as if it had been written a moment ago.
+    private struct Fixture {
+        private static let folder = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../Fixtures")
+
+        let text: String
+        private let shift: Int64
+
+        /// Moves all times, so that nothing has expired on the day of the test.
+        ///
+        /// - Parameter first: the fixture that was written first of those that belong together.
+        init(_ name: String, with first: Fixture? = nil) throws {
+            let text = try String(contentsOf: Self.folder.appending(path: name), encoding: .utf8)
+            // They keep their length: 13 digits, or 16 in microseconds.
+            let times = /(^|[^0-9a-f-])(1[78]\d{11})(\d{3})?(?![0-9a-f])/
+            // Some are far off, such as ends; most are of the seconds in which it was written.
+            let all = text.matches(of: times).compactMap { Int64($0.2) }.sorted()
+            let written = all.isEmpty ? 0 : all[all.count / 3]
+            let shift = first?.shift ?? Int64(Date().timeIntervalSince1970 * 1_000) - written - 10_000
+            self.shift = shift
+            self.text = text.replacing(times) { "\($0.1)\((Int64($0.2) ?? 0) + shift)\($0.3 ?? "")" }
+        }
+
+        static func cookie(of user: String, in store: String) throws -> String {
+            let cookies = try JSONDecoder().decode(
+                [String: [String: String]].self,
+                from: Data(contentsOf: folder.appending(path: "cookies.json"))
+            )
+            return try #require(cookies[store]?[user])
+        }
+
+        func load(into server: LocalRedisServer) throws {
+            let commands = try JSONDecoder().decode([[String]].self, from: Data(text.utf8))
+            let replies = try RawConnection(path: server.unixSocketPath).exchange(
+                commands.flatMap(RawConnection.encoded),
+                replyCount: commands.count
+            )
+            #expect(replies.allSatisfy { $0.error == nil })
+        }
+
+        func load(intoFile path: String) async throws {
+            let program = "import sqlite3, sys; sqlite3.connect(sys.argv[1]).executescript(sys.stdin.read())"
+            let running = try Executable.Running(
+                program: "/usr/bin/env",
+                ["python3", "-c", program, path],
+                environment: Executable.environment(),
+                input: text
+            )
+            #expect(try await running.result().errors == "")
+        }
+    }
+
+#endif
