@@ -8,7 +8,7 @@
     /// The accounts of buyers and of the shop, in a database of their own: no transaction covers money and stock together.
     struct Bank {
         /// What a new buyer has.
-        static let firstCents = 10_000
+        static let openingCents = 10_000
 
         private let barrier: SagaBarrier
 
@@ -25,7 +25,7 @@
 
         func openAccount(of buyer: String) async throws {
             try await barrier.database.run(
-                "INSERT INTO accounts VALUES (\(buyer), \(Self.firstCents)) ON CONFLICT DO NOTHING"
+                "INSERT INTO accounts VALUES (\(buyer), \(Self.openingCents)) ON CONFLICT DO NOTHING"
             )
         }
 

@@ -17,12 +17,12 @@
     struct Article {
         let sku: String
         let cents: Int
-        let firstDelivery: Int
+        let initialStock: Int
 
         static let all = [
-            Article(sku: "mug", cents: 900, firstDelivery: 200),
-            Article(sku: "shirt", cents: 2_500, firstDelivery: 40),
-            Article(sku: "poster", cents: 1_500, firstDelivery: 3),
+            Article(sku: "mug", cents: 900, initialStock: 200),
+            Article(sku: "shirt", cents: 2_500, initialStock: 40),
+            Article(sku: "poster", cents: 1_500, initialStock: 3),
         ]
     }
 
@@ -88,7 +88,7 @@
         /// Servers that start at the same moment all find the shelves empty; by its key, the delivery counts once.
         private static func receiveFirstDelivery(_ stock: Inventory) async throws {
             guard try await stock.levels().isEmpty else { return }
-            let lines = Article.all.map { StockLine($0.sku, $0.firstDelivery) }
+            let lines = Article.all.map { StockLine($0.sku, $0.initialStock) }
             _ = try await stock.receive(lines, at: "warehouse", key: IdempotencyKey("first-delivery", created: Date()))
         }
 

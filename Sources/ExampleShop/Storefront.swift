@@ -20,6 +20,25 @@
             init(source: ApplicationRequestContextSource) { coreContext = CoreRequestContextStorage(source: source) }
         }
 
+        /// Tells a buyer on a page why a request was refused; Hummingbird would answer with JSON.
+        private struct RefusalPage: RouterMiddleware {
+            func handle(
+                _ request: Request,
+                context: Context,
+                next: (Request, Context) async throws -> Response
+            ) async throws -> Response {
+                do {
+                    return try await next(request, context)
+                } catch let error as HTTPError {
+                    // The message may quote the request.
+                    let reason = (error.body ?? error.status.reasonPhrase).filter { !"<>&".contains($0) }
+                    var response = Storefront.page("<p>Sorry: \(reason).</p><p><a href=/>Back</a></p>", error.status)
+                    response.headers += error.headers
+                    return response
+                }
+            }
+        }
+
         /// What a form sends.
         private struct Form: Decodable {
             let csrf: String
@@ -35,6 +54,7 @@
 
         var router: Router<Context> {
             let router = Router(context: Context.self)
+            router.add(middleware: RefusalPage())
             router.group().add(middleware: SharedSessionMiddleware(sessions, .merge))
                 .get("/") { _, context in try await page(for: context.session) }
                 .post("sign-in", use: form(signIn))
@@ -119,13 +139,17 @@
                     <ul>\(latest.joined())</ul><p><a href=/>Look again</a></p>\(form("sign-out", "Sign out"))
                     """
             }
+            return Self.page("<p>Served by \(server).</p><table>\(articles.joined())</table>\(account)", .ok)
+        }
+
+        private static func page(_ content: String, _ status: HTTPResponse.Status) -> Response {
             let page = """
                 <!DOCTYPE html><html lang=en><meta name=viewport content="width=device-width"><title>Shop</title>
                 <style>body { font: 16px system-ui; max-width: 32em; margin: 2em auto } th, td { padding: 0 1em 0.5em 0; text-align: left }</style>
-                <h1>Shop</h1><p>Served by \(server).</p><table>\(articles.joined())</table>\(account)
+                <h1>Shop</h1>\(content)
                 """
             return Response(
-                status: .ok,
+                status: status,
                 headers: [.contentType: "text/html; charset=utf-8"],
                 body: ResponseBody(byteBuffer: ByteBuffer(string: page))
             )

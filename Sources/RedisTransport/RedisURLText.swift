@@ -61,6 +61,8 @@ package struct RedisURLText: Sendable {
     /// Shown are a scheme, a host, a port, a database and the path of a socket, if each looks like one. Where something
     /// behind a port is left out, the port is as well: both may be one password, of a URL that lacks its host.
     package var redacted: String {
+        // The last @ may be a part of a password behind the ?, where PostgreSQL takes one.
+        if userInformation?.lowercased().firstRange(of: "password=") != nil { return hasScheme ? "\(scheme)://…" : "…" }
         let isSocket = scheme.lowercased() == "redis+unix"
         let isPlainPath = isSocket || path.dropFirst().allSatisfy { $0.isASCII && $0.isNumber }
         let hidesTheEnd = !isPlainPath || query != nil || fragment != nil

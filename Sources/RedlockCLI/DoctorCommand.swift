@@ -58,7 +58,7 @@ struct DoctorCommand: ParsableCommand {
             if checksNamedStores || !urls.isEmpty {
                 for warning in settings.warnings { reporter.report(.warning(warning)) }
                 let stores = try checksNamedStores ? settings.stores(and: urls) : urls.map { try StoreURL($0) }
-                return try await Self.check(stores, keyPrefix: settings.configuration.keyPrefix, printsJSON: printsJSON)
+                return try await Self.check(stores, beside: settings, printsJSON: printsJSON)
             }
             let client = try settings.makeStandardClient(for: "doctor", reporter)
             let diagnosis = try await settings.calling { try await client.diagnose() }
@@ -70,13 +70,13 @@ struct DoctorCommand: ParsableCommand {
         }
     }
 
-    private static func check(_ stores: [StoreURL], keyPrefix: String, printsJSON: Bool) async throws -> Int32 {
+    private static func check(_ stores: [StoreURL], beside settings: Settings, printsJSON: Bool) async throws -> Int32 {
         guard !stores.isEmpty else {
             throw UsageError("no store is named in the environment or the configuration file: name one with --store")
         }
         var diagnoses: [StoreDiagnosis] = []
         for url in stores {
-            diagnoses.append(await StoreDiagnosis(of: url, keyPrefix: keyPrefix) { try await url.connect() })
+            diagnoses.append(await StoreDiagnosis(of: url, beside: settings) { try await url.connect() })
         }
         let texts = diagnoses.map(StoreDiagnosisText.init)
         try StandardOutput.writeResult(

@@ -32,8 +32,11 @@ enum InterruptibleOperation {
     /// Runs what has no end of its own: INT and TERM end it well, at once, and so does a reader of standard output that
     /// reads no more.
     ///
+    /// - Parameter endsWithReader: false for a service, whose output is not what it runs for.
     /// - Throws: `ExitCode` of the operation if it ends nevertheless, or what it threw.
-    static func runUntilInterrupted(_ body: @escaping @Sendable () async throws -> Int32) throws -> Never {
+    static func runUntilInterrupted(endsWithReader: Bool = true, _ body: @escaping @Sendable () async throws -> Int32)
+        throws -> Never
+    {
         let mailbox = Mailbox<Event>()
         try SignalWatcher.start(SignalWatcher.ending) { mailbox.post(.signal($0)) }
         Task {
@@ -48,7 +51,7 @@ enum InterruptibleOperation {
             case .signal(SIGINT), .signal(SIGTERM): throw ExitCode(ExitStatus.success)
             case .signal(let number): throw end(by: number)
             case .finished(let result): throw ExitCode(try result.get())
-            case nil: if StandardOutput.hasNoReader { throw ExitCode(ExitStatus.success) }
+            case nil: if endsWithReader, StandardOutput.hasNoReader { throw ExitCode(ExitStatus.success) }
             }
         }
     }

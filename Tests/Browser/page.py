@@ -181,6 +181,9 @@ class PageTests(unittest.TestCase):
         self.browser.wait_for_text("#mug", "1 in your cart")
         if SCREENSHOTS:
             self.browser.screenshot(SCREENSHOTS / "shop.png")
+        self.browser.evaluate("document.forms[0].csrf.value = 'forged'; document.forms[0].submit()")
+        self.browser.wait_for_text("h1 + p", "Sorry: load the page again")
+        self.browser.errors.clear()
 
     def test_8_it_says_when_it_is_old(self):
         self.assertTrue(self.browser.evaluate("document.querySelector('#offline').hidden"))

@@ -190,12 +190,13 @@
         }
 
         @Test
-        func aTTLThatTheClientRefusesEndsTheRun() async throws {
+        func aTTLThatTheClientRefusesIsRefusedAtOnce() async throws {
             try await Store.sqlite.withSite { site in
-                let process = try await site.coordinate(quickSaga([site.account.step("a")])) {
-                    $0.lockTTL = .seconds(3_600)
+                let saga = try quickSaga([site.account.step("a")])
+                let error = await #expect(throws: SagaError.self) {
+                    _ = try await site.coordinate(saga) { $0.lockTTL = .seconds(3_600) }
                 }
-                await #expect(throws: RedlockError.self) { try await process.task.value }
+                #expect(error?.code == .invalidArgument)
             }
         }
     }

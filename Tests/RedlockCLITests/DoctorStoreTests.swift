@@ -67,6 +67,13 @@
                 _ = try await server.send("SET", "schedule-ledger/layout", "2")
                 #expect(try await problems(of: url) == ["durability fail", "schemas fail"])
 
+                _ = try await redis[1].send("CONFIG", "SET", "min-replicas-to-write", "1")
+                #expect(try await problems(of: redis[1].url) == ["primary fail"])
+                _ = try await redis[1].send("CONFIG", "SET", "min-replicas-to-write", "0")
+                #expect(
+                    try await Executable.run(["doctor", "--store", redis[1].url + "/1"], redis: redis.urls).exitCode
+                        == 69
+                )
                 try await RedlockClient.enrolNewSet(nodes: [redis[1].url])
                 _ = try await redis[1].send("REPLICAOF", "127.0.0.1", "1")
                 #expect(try await problems(of: redis[1].url) == ["primary fail", "separation fail"])

@@ -55,7 +55,9 @@ struct DoctorTests {
             let remedy = "-> set maxmemory-policy noeviction, with `redis-cli CONFIG SET maxmemory-policy noeviction`"
             #expect(result.output.contains(remedy), "\(result.output)")
             #expect(result.output.contains("pass     1, 3, 5\n"))
-            #expect(result.output.contains("\n2 of 5 votes count, 3 are needed: 0 more nodes may fail;"))
+            #expect(
+                result.output.contains("\n2 of 5 votes count, 3 are needed: no lock is granted without 1 node more")
+            )
             #expect(result.errorLines.count == 1)
             for part in [
                 "NO LOCK IS GRANTED: 2 of 5",

@@ -63,7 +63,7 @@ struct PagePartsTests {
     func storesAreToldApartWithoutTheirPasswords() throws {
         let urls = [
             "u:Wc903z@db:5432/shop", "u:Wc903z@db:5432/bank", "db/bank?password=Wc903z", "db/bank?host=other",
-            "u:1/Wc903z?@db",
+            "u:1/Wc903z?@db", "db/bank?password=p@Wc903z",
         ]
         let names = WatchedStore.watching(
             try urls.map { try StoreURL("postgresql://\($0)") },
@@ -73,7 +73,7 @@ struct PagePartsTests {
             Array(names.prefix(4))
                 == ["db:5432/shop", "db:5432/bank", "db/bank", "db/bank (2)"].map { "postgresql://\($0)" }
         )
-        #expect(!names[4].contains("Wc903z"))
+        #expect(!names.joined().contains("Wc903z"))
     }
 
     @Test

@@ -175,7 +175,7 @@
                 #expect(try await !client.inspect("deploy").isHeld)
                 #expect(
                     site.records == [
-                        "actionRefused", "actionRefused", "actionBegun", "actionFailed", "actionBegun", "actionDone",
+                        "actionRefused", "actionBegun", "actionFailed", "actionBegun", "actionDone",
                     ]
                 )
                 await second.release()
@@ -213,12 +213,34 @@
                 let board = "name=board&group=lab&store=\(path)"
                 #expect(try await site.act("kind=reserve&\(board)&duration=soon").status == 400)
                 #expect(try await site.act("kind=reserve&\(board)&duration=2h").body.contains("reserved for ann"))
-                #expect(try await site.act("kind=unreserve&\(board)").status == 200)
+                #expect(try await site.act("kind=unreserve&\(board)&holding=bob").status == 409)
+                #expect(try await site.act("kind=unreserve&\(board)&holding=ann").status == 200)
                 #expect(try await pool.units().map(\.state) == [.free])
 
                 worker.send(SIGTERM)
                 try await site.waitFor("no worker is there", at: "/json")
                 await client.shutdown()
+            }
+        }
+
+        @Test
+        func storeThatCannotBeReadIsNotTakenForEmpty() async throws {
+            try await withPostgreSQL(settings: []) { postgres in
+                try await withFolder { folder in
+                    let (database, path) = (try await PostgreSQLDatabase(postgres.url), folder.path + "/stock.db")
+                    _ = try await Inventory(database)
+                    try await database.run("CREATE ROLE guest LOGIN")
+                    _ = try await Inventory(SQLiteDatabase(path: path))
+                    let stores = [
+                        "--store", postgres.address.replacing("redlock@", with: "guest@"), "--store", "sqlite:\(path)",
+                    ]
+                    let site = try await Site(stores, redis: ["redis://127.0.0.1:1"])
+                    try await site.waitFor("may not read the tables", at: "/json")
+                    try await site.waitFor("audit agrees", at: "/json")
+                    #expect(!postgres.log.contains("ERROR"))
+                    try FileManager.default.removeItem(atPath: path)
+                    try await site.waitFor("there is no store", at: "/json")
+                }
             }
         }
 

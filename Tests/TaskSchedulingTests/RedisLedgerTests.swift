@@ -43,7 +43,7 @@ struct RedisLedgerTests {
             try Self.send(
                 """
                 ACL SETUSER ledger reset on >secret ~schedule-ledger/* &schedule-ledger/* +client|setname +eval +evalsha +get \
-                +hdel +hget +hgetall +hkeys +hset +info +ping +publish +set +subscribe +time +unlink +zadd +zrangebyscore \
+                +hdel +hget +hgetall +hkeys +hset +info +ping +publish +scan +set +subscribe +time +unlink +zadd +zrangebyscore \
                 +zrem +zrevrangebyscore
                 """,
                 to: server

@@ -65,7 +65,11 @@ extension SQLDatabase {
     package func schemaVersion(of component: String) async throws -> Int? {
         do {
             return try await read { transaction in
-                try transaction.row("SELECT version FROM schema_versions WHERE component = \(component)")?.get(
+                // PostgreSQL would log each query that it refuses.
+                let isReadable: SQL =
+                    "SELECT 1 AS found WHERE has_table_privilege(to_regclass('schema_versions'), 'SELECT')"
+                if transaction.dialect == .postgreSQL, try transaction.row(isReadable) == nil { return nil }
+                return try transaction.row("SELECT version FROM schema_versions WHERE component = \(component)")?.get(
                     "version"
                 )
             }

@@ -11,9 +11,9 @@ extension UnixTime: SQLConvertible {
     /// Milliseconds.
     package var sqlValue: SQLValue { .integer(milliseconds) }
 
-    /// Reads milliseconds.
+    /// Reads milliseconds; nil for a number that is no time, with which sums would overflow.
     package init?(_ value: SQLValue) {
-        guard case .integer(let milliseconds) = value else { return nil }
+        guard case .integer(let milliseconds) = value, milliseconds.magnitude < 1 << 62 else { return nil }
         self.init(milliseconds: milliseconds)
     }
 }

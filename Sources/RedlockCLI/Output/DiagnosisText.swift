@@ -59,8 +59,12 @@ struct DiagnosisText {
     var summary: String {
         func nodes(_ count: Int) -> String { count == 1 ? "1 node" : "\(count) nodes" }
         let votes = diagnosis.nodes.count(where: \.hasVote)
+        let count = "\(votes) of \(diagnosis.nodes.count) votes count, \(diagnosis.quorum) are needed"
+        guard votes >= diagnosis.quorum else {
+            return "\(count): no lock is granted without \(nodes(diagnosis.quorum - votes)) more"
+        }
         let more = diagnosis.nodesThatMayFail == 1 ? "1 more node" : "\(diagnosis.nodesThatMayFail) more nodes"
-        return "\(votes) of \(diagnosis.nodes.count) votes count, \(diagnosis.quorum) are needed: \(more) may fail; "
+        return "\(count): \(more) may fail; "
             + "if \(nodes(diagnosis.nodesThatMayForget + 1)) lost data unnoticed, two clients could hold one lock"
     }
 

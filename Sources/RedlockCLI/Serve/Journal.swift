@@ -46,13 +46,21 @@ struct Journal: Sendable {
         }
     }
 
+    /// Failures are added last, so that they stand above the warnings of the same moment.
+    private static func isLighter(_ one: Trouble, _ other: Trouble) -> Bool {
+        one.severity == .warning && other.severity == .failure
+    }
+
     private mutating func noteTroubles(in reading: Reading) {
-        let (part, present) = (reading.part, reading.troubles)
+        let (part, present) = (reading.part, reading.troubles.sorted(by: Self.isLighter))
         var known = open[part] ?? []
         let subjects = Set(present.map(\.subject))
         // What could not be read is not over.
         let ended = known.filter { !subjects.contains($0.subject) && reading.failures.isEmpty }
-        for trouble in ended { add(Entry(time: reading.time, kind: .ended, text: trouble.text)) }
+        for trouble in ended.sorted(by: Self.isLighter) {
+            // Without what follows the semicolon: no remedy is needed any more.
+            add(Entry(time: reading.time, kind: .ended, text: String(trouble.text.prefix { $0 != ";" })))
+        }
         let endedSubjects = Set(ended.map(\.subject))
         known.removeAll { endedSubjects.contains($0.subject) }
         let knownSubjects = Set(known.map(\.subject))

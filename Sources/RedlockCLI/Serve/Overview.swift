@@ -26,6 +26,7 @@ final class Overview: Sendable {
 
     /// A part rests for so many times as long as it took to read: it keeps a server busy for a tenth of the time at most.
     private static let restFactor = 9
+    private static let longestRest = Duration.seconds(60)
 
     init(of sources: Sources, every interval: Duration) {
         self.sources = sources
@@ -38,23 +39,29 @@ final class Overview: Sendable {
     func follow() async {
         await withDiscardingTaskGroup { group in
             for part in Part.allCases {
-                group.addTask {
-                    while !Task.isCancelled {
-                        let began = ContinuousClock.now
-                        let hasFailed = await !self.read(part).failures.isEmpty
-                        // A server that does not answer has had no work, and its return is to show soon.
-                        let rest = hasFailed ? .zero : (ContinuousClock.now - began) * Self.restFactor
-                        try? await Task.sleep(for: max(self.interval, min(rest, .seconds(300))))
-                    }
-                }
+                group.addTask { await self.follow(part) }
             }
+        }
+    }
+
+    private func follow(_ part: Part) async {
+        var formerTime = Duration.zero
+        while !Task.isCancelled {
+            let began = ContinuousClock.now
+            let reading = await read(part)
+            // A reading that was slow once, or has met a failure, has waited rather than worked: what follows is to show soon.
+            let time = reading.hasMetOutage ? .zero : began.duration(to: .now)
+            let rest = min(min(time, formerTime) * Self.restFactor, Self.longestRest)
+            formerTime = time
+            try? await Task.sleep(for: max(interval, rest))
         }
     }
 
     /// Reads a part now.
     @discardableResult
     func read(_ part: Part) async -> Reading {
-        let reading = await sources.read(part, after: snapshot.readings[part])
+        var reading = await sources.read(part, after: snapshot.readings[part])
+        reading.expiry = Date() + (max(interval, Self.longestRest) + .seconds(60)) / .seconds(1)
         state.withLock { state in
             let former = state.readings[part]
             // An action has its part read out of turn, which may overtake a slow reading.

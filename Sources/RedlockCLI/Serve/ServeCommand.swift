@@ -59,7 +59,7 @@ struct ServeCommand: ParsableCommand {
             let (path, urls, site, interval) = (connection.config, stores.urls, site, every ?? .seconds(2))
             let (reporter, printsJSON) = (output.reporter(resource: nil), output.json)
             let token = try site.actionToken(environment: ProcessInfo.processInfo.environment)
-            try InterruptibleOperation.runUntilInterrupted {
+            try InterruptibleOperation.runUntilInterrupted(endsWithReader: false) {
                 let settings = try await Settings.resolve(options: options, configurationPath: path)
                 let sources = Sources(
                     client: try settings.makeStandardClient(for: "serve", reporter),
@@ -67,7 +67,7 @@ struct ServeCommand: ParsableCommand {
                         try settings.stores(and: urls),
                         poolConfiguration: settings.poolConfiguration
                     ),
-                    keyPrefix: settings.configuration.keyPrefix
+                    settings: settings
                 )
                 if !site.isLoopback {
                     reporter.report(.warning("all who reach \(site.bind) can read the page: it asks for no password"))

@@ -24,6 +24,8 @@ extension StoreDiagnosis {
                     current_setting('full_page_writes') AS full_page_writes,
                     current_setting('default_transaction_read_only') AS read_only,
                     current_setting('synchronous_standby_names') AS awaited,
+                    CAST(coalesce(has_table_privilege(to_regclass('schema_versions'), 'SELECT'), true) AS text) AS may_read,
+                    CAST(coalesce(has_table_privilege(to_regclass('fencing_tokens'), 'UPDATE'), true) AS text) AS may_write,
                     CAST(pg_is_in_recovery() AS text) AS standby,
                     (SELECT count(*) FROM pg_stat_replication) AS standbys,
                     (SELECT count(*) FROM pg_class WHERE relpersistence = 'u' AND relkind = 'r'
@@ -39,11 +41,14 @@ extension StoreDiagnosis {
             settingsOff: try ["fsync", "synchronous_commit", "full_page_writes"].filter { try text($0) == "off" },
             unloggedTableCount: try row.get("unlogged"),
             isStandby: try text("standby") == "true",
-            isReadOnly: try text("read_only") == "on",
+            isReadOnly: try text("read_only") == "on" || text("may_write") == "false",
             standbyCount: try row.get("standbys"),
             waitsForStandby: try !text("awaited").isEmpty && commit != "off" && commit != "local"
         )
         findings = Self.findings(facts)
+        if try text("may_read") == "false" {
+            findings.append(.fail(.schemas, "this user may not read the tables", "grant it SELECT on them"))
+        }
         findings.append(try await Self.clock { try await database.read { try $0.clockMilliseconds() } })
     }
 

@@ -2,6 +2,7 @@
 
 import FencedStorage
 import Hiredis
+import RedisTransport
 import Redlock
 
 /// See https://redis.io/docs/latest/commands/info/.
@@ -16,26 +17,30 @@ extension StoreDiagnosis {
         var hasKeysThatExpire = true
     }
 
-    mutating func examine(_ redis: RedisDataServer, keyPrefix: String) async throws {
+    mutating func examine(_ redis: RedisDataServer, beside settings: Settings) async throws {
         let information = RedisDataServer.facts(in: try await redis.ask(["INFO"], isRead: true).text ?? "")
         server =
             information["valkey_version"].map { "Valkey \($0)" } ?? information["redis_version"].map { "Redis \($0)" }
         // Hosted servers refuse CONFIG, and a user may be kept from the keys of locks.
-        let settings = try? await redis.ask(["CONFIG", "GET", "*appendfsync*"], isRead: true).texts
-        let record = try? await redis.ask(["EXISTS", keyPrefix + "node"], isRead: true)
+        let words = try? await redis.ask(["CONFIG", "GET", "*appendfsync*"], isRead: true).texts
+        let record = try? await redis.ask(["EXISTS", settings.configuration.keyPrefix + "node"], isRead: true)
+        // Its locks may be in another of its databases.
+        let isNode =
+            !settings.nodesAreDefault && settings.endpoints.contains { $0.address == redis.connection.endpoint.address }
         let facts = RedisFacts(
             information: information,
-            settings: settings.map { words in
+            settings: words.map { words in
                 Dictionary(stride(from: 1, to: words.count, by: 2).map { (words[$0 - 1], words[$0]) }) { $1 }
             },
-            grantsLocks: record == .integer(1),
+            grantsLocks: record == .integer(1) || isNode,
             hasKeysThatExpire: contents != [.ledger]
         )
         findings = Self.findings(facts)
         findings.append(
             try await Self.clock {
-                try await redis.run(RedisDataServer.clock + "\nreturn now", keys: [], [], isRead: true).time
-                    .milliseconds
+                let time = try await redis.ask(["TIME"], isRead: true).texts.compactMap { UInt32($0).map(Int64.init) }
+                guard time.count == 2 else { throw StorageError(.unexpectedValue, "the server did not tell its time") }
+                return time[0] * 1_000 + time[1] / 1_000
             }
         )
     }
@@ -93,6 +98,20 @@ extension StoreDiagnosis {
         }
         guard facts.information["role"] == "master" else {
             return .fail(.primary, "it is a replica", "give the address of its master")
+        }
+        func number(_ name: Substring) -> Int64? { facts.information[name].flatMap { Int64($0) } }
+        if facts.information["aof_last_write_status"] == "err" {
+            return .fail(.primary, "it cannot write its append-only file", "see whether its disk is full")
+        }
+        if let limit = number("maxmemory"), limit > 0, number("used_memory") ?? 0 > limit {
+            return .fail(.primary, "its memory is full", "raise maxmemory")
+        }
+        if number("min_slaves_good_slaves") == 0 {
+            return .fail(
+                .primary,
+                "it waits for replicas, and has none",
+                "connect a replica, or set min-replicas-to-write 0"
+            )
         }
         return .pass(.primary, "it is a master")
     }

@@ -65,9 +65,9 @@ struct StoreDiagnosis: Sendable {
     /// Examines a store, and writes nothing to it.
     ///
     /// - Parameters:
-    ///   - keyPrefix: what the keys of locks begin with.
+    ///   - settings: tell the nodes that grant locks.
     ///   - connect: gives the connection.
-    init(of url: StoreURL, keyPrefix: String, connect: () async throws -> StoreConnection) async {
+    init(of url: StoreURL, beside settings: Settings, connect: () async throws -> StoreConnection) async {
         store = url.description
         do {
             let connection = try await connect()
@@ -75,9 +75,11 @@ struct StoreDiagnosis: Sendable {
             switch connection {
             case .sql(let database):
                 if let file = url.file { try await examine(file: file, database) } else { try await examine(database) }
-                findings.append(try await Self.schemas(in: database))
+                if !findings.contains(where: { $0.need == .schemas }) {
+                    findings.append(try await Self.schemas(in: database))
+                }
             case .redis(let server, let text):
-                try await examine(server, keyPrefix: keyPrefix)
+                try await examine(server, beside: settings)
                 if contents.contains(.ledger) { findings += await Self.layout(ofLedger: text) }
             }
         } catch {
@@ -106,7 +108,7 @@ struct StoreDiagnosis: Sendable {
         if found.contains(where: { $0.version < $0.known }) {
             return .unknown(.schemas, list(found), "the first service of this version that starts updates the tables")
         }
-        return .pass(.schemas, found.isEmpty ? "no tables of this package, or its user may not read them" : list(found))
+        return .pass(.schemas, found.isEmpty ? "no tables of this package" : list(found))
     }
 
     /// Nothing if the ledger is refused for another reason, which other findings tell.

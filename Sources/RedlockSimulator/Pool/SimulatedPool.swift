@@ -20,11 +20,13 @@ final class SimulatedPool: @unchecked Sendable {
     private let auditor: ResourcePool
 
     /// - Parameter redlock: a client that locks nothing.
-    init(on host: UnreliableHost, judge: PoolJudge, _ redlock: RedlockClient) async throws {
+    init(on host: UnreliableHost, judge: PoolJudge, _ redlock: RedlockClient, lockTTL: Duration) async throws {
         #if SQLite
             (self.host, self.judge) = (host, judge)
             database = try await SQLiteDatabase.inMemory { [unowned host] in host.nanoseconds / .millisecond }
-            auditor = try await ResourcePool("lab", in: database, redlock: redlock)
+            var configuration = ResourcePool.Configuration()
+            configuration.lockTTL = lockTTL
+            auditor = try await ResourcePool("lab", in: database, redlock: redlock, configuration: configuration)
             try await auditor.define(PoolJudge.units.map { UnitDefinition($0, kind: "board", protectedBy: .isolation) })
         #else
             preconditionFailure("worlds with a pool need the trait SQLite")

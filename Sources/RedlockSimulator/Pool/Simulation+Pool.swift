@@ -17,7 +17,8 @@ extension Simulation {
         host.process.run { [judge, scenario] in
             do {
                 let poolJudge = PoolJudge(judge, judgesOrder: scenario.faults.isEmpty)
-                opened.value = try await SimulatedPool(on: host, judge: poolJudge, client.redlock)
+                let ttl = Duration.nanoseconds(scenario.maximumTTL)
+                opened.value = try await SimulatedPool(on: host, judge: poolJudge, client.redlock, lockTTL: ttl)
             } catch {
                 judge.violated(.starved, "the pool cannot be opened: \(error)")
             }

@@ -66,7 +66,7 @@ struct NodeDiagnoser {
         case .tls: "compare the TLS settings of both sides"
         case .protocolViolation: "look whether the port is that of a Redis server"
         case .notServing: "wait until it has started, or look into its log"
-        case .connecting, .unreachable, .timedOut, .closed, nil: "start it, or repair the way there"
+        case .connecting, .unreachable, .timedOut, .closed, nil: "start it, or check the network"
         }
     }
 

@@ -46,6 +46,8 @@ struct Action: Sendable {
 
     init(_ fields: FormFields) throws(UsageError) {
         guard let kind = fields["kind"].flatMap(Kind.init), let name = fields["name"],
+            // What is recorded of an action has a bound.
+            ["name", "group", "store"].allSatisfy({ fields[$0]?.utf8.count ?? 0 <= 1_024 }),
             fields["slot"].map({ Int($0) != nil }) ?? true
         else { throw UsageError("this is no action of the page") }
         self.init(kind, name, of: fields["group"], in: fields["store"], slot: fields["slot"].flatMap { Int($0) })
@@ -71,7 +73,7 @@ extension Action {
     /// What the operator must know before the action.
     struct Question: Sendable {
         let text: String
-        /// Tells one holder of a lock from the next; empty for the other actions.
+        /// Tells one holder of a lock, or of a reservation, from the next; empty for the other actions.
         var holding = ""
     }
 
@@ -98,8 +100,14 @@ extension Action {
                     "\(try await unit(in: sources).line). Only claims with your name get it; a job that has it goes on."
             )
         case .unreserve:
-            return Question(text: "\(try await unit(in: sources).line). Any claim can get it afterwards.")
+            let unit = try await unit(in: sources)
+            return Question(text: "\(unit.line). Any claim can get it afterwards.", holding: Self.reservation(of: unit))
         }
+    }
+
+    private static func reservation(of text: PoolUnitText) -> String {
+        for case .reserved(let holder, _, _)? in [text.unit.state, text.unit.nextState] { return holder }
+        return "no person"
     }
 
     private static func holding(of status: LockStatus) -> String {
@@ -166,8 +174,11 @@ extension Action {
             try await pool(in: sources).reserve(name, for: consent.person, until: end, note: consent.reason)
             return try await unit(in: sources).line
         case .unreserve:
+            guard Self.reservation(of: try await unit(in: sources)) == consent.holding else {
+                throw Self.conflict("nothing was done: the reservation of \(name) has changed since the question")
+            }
             try await pool(in: sources).unreserve(name)
-            return try await unit(in: sources).line
+            return "\(try await unit(in: sources).line); it was reserved for \(consent.holding)"
         }
     }
 }
@@ -209,7 +220,8 @@ extension Action {
     }
 
     private func pool(in sources: Sources) async throws -> ResourcePool {
-        try found(await watched(in: sources).pools(sources.client).first { $0.name == group })
+        let store = try watched(in: sources)
+        return try found(await store.pool(found(store.poolNames().first { $0 == group }), sources.client))
     }
 
     private func unit(in sources: Sources) async throws -> PoolUnitText {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Dispatch
 import Foundation
 import HTMLMarkup
 import Synchronization
@@ -37,8 +38,10 @@ struct ActionDesk: Sendable {
     let overview: Overview
     let token: ActionToken
 
-    /// Lines of two actions must not mix.
-    private static let output = Mutex(())
+    /// Writes the lines one after the other; an output that is not read makes it wait, and no thread that serves the page.
+    private static let output = DispatchQueue(label: "redlock.actions")
+    /// When a wrong token was recorded last: a visitor without the token must not fill the disk.
+    private static let lastRefusal = Mutex<ContinuousClock.Instant?>(nil)
 
     func ask(_ fields: FormFields) async -> Answer {
         do {
@@ -53,15 +56,15 @@ struct ActionDesk: Sendable {
     func act(_ fields: FormFields, from peer: String) async -> Answer {
         do {
             let (action, consent) = (try Action(fields), try Action.Consent(fields))
-            func record(_ event: String, _ detail: String? = nil) throws {
-                try Self.record(event, of: action, consent, from: peer, detail: detail)
+            func record(_ event: String, _ detail: String? = nil) async throws {
+                try await Self.record(event, of: action, consent, from: peer, detail: detail)
             }
             guard token.matches(fields["token"] ?? "") else {
-                try record("actionRefused", "wrong token")
+                if Self.isTimeToRecordRefusal() { try await record("actionRefused", "wrong token") }
                 return Self.outcome(403, "Nothing was done", .bad, "The token is wrong. Go back, and try again.")
             }
             // An action that cannot be recorded does not begin.
-            try record("actionBegun")
+            try await record("actionBegun")
             // In a task of its own: an operator who closes the browser does not cancel it half-way.
             let result = await Task { try await action.perform(with: consent, in: overview.sources) }.result
             let (event, detail) =
@@ -71,11 +74,19 @@ struct ActionDesk: Sendable {
                 }
             let text = "\(consent.person): \(action.title), because \"\(consent.reason)\": \(detail)"
             overview.note(Journal.Entry(time: Date(), kind: .action, text: text))
-            try record(event, detail)
+            try await record(event, detail)
             await overview.read(action.kind.part)
             return Self.outcome(200, "Done", .good, try result.get() + ".", back: action.kind.part)
         } catch {
             return Self.refusal(error)
+        }
+    }
+
+    private static func isTimeToRecordRefusal() -> Bool {
+        lastRefusal.withLock { last in
+            if let last, last.duration(to: .now) < .seconds(10) { return false }
+            last = .now
+            return true
         }
     }
 
@@ -85,7 +96,7 @@ struct ActionDesk: Sendable {
         _ consent: Action.Consent,
         from peer: String,
         detail: String?
-    ) throws(CommandFailure) {
+    ) async throws(CommandFailure) {
         let line = JSONLine.object(
             [("event", .string(event)), ("timeMilliseconds", .time(Date()))]
                 + action.fields.pairs.map { ($0.name, .string($0.value)) } + [
@@ -93,7 +104,10 @@ struct ActionDesk: Sendable {
                     ("detail", .optional(detail)),
                 ]
         )
-        guard output.withLock({ _ in StandardOutput.write(line.text) }) else {
+        let isWritten = await withCheckedContinuation { continuation in
+            output.async { continuation.resume(returning: StandardOutput.write(line.text)) }
+        }
+        guard isWritten else {
             throw CommandFailure(exitCode: ExitStatus.systemError, "the action cannot be recorded on standard output")
         }
     }
@@ -115,7 +129,7 @@ struct ActionDesk: Sendable {
                 <form method="post" action="action">\(hidden)\(action.kind == .reserve ? duration : nil)
                 <label>Your name<input name="person" maxlength="80" autocomplete="username" required></label>
                 <label>Reason<input name="reason" maxlength="80" required></label>
-                <label>Token, from REDLOCK_ACTION_TOKEN<input name="token" type="password" autocomplete="current-password" \
+                <label>Token for actions<input name="token" type="password" autocomplete="current-password" \
                 required></label>
                 <button>\(action.kind.verb)</button><a href="./#\(action.kind.part.rawValue)">Cancel</a></form></section></main>
                 """

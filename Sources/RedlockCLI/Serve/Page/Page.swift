@@ -109,13 +109,13 @@ struct Page {
                 case .began(let severity): .state("began", Tone(severity))
                 case .ended: .state("is over", .good)
                 case .roleTaken: .state("began", .neutral)
-                case .roleLeft: .state("is over", .neutral)
+                case .roleLeft: .state("no longer", .neutral)
                 case .action: .state("action", .busy)
                 }
             let time = Markup.brief(ClockText.text(of: entry.time, seenAt: now))
             return Markup.html("<li>\(time)\(state)<span>\(Markup.prose(entry.text))</span></li>")
         }
-        return list("journal", "What happened", lines, shown: 6)
+        return list("journal", "What happened", lines, shown: 8)
     }
 
     private func list(_ id: String, _ title: String, _ lines: [Markup], shown: Int) -> Markup {
@@ -149,7 +149,7 @@ struct Page {
         guard !reading.items.isEmpty || !reading.failures.isEmpty else { return .note(reading.part.absence) }
         let failures = reading.failures.map { store, reason in
             Markup.html(
-                "<p>\(Markup.state((store.map { "\($0) " } ?? "") + "cannot be read", .bad)) \(Markup.prose(reason))</p>"
+                "<p>\(Markup.state((store.map { "\($0) " } ?? "") + "cannot be read:", .bad)) \(Markup.prose(reason))</p>"
             )
         }
         // Elections are searched for by their names; the other panels search in their own rows.

@@ -10,13 +10,11 @@ struct PoolPanel: Panel {
     private let store: String
     private let pool: PoolOverviewText
 
-    static func all(in store: WatchedStore, _ client: RedlockClient) async throws -> [PoolPanel] {
-        var panels: [PoolPanel] = []
-        for pool in try await store.pools(client) {
-            let text = PoolOverviewText(pool: pool.name, units: try await pool.units(), claims: try await pool.claims())
-            panels.append(PoolPanel(store: store.name, pool: text))
-        }
-        return panels
+    /// Nil if the store has no pools.
+    init?(_ name: String, in store: WatchedStore, _ client: RedlockClient) async throws {
+        guard let opened = try await store.pool(name, client) else { return nil }
+        self.store = store.name
+        pool = PoolOverviewText(pool: name, units: try await opened.units(), claims: try await opened.claims())
     }
 
     var name: String? { pool.pool }

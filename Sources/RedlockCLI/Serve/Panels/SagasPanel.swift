@@ -97,7 +97,10 @@ struct SagasPanel: Panel {
         let states: [SagaState] = [.stuck, .running, .compensating, .completed, .compensated]
         let counts = Markup.table(
             "Definitions",
-            ["Definition", "Stuck", "Running", "Compensating", "Completed", "Compensated", "Coordinators"],
+            [
+                "Definition", "Stuck", "Running", "Compensating", "Completed", "Compensated",
+                "Coordinators (shards held last)",
+            ],
             statistics.definitions
         ) { definition in
             let coordinators = definition.coordinators.map { "\($0.name) (\($0.shardCount.counting("shard")))" }

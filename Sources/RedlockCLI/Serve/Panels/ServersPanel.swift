@@ -16,7 +16,8 @@ struct ServersPanel: Panel {
         let outage = Trouble(
             severity: .failure,
             subject: "quorum",
-            text: "No lock is granted: \(headline), and \(diagnosis.quorum) are needed"
+            text:
+                "No lock is granted: \(headline), and \(diagnosis.quorum) are needed; leaders, tasks, claims and sagas stand still"
         )
         return (diagnosis.hasQuorum ? [] : [outage])
             + diagnosis.nodes.filter { !$0.hasVote }.map { node in
@@ -80,6 +81,6 @@ struct ServersPanel: Panel {
             ]
         }
         let failed = groups.count { $0.finding.verdict == .fail }
-        return .folded("What the votes rest on: \(failed) failed, \(groups.count - failed) not known", table)
+        return .folded("Assumptions behind the votes: \(failed) broken, \(groups.count - failed) not checked", table)
     }
 }

@@ -8,12 +8,14 @@ struct StorePanel: Panel {
     let diagnosis: StoreDiagnosis
 
     private var text: StoreDiagnosisText { StoreDiagnosisText(diagnosis: diagnosis) }
-    private var answers: Bool { !diagnosis.failures.contains { $0.need == .answers } }
+    var answers: Bool { !diagnosis.failures.contains { $0.need == .answers } }
 
     var headline: String { answers ? diagnosis.server ?? "answers" : "does not answer" }
 
     var troubles: [Trouble] {
-        diagnosis.failures.map { finding in
+        // Tables of an older version are not read, so that their troubles would not show.
+        diagnosis.findings.filter { $0.verdict == .fail || $0.verdict == .unknown && $0.need == .schemas }.map {
+            finding in
             Trouble(
                 severity: [.answers, .primary, .schemas].contains(finding.need) ? .failure : .warning,
                 subject: finding.need.rawValue,

@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import FencedStorage
+import Foundation
+import InventoryManagement
+import MicroservicesCoordination
+import Redlock
+import ResourceAllocation
+import SessionManagement
+import TaskScheduling
+
+/// A store that may be down when the page starts, and get its tables later.
+actor WatchedStore {
+    nonisolated let url: StoreURL
+    private let poolConfiguration: ResourcePool.Configuration
+    private var connecting: Task<StoreConnection, any Error>?
+    private var opened: [StoreContents: any Sendable] = [:]
+    private var pools: [String: ResourcePool] = [:]
+    /// Which file was at its path when that was looked at last; nil for a server.
+    private var fileNumber: UInt64?
+
+    /// Where it is, without a password; no other store has this name.
+    nonisolated let name: String
+
+    static func watching(_ urls: [StoreURL], poolConfiguration: ResourcePool.Configuration) -> [WatchedStore] {
+        urls.enumerated().map { index, url in
+            // Two URLs may differ only in what is not shown.
+            let namesakes = urls[..<index].count { $0.description == url.description }
+            let name = url.description + (namesakes == 0 ? "" : " (\(namesakes + 1))")
+            return WatchedStore(url, name: name, poolConfiguration: poolConfiguration)
+        }
+    }
+
+    private init(_ url: StoreURL, name: String, poolConfiguration: ResourcePool.Configuration) {
+        self.name = name
+        self.poolConfiguration = poolConfiguration
+        self.url = url
+    }
+
+    func connection() async throws -> StoreConnection {
+        forgetFileThatIsGone()
+        let task = connecting ?? Task { [url] in try await url.connect() }
+        connecting = task
+        do {
+            return try await task.value
+        } catch {
+            if connecting == task { connecting = nil }
+            throw error
+        }
+    }
+
+    func ledger() async throws -> ScheduleLedger? {
+        try await open(.ledger, sql: { try await .sql($0) }, redis: { try await .redis($0) })
+    }
+
+    func sessions() async throws -> SessionStore? {
+        try await open(.sessions, sql: { try await .sql($0) }, redis: { try await .redis($0) })
+    }
+
+    func sagaLog() async throws -> SagaLog? { try await open(.sagas, sql: { try await SagaLog($0) }) }
+
+    func stock() async throws -> Inventory? { try await open(.stock, sql: { try await Inventory($0) }) }
+
+    func poolNames() async throws -> [String] {
+        guard let database: any SQLDatabase = try await open(.pools, sql: { $0 }) else { return [] }
+        return try await ResourcePool.names(in: database)
+    }
+
+    /// Nil if the store has no pools.
+    func pool(_ name: String, _ client: RedlockClient) async throws -> ResourcePool? {
+        guard let database: any SQLDatabase = try await open(.pools, sql: { $0 }) else { return nil }
+        if let pool = pools[name] { return pool }
+        let pool = try await ResourcePool(name, in: database, redlock: client, configuration: poolConfiguration)
+        pools[name] = pool
+        return pool
+    }
+
+    /// SQLite goes on with a file that was deleted, or replaced by a backup.
+    private func forgetFileThatIsGone() {
+        var status = stat()
+        let number = url.file.flatMap { stat($0, &status) == 0 ? UInt64(status.st_ino) : nil }
+        if number != fileNumber { (fileNumber, connecting, opened, pools) = (number, nil, [:], [:]) }
+    }
+
+    /// Nil as long as the store is not known to have the contents; the part about stores tells if it does not answer.
+    private func open<Value: Sendable>(
+        _ contents: StoreContents,
+        sql: (any SQLDatabase) async throws -> Value,
+        redis: (String) async throws -> Value? = { _ in nil }
+    ) async throws -> Value? {
+        forgetFileThatIsGone()
+        if let known = opened[contents] { return known as? Value }
+        guard let connection = try? await connection(), (try? await connection.has(contents)) == true else {
+            return nil
+        }
+        let value: Value? =
+            switch connection {
+            case .sql(let database): try await sql(database)
+            case .redis(_, let url): try await redis(url)
+            }
+        if let value { opened[contents] = value }
+        return value
+    }
+}
