@@ -43,6 +43,8 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case lostPlaceCountedOn
     /// After a waiter went away, its client does not ask for the tasks that waited behind it.
     case lineForgotten
+    /// The answers of a batch go to the wrong commands.
+    case batchAnswersReversed
     /// After a holder went away, its client does not ask for the tasks that waited for it.
     case holderForgetsWaiters
     /// A client that no longer wants the lock stays in the queues.

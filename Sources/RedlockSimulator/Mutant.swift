@@ -216,6 +216,7 @@ extension Mutant {
             scenario.isCrowded()
             scenario.judgesLiveness = true
         },
+        Mutant(mistake: .client(.batchAnswersReversed)) { $0.hasTasksInStep() },
         Mutant(mistake: .client(.sharerCountedTwice)) { $0.isForSharers() },
         Mutant(mistake: .client(.slotsCountedTogether)) { $0.isForSlots() },
         Mutant(mistake: .client(.quarantineSkipped), faults: [.restart, .flush]) { $0.isDurable = false },
@@ -281,6 +282,12 @@ extension Mutant {
         script(.raiseAnswersWithoutRaising, [.counterLoss, .stall, .nodeStop]),
         script(.repairOverwritesForeignKey),
         script(.acquireSetsKeyWithoutTTL),
+        script(.batchIgnoresHolders) { $0.hasTasksInStep() },
+        script(.batchIgnoresReaders) { scenario in
+            scenario.hasTasksInStep()
+            scenario.sharedPerMille = 300
+        },
+        script(.batchReleasesForeignKey) { $0.hasTasksInStep() },
         script(.acquireIgnoresReaders) { $0.isForSharers() },
         script(.sharerIgnoresHeldKey) { $0.isForSharers() },
         script(.oneSharerReleasesAll) { $0.isForSharers() },

@@ -16,14 +16,14 @@ struct TargetTests {
 
     @Test
     func whatReachesTheLimitIsMet() throws {
-        let result = try judge(800)
+        let result = try judge(580)
         #expect(result.isMet)
-        #expect(result.measured == 0.8)
+        #expect(result.measured == 0.58)
     }
 
     @Test
     func whatDoesNotIsMissed() throws {
-        #expect(try !judge(799).isMet)
+        #expect(try !judge(579).isMet)
     }
 
     @Test

@@ -15,6 +15,8 @@ final class StandingStill: Surroundings {
 
     /// Why connections were abandoned.
     private(set) var abandonments: [NodeFailure] = []
+    /// What was sent.
+    private(set) var commands: [(command: NodeCommand, form: ScriptForm)] = []
 
     var now: Instant { Instant(nanoseconds: 0) }
     func clockInstant(of instant: Instant) -> ContinuousClock.Instant { .now }
@@ -30,7 +32,9 @@ final class StandingStill: Surroundings {
     func abandonConnection(to node: Int, _ failure: NodeFailure) { abandonments.append(failure) }
     func usable(of nodes: NodeSet) -> NodeSet { nodes }
     func failure(of node: Int) -> NodeFailure? { nil }
-    func append(_ command: NodeCommand, form: ScriptForm, to nodes: NodeSet, receiver: any ReplyReceiver) {}
+    func append(_ command: NodeCommand, form: ScriptForm, to nodes: NodeSet, receiver: any ReplyReceiver) {
+        commands.append((command, form))
+    }
     func flush(_ nodes: NodeSet) {}
 }
 

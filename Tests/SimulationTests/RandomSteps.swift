@@ -130,13 +130,39 @@ struct RandomSteps {
                 isWhole: isWhole,
                 recordID: recordID
             )
-        case 35..<80: return try .command(stepOfHolder(at: microseconds), isWhole: isWhole)
+        case 35..<41:
+            return try .command(
+                batch(at: microseconds),
+                isWhole: isWhole,
+                recordID: chance(90) ? Self.recordIDs[0] : Self.recordIDs[1]
+            )
+        case 41..<80: return try .command(stepOfHolder(at: microseconds), isWhole: isWhole)
         case 80..<86: return try recordStep(isWhole: isWhole, at: microseconds)
         case 86..<90: return try .command(acquisition(of: plainKeys(), at: microseconds))
         default:
             let keys = Driven.keys(resource())
             return try plainStep(one(of: keys[.lock], keys[.fence], "node", "none"))
         }
+    }
+
+    /// Its names may repeat.
+    private mutating func batch(at microseconds: Int64) -> NodeCommand {
+        let locks = (0..<one(of: 2, 2, 3)).map { _ in Driven.keys(.exclusive(ResourceName(resource()))) }
+        guard chance(50), case .acquire(var first) = acquisition(of: locks[0], at: microseconds) else {
+            let turn = turnMilliseconds()
+            return .releaseBatch(
+                Batch(locks.map { Release(keys: $0, ownerToken: ownerToken(), turnMilliseconds: turn, heir: nil) })
+            )
+        }
+        first.turn = nil
+        return .acquireBatch(
+            Batch(
+                locks.map { keys in
+                    (first.keys, first.ownerToken) = (keys, ownerToken())
+                    return first
+                }
+            )
+        )
     }
 
     /// What a holder sends, a client that believes it is one, or a waiter.

@@ -121,6 +121,13 @@
             case .array(let parts) where parts.contains { $0.string == "appendfsync" }:
                 let pairs = stride(from: 0, to: parts.count - 1, by: 2).map { Array(parts[$0...$0 + 1]) }
                 return .array(pairs.sorted { ($0[0].string ?? "") < ($1[0].string ?? "") }.flatMap { $0 })
+            // In a batch, an error is told in the words that the version of the server has for caught errors.
+            case .array(let parts):
+                return .array(
+                    parts.map {
+                        $0.error == nil ? $0 : .error($0.error?.contains("WRONGTYPE") == true ? "WRONGTYPE" : "ERR")
+                    }
+                )
             default: return reply
             }
         }

@@ -31,7 +31,9 @@ package final class CommandScript<Command>: Sendable {
         self.keys = keys
         self.arguments = arguments
         let locals = Self.locals(keys, in: "KEYS") + Self.locals(arguments, in: "ARGV")
-        let lines = body.split(separator: "\n").map { $0.hasSuffix("for each lock do") ? Self.loop(keys) : String($0) }
+        let lines = body.split(separator: "\n").map {
+            $0.hasSuffix("for each lock do") ? Self.loop(keys, arguments) : String($0)
+        }
         script = Script(text: (locals + lines).joined(separator: "\n"))
     }
 
@@ -54,14 +56,20 @@ package final class CommandScript<Command>: Sendable {
         }
     }
 
-    private static func loop(_ keys: [ScriptParameter<Command>]) -> String {
+    private static func loop(_ keys: [ScriptParameter<Command>], _ arguments: [ScriptParameter<Command>]) -> String {
         guard case .eachLock(let names) = keys.last?.binding else {
             preconditionFailure("a loop over locks needs .eachLock as the last of the keys")
         }
-        let (before, width) = (keys.count - 1, names.count)
-        let values = names.indices.map { "KEYS[\(width) * number + \(before + $0 + 1 - width)]" }
-        return "for number = 1, (#KEYS - \(before)) / \(width) do "
-            + "local \(names.joined(separator: ", ")) = \(values.joined(separator: ", "))"
+        let head = "for number = 1, (#KEYS - \(keys.count - 1)) / \(names.count) do"
+        return [head, localsInLoop(keys, in: "KEYS"), localsInLoop(arguments, in: "ARGV")].compactMap(\.self).joined(
+            separator: " "
+        )
+    }
+
+    private static func localsInLoop(_ parameters: [ScriptParameter<Command>], in table: String) -> String? {
+        guard case .eachLock(let names) = parameters.last?.binding else { return nil }
+        let values = names.indices.map { "\(table)[\(names.count) * number + \(parameters.count + $0 - names.count)]" }
+        return "local \(names.joined(separator: ", ")) = \(values.joined(separator: ", "))"
     }
 }
 
@@ -71,7 +79,7 @@ struct ScriptParameter<Command>: Sendable {
         case one(String)
         /// Left out when it has its default.
         case optional(String, default: Int64)
-        /// These keys, for each lock of the command.
+        /// These values, for each lock of the command.
         case eachLock([String])
     }
 

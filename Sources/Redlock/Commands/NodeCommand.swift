@@ -8,11 +8,13 @@ package import LockCore
 /// The commands about locks are the same for every kind of lock; the kind chooses the script. See `LockScripts`.
 package enum NodeCommand {
     case acquire(Acquire)
+    case acquireBatch(Batch<Acquire>)
     case raise(Raise)
     case extend(Extend)
     case repair(Repair)
     case keep(Keep)
     case release(Release)
+    case releaseBatch(Batch<Release>)
     case enqueue(Enqueue)
     case leaveQueue(LeaveQueue)
     /// Read the lock and, where there are such, its counter, its readers and the number of waiters.
@@ -30,14 +32,25 @@ package enum NodeCommand {
     /// Whether the answer counts as a vote, so that the clock of the node must be good.
     var isVote: Bool {
         switch self {
-        case .acquire, .raise, .extend: true
+        case .acquire, .acquireBatch, .raise, .extend: true
+        default: false
+        }
+    }
+
+    var isAcquire: Bool {
+        switch self {
+        case .acquire, .acquireBatch: true
         default: false
         }
     }
 
     /// The id of the record that the command names to each node; nil if it names none.
     package var recordIDs: [RecordID]? {
-        if case .acquire(let command) = self, command.keys.profile.isStandard { command.recordIDs } else { nil }
+        switch self {
+        case .acquire(let command) where command.keys.profile.isStandard: command.recordIDs
+        case .acquireBatch(let batch): batch.commands[0].recordIDs
+        default: nil
+        }
     }
 
     /// Encodes the command, once for all nodes; `CommandEncoder.write(_:)` then fills in the id of each node's record.
@@ -51,11 +64,13 @@ package enum NodeCommand {
         switch self {
         case .acquire(let command):
             if let script = command.script { call(script, command) } else { command.encodePlain(into: &encoder) }
+        case .acquireBatch(let batch): call(.acquireBatch, batch)
         case .raise(let command): call(.raise, command)
         case .extend(let command): call(command.keys.lock.scripts.extend, command)
         case .repair(let command): call(command.keys.lock.scripts.repair, command)
         case .keep(let command): call(command.keys.scripts?.keep ?? .keepPlain, command)
         case .release(let command): call(command.keys.scripts?.release ?? .releasePlain, command)
+        case .releaseBatch(let batch): call(.releaseBatch, batch)
         case .enqueue(let command): call(command.keys.lock.scripts.enqueue, command)
         case .leaveQueue(let command): call(command.keys.lock.scripts.leaveQueue, command)
         case .read(let keys): call(keys.profile.isStandard ? .read : .readPlain, keys)

@@ -21,6 +21,7 @@ package struct Script: Sendable {
     package static let preloaded: [Script] = [
         CommandScript.acquire.script, CommandScript.raise.script, CommandScript.extend.script,
         CommandScript.repair.script, CommandScript.release.script, CommandScript.read.script,
+        CommandScript.releaseBatch.script,
     ]
 
     /// The scripts of the compatible profile.
@@ -35,8 +36,9 @@ package struct Script: Sendable {
             CommandScript.enrol.script, CommandScript.replaceRecord.script, CommandScript.removeForeign.script,
             CommandScript.raiseByHand.script, CommandScript.rehearse.script,
         ]
+        let ofLocks = LockScripts.all.flatMap(\.scripts) + [CommandScript.acquireBatch.script]
         var digests: Set<String> = []
-        return (preloaded + compatible + LockScripts.all.flatMap(\.scripts) + ofOperators)
+        return (preloaded + compatible + ofLocks + ofOperators)
             .filter { digests.insert($0.digest).inserted }
     }()
 }

@@ -26,6 +26,15 @@ struct BenchmarkServers {
 
     /// Measures one row once.
     func measure(_ row: RowPlan) async throws -> Measurement {
+        guard [.uncontended, .concurrent].contains(row.workload) else { return try await run(row) }
+        let before = try await ServerCounters.read(from: redis.servers)
+        var measurement = try await run(row)
+        let after = try await ServerCounters.read(from: redis.servers)
+        measurement.serverMicrosecondsPerCycle = ServerCounters.microsecondsPerCycle(from: before, to: after)
+        return measurement
+    }
+
+    private func run(_ row: RowPlan) async throws -> Measurement {
         switch row.subject {
         case .limitPlain, .limitStandard, .limitHiredis:
             return try await measurement(

@@ -19,6 +19,7 @@ struct Plan: Sendable {
         for nodeCount in 1...7 {
             let isCompared = sizes.contains(nodeCount)
             var subjects = isCompared ? allSubjects : scalingSubjects
+            if nodeCount == 1 { subjects += subjectsOnLoop }
             if nodeCount == 5 { subjects += subjectsOnLoop + [.withLockStandard, .withLockCompatible] }
             groups.append(cycles(.concurrent, nodeCount, 64, subjects, seconds))
             if isCompared { groups.append(cycles(.concurrent, nodeCount, 1_024, allSubjects, seconds)) }

@@ -38,7 +38,7 @@ struct TextReport {
     private func cycles(_ rows: [BenchmarkReport.Row]) -> TextTable {
         var table = TextTable(columns: [
             "subject", "nodes", "tasks", "cycles/s", "of limit", "acquire p50 µs", "of limit", "p99 µs",
-            "CPU ms/10,000", "peak MiB",
+            "client µs", "servers µs", "peak MiB",
         ])
         for row in rows {
             // Compared with itself, the limit would be 1 everywhere.
@@ -55,7 +55,8 @@ struct TextReport {
                 number(row.median { $0.acquire?.median }),
                 number(ratio { $0.acquire?.median }, digits: 2),
                 number(row.median { $0.acquire?.p99 }),
-                number(row.median { $0.processorMicrosecondsPerCycle.map { $0 * 10 } }),
+                number(row.median(\.processorMicrosecondsPerCycle), digits: 1),
+                number(row.median(\.serverMicrosecondsPerCycle), digits: 1),
                 number(row.median { Double($0.peakMemoryBytes) / 1_048_576 }, digits: 1),
             ])
         }

@@ -49,6 +49,7 @@ struct WorkloadTable {
     private var cost: [Column] {
         [
             .digits("CPU per 10,000 cycles (s)", \.processorSecondsPer10000Cycles),
+            .digits("servers' CPU per cycle (µs)") { row in row.median(\.serverMicrosecondsPerCycle) },
             .number("peak memory (MB)", decimals: 1) { row in
                 row.median { $0.peakMemoryBytes > 0 ? Double($0.peakMemoryBytes) / 1e6 : nil }
             },

@@ -12,6 +12,8 @@ struct Measurement: Codable, Sendable {
     var gap: Latency?
     /// Processor time of the process while it measured, user and system, in seconds.
     var processorSeconds: Double = 0
+    /// Processor time of all servers together for one cycle, in microseconds; nil where locks are contended or held.
+    var serverMicrosecondsPerCycle: Double?
     /// The most memory that the process had, in bytes.
     var peakMemoryBytes: Int = 0
     /// The memory that the waiters took, in bytes; nil where there are none.

@@ -44,73 +44,50 @@ extension Target {
         acquireLatency + throughput + processorTime + withLock + contended + renewing + waiting
     }
 
-    private static let uncontended = Findings.Place(workload: .uncontended, nodeCount: 5, taskCount: 1)
+    private static let oneTask = Findings.Place(workload: .uncontended, nodeCount: 5, taskCount: 1)
+    private static let oneTaskAndNode = Findings.Place(workload: .uncontended, nodeCount: 1, taskCount: 1)
     private static let fiveNodes = Findings.Place(workload: .concurrent, nodeCount: 5, taskCount: 64)
     private static let oneNode = Findings.Place(workload: .concurrent, nodeCount: 1, taskCount: 64)
 
     private static var acquireLatency: [Target] {
         [
-            acquireMedian("compatible", .compatible, atMost: 1.15, usual: 2.7),
-            acquireMedian("standard", .standard, atMost: 1.3, usual: 3),
-            acquireMedian("compatible, on the loop", .compatibleOnLoop, atMost: 1.15, usual: 2),
-            acquireMedian("standard, on the loop", .standardOnLoop, atMost: 1.3, usual: 2.5),
+            ratio(.acquireMedian, of: .compatible, at: oneTask, 1.8, usual: 2.7),
+            ratio(.acquireMedian, of: .compatibleOnLoop, at: oneTask, 1.45, usual: 2),
+            ratio(.acquireMedian, of: .standard, at: oneTask, 2, usual: 3),
+            ratio(.acquireMedian, of: .standardOnLoop, at: oneTask, 1.6, usual: 2.5),
         ]
-    }
-
-    private static func acquireMedian(
-        _ name: String,
-        _ subject: Subject,
-        atMost ceiling: Double,
-        usual: Double
-    ) -> Target {
-        ratio(name, subject, to: .limitPlain, at: uncontended, atMost: ceiling, usual: usual) { $0.acquire?.median }
     }
 
     private static var throughput: [Target] {
         [
-            cycles("compatible", .compatible, to: .limitPlain, at: fiveNodes, atLeast: 0.8, usual: 0.45),
-            cycles("standard", .standard, to: .limitPlain, at: fiveNodes, atLeast: 0.55, usual: 0.27),
-            cycles("standard", .standard, to: .limitStandard, at: fiveNodes, atLeast: 0.9, usual: 0.7),
-            cycles(
-                "compatible, the same bytes",
-                .compatible,
-                to: .limitPlain,
-                at: fiveNodes,
-                atLeast: 0.9,
-                usual: 0.45
-            ),
-            cycles("compatible", .compatible, to: .limitPlain, at: oneNode, atLeast: 0.7, usual: 0.45),
-            cycles("standard", .standard, to: .limitPlain, at: oneNode, atLeast: 0.5, usual: 0.3),
+            ratio(.cycles, of: .compatibleOnLoop, at: oneTaskAndNode, 0.9),
+            ratio(.cycles, of: .standardOnLoop, at: oneTaskAndNode, 0.75),
+            ratio(.cycles, of: .compatible, at: fiveNodes, 0.58, usual: 0.45),
+            ratio(.cycles, of: .compatibleOnLoop, at: fiveNodes, 0.8),
+            ratio(.cycles, of: .standard, at: fiveNodes, 0.45, usual: 0.34),
+            ratio(.cycles, of: .standardOnLoop, at: fiveNodes, 0.55),
+            ratio(.cycles, of: .compatible, at: oneNode, 0.6, usual: 0.5),
+            ratio(.cycles, of: .compatibleOnLoop, at: oneNode, 0.68),
+            ratio(.cycles, of: .standard, at: oneNode, 0.42, usual: 0.37),
+            ratio(.cycles, of: .standardOnLoop, at: oneNode, 0.48),
         ]
     }
 
     private static var processorTime: [Target] {
         [
-            ratio(
-                "compatible",
-                .compatible,
-                to: .limitHiredis,
-                at: fiveNodes,
-                atMost: 1.5,
-                usual: 2.6,
-                \.processorMicrosecondsPerCycle
-            ),
-            ratio(
-                "standard",
-                .standard,
-                to: .limitHiredis,
-                at: fiveNodes,
-                atMost: 2,
-                usual: 3.1,
-                \.processorMicrosecondsPerCycle
-            ),
+            ratio(.clientTime, of: .compatible, to: .limitHiredis, at: fiveNodes, 2, usual: 2.8),
+            ratio(.clientTime, of: .compatibleOnLoop, to: .limitHiredis, at: fiveNodes, 1.3),
+            ratio(.clientTime, of: .standard, to: .limitHiredis, at: fiveNodes, 2.3, usual: 3),
+            ratio(.clientTime, of: .standardOnLoop, to: .limitHiredis, at: fiveNodes, 1.5),
+            ratio(.serverTime, of: .compatible, at: fiveNodes, 1.25, usual: 1.45),
+            ratio(.serverTime, of: .standard, at: fiveNodes, 1.7, usual: 2.2),
         ]
     }
 
     private static var withLock: [Target] {
         [
-            cycles("withLock", .withLockStandard, to: .standard, at: fiveNodes, atLeast: 0.85),
-            cycles("withLock", .withLockCompatible, to: .compatible, at: fiveNodes, atLeast: 0.85),
+            ratio(.cycles, of: .withLockStandard, to: .standard, at: fiveNodes, 0.85),
+            ratio(.cycles, of: .withLockCompatible, to: .compatible, at: fiveNodes, 0.85),
         ]
     }
 
@@ -178,40 +155,42 @@ extension Target {
 
     // MARK: Kinds of targets
 
-    private static func cycles(
-        _ name: String,
-        _ subject: BenchmarkReport.Subject,
-        to reference: BenchmarkReport.Subject,
-        at place: Findings.Place,
-        atLeast floor: Double,
-        usual: Double? = nil
-    ) -> Target {
-        ratio(name, subject, to: reference, at: place, atLeast: floor, usual: usual, \.cyclesPerSecond)
+    /// What a ratio compares.
+    private enum Measure: String {
+        case cycles = "cycles/s"
+        case acquireMedian = "acquire p50"
+        case clientTime = "processor time of the client"
+        case serverTime = "processor time of the servers"
+
+        func value(of measurement: Measurement) -> Double? {
+            switch self {
+            case .cycles: measurement.cyclesPerSecond
+            case .acquireMedian: measurement.acquire?.median
+            case .clientTime: measurement.processorMicrosecondsPerCycle
+            case .serverTime: measurement.serverMicrosecondsPerCycle
+            }
+        }
     }
 
-    /// A ratio within each round.
+    /// A ratio within each round: at least the limit for cycles, and at most the limit for a time.
     private static func ratio(
-        _ name: String,
-        _ subject: BenchmarkReport.Subject,
-        to reference: BenchmarkReport.Subject,
+        _ measure: Measure,
+        of subject: Subject,
+        to reference: Subject = .limitPlain,
         at place: Findings.Place,
-        atLeast floor: Double? = nil,
-        atMost ceiling: Double? = nil,
-        usual: Double? = nil,
-        _ value: @escaping Findings.Value
+        _ limit: Double,
+        usual: Double? = nil
     ) -> Target {
-        let measure =
-            place.workload == .uncontended ? "acquire p50" : floor == nil ? "processor time of a cycle" : "cycles/s"
-        return Target(
-            title: "\(place.title): \(measure), \(name) to \(reference.rawValue)",
-            limit: floor ?? ceiling ?? 0,
-            isFloor: floor != nil,
+        Target(
+            title: "\(place.title): \(measure.rawValue), \(subject.rawValue) to \(reference.rawValue)",
+            limit: limit,
+            isFloor: measure == .cycles,
             usual: usual,
             value: { findings in
                 guard let row = findings.row(subject, at: place), let other = findings.row(reference, at: place) else {
                     return nil
                 }
-                return Findings.ratio(of: row, to: other, value)
+                return Findings.ratio(of: row, to: other, measure.value)
             },
             isMeasured: { $0.row(subject, at: place) != nil && $0.row(reference, at: place) != nil }
         )

@@ -8,6 +8,8 @@ struct ServerCounters {
     let calls: [String: Int]
     /// How often it read from a connection.
     let reads: Int
+    /// User and system, in seconds.
+    var processorSeconds = 0.0
 
     /// Reading the counters is counted as well: one read of the question, and one of the end of the connection.
     private static let ownReads = 2
@@ -29,6 +31,7 @@ struct ServerCounters {
         let text = try await server.send("INFO", "all") ?? ""
         var calls: [String: Int] = [:]
         var reads: Int?
+        var processorSeconds = 0.0
         for line in text.split(whereSeparator: \.isNewline) {
             if line.hasPrefix("cmdstat_") {
                 let parts = line.dropFirst("cmdstat_".count).split(separator: ":calls=")
@@ -36,10 +39,12 @@ struct ServerCounters {
                 calls[String(parts[0])] = Int(parts[1].prefix(while: \.isNumber))
             } else if line.hasPrefix("total_reads_processed:") {
                 reads = Int(line.drop { $0 != ":" }.dropFirst())
+            } else if line.hasPrefix("used_cpu_user:") || line.hasPrefix("used_cpu_sys:") {
+                processorSeconds += Double(line.drop { $0 != ":" }.dropFirst()) ?? 0
             }
         }
         guard let reads else { throw BenchmarkError("server \(server.number) does not say how often it has read") }
-        return ServerCounters(calls: calls, reads: reads)
+        return ServerCounters(calls: calls, reads: reads, processorSeconds: processorSeconds)
     }
 
     /// The counters of several servers.
@@ -47,6 +52,19 @@ struct ServerCounters {
         var counters: [ServerCounters] = []
         for server in servers { counters.append(try await read(from: server)) }
         return counters
+    }
+
+    /// The processor time of all servers for one cycle between two readings; nil if one of them had none.
+    ///
+    /// A server counts the cycles itself, with those that warm up: each has one `SET`, sent or called by a script.
+    static func microsecondsPerCycle(from before: [ServerCounters], to after: [ServerCounters]) -> Double? {
+        var total = 0.0
+        for (before, after) in zip(before, after) {
+            let cycles = (after.calls["set"] ?? 0) - (before.calls["set"] ?? 0)
+            guard cycles > 0 else { return nil }
+            total += (after.processorSeconds - before.processorSeconds) * 1e6 / Double(cycles)
+        }
+        return total
     }
 
     /// What was asked of the mean server between two readings.

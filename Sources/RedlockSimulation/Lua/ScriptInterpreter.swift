@@ -56,7 +56,8 @@ package final class ScriptInterpreter {
 
     /// What scripts may call that is not in a library; not all that Redis has.
     private static let globals = [
-        "assert", "error", "ipairs", "next", "pairs", "rawequal", "rawget", "select", "tonumber", "tostring", "type",
+        "assert", "error", "ipairs", "next", "pairs", "pcall", "rawequal", "rawget", "select", "tonumber", "tostring",
+        "type",
         "unpack",
     ]
     private static let libraries = ["string", "table", "math"]

@@ -81,12 +81,28 @@ extension ScriptDefect {
         enrolOverwritesForeignRecord, releaseWakesNoWaiter, acquireIgnoresReaders, sharerIgnoresHeldKey,
         oneSharerReleasesAll, acquireSeveralLooksAtFirst, acquireSeveralRaisesHighestOnly, slotIgnoresHeldKey,
         slotIgnoresAgreement, keepIgnoresOwner, onlyFirstOfSeveralExtended, onlyFirstOfSeveralReleased,
+        batchIgnoresHolders, batchIgnoresReaders, batchReleasesForeignKey,
     ]
 
     package static let releaseDeletesForeignKey = ScriptDefect(
         "release deletes a foreign key",
         Patch(.release, piece: "if redis.call('GET', lock) == ownerToken then", by: "if true then"),
         Patch(.releasePlain, piece: "if redis.call('GET', lock) == ownerToken then", by: "if true then")
+    )
+
+    package static let batchIgnoresHolders = ScriptDefect(
+        "a batch takes all its locks for free",
+        Patch(.acquireBatch, piece: "if not areFree or isAsked[lock] then", by: "if false then")
+    )
+
+    package static let batchIgnoresReaders = ScriptDefect(
+        "a batch does not look for readers",
+        Patch(.acquireBatch, piece: "holding[2 * number] = lock, readers", by: "holding[2 * number] = lock, lock")
+    )
+
+    package static let batchReleasesForeignKey = ScriptDefect(
+        "a batch releases the locks of others",
+        Patch(.releaseBatch, piece: "if redis.call('GET', lock) ~= ownerToken then", by: "if false then")
     )
 
     package static let extendRecreatesMissingKey = ScriptDefect(

@@ -36,8 +36,14 @@ package protocol SimulatedNodeObserver: AnyObject {
     /// The key that a command may change, as it is before; nil for a command that changes none.
     func keyBefore(_ command: NodeCommand, on node: SimulatedNode) -> FormerKey?
 
-    /// The command was carried out.
-    func carriedOut(_ command: NodeCommand, on node: SimulatedNode, former: FormerKey?, reply: RESPValue)
+    /// The command was carried out, as a part of `call`: of a batch, or of itself alone.
+    func carriedOut(
+        _ command: NodeCommand,
+        in call: NodeCommand,
+        on node: SimulatedNode,
+        former: FormerKey?,
+        reply: RESPValue
+    )
 }
 
 /// A server and the machine that it runs on: it may be down, stopped, and its clock may go wrong.
@@ -103,9 +109,13 @@ package final class SimulatedNode {
 
     func execute(_ command: SimulatedCommand, from process: Int) -> RESPValue {
         let observer = self.observer
-        let former = observer?.keyBefore(command.command, on: self)
+        let parts = command.command.parts
+        let formers = parts.map { observer?.keyBefore($0, on: self) }
         let reply = server.execute(command.command, wholeScript: command.isWhole, recordID: command.recordID)
-        observer?.carriedOut(command.command, on: self, former: former, reply: reply)
+        for (index, part) in parts.enumerated() {
+            let answer = parts.count > 1 ? reply.array?[index] ?? reply : reply
+            observer?.carriedOut(part, in: command.command, on: self, former: formers[index], reply: answer)
+        }
         if world.log != nil, !command.command.isRoutine {
             world.tell("node \(number) < process \(process): \(command.command.summary) > \(reply.summary)")
         }
@@ -146,6 +156,15 @@ package final class SimulatedNode {
 }
 
 extension NodeCommand {
+    /// The commands of a batch; any other command alone.
+    package var parts: [NodeCommand] {
+        switch self {
+        case .acquireBatch(let batch): batch.commands.map(NodeCommand.acquire)
+        case .releaseBatch(let batch): batch.commands.map(NodeCommand.release)
+        default: [self]
+        }
+    }
+
     /// Whether it says nothing of locks.
     var isRoutine: Bool {
         if case .time = self { return true }
@@ -185,6 +204,7 @@ extension NodeCommand {
         case .replaceRecord: "replace the record"
         case .removeForeign(let keys): "remove what is no lock at \(keys.summary)"
         case .raiseByHand(let command): "raise \(command.keys[.fence]) to \(command.atLeast)"
+        case .acquireBatch, .releaseBatch: "together: " + parts.map(\.summary).joined(separator: ", ")
         case .time: "time"
         case .plain(let words): words.joined(separator: " ")
         }

@@ -85,6 +85,8 @@ struct Scenario: Sendable {
     var usesPool = false
     /// Whether clients coordinate sagas, and do nothing else.
     var drivesSagas = false
+    /// Whether the tasks of a client ask at the same moments, so that their commands share batches.
+    private(set) var areTasksInStep = false
     /// How the servers and clients are set up.
     var setup = Setup.proper
     /// Whether two holders are a mistake whatever strikes, because the guard that is looked at must prevent them.
@@ -157,7 +159,7 @@ struct Scenario: Sendable {
             default: schedulesTasks ? .scheduledTasks : .locks
             }
         switch useCase ?? usualCase {
-        case .locks: break
+        case .locks: if seed % 8 == 5 { hasTasksInStep() }
         case .scheduledTasks: scheduleTasks(&random, allowed: allowed)
         case .sessions:
             servesSessions = true
@@ -253,6 +255,13 @@ struct Scenario: Sendable {
         handOverTime = 100 * .second
         longestRest = nodeTimeout * 2
         hasOneTTL = true
+    }
+
+    /// Has the tasks of each client ask for several locks at the same moments.
+    mutating func hasTasksInStep() {
+        areTasksInStep = true
+        (tasksPerClient, resourceCount, hasOneTTL) = (4, 4, true)
+        (fairPerMille, slotsPerMille, severalPerMille) = (0, 0, 0)
     }
 
     /// Has clients share half of their locks.

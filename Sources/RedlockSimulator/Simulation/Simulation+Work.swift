@@ -20,11 +20,18 @@ extension Simulation {
         let client = member.client
         begin(client) { [self] in
             while isOpen, member.client === client {
-                try? await client.process.sleep(nanoseconds: world.number(in: 0...scenario.longestRest))
+                try? await client.process.sleep(nanoseconds: rest())
                 guard isOpen, member.client === client else { return }
                 await work(member, client)
             }
         }
+    }
+
+    /// For how long a task rests before it asks again.
+    private func rest() -> Int64 {
+        guard scenario.areTasksInStep else { return world.number(in: 0...scenario.longestRest) }
+        let beat = scenario.longestRest / 2
+        return beat - world.now % beat
     }
 
     private func work(_ member: Member, _ client: SimulatedClient) async {
@@ -110,7 +117,8 @@ extension Simulation {
             ttl: ttl,
             slotCount: wish.slotCount,
             isStubborn: world.happens(perMille: 100),
-            steps: Int(world.number(in: 1...3)),
+            // Bodies without a step end at the same moment, as their grants came together.
+            steps: Int(world.number(in: scenario.areTasksInStep ? 0...1 : 1...3)),
             highest: judge.highestTokens(of: wish.judgedNames),
             watch: Stopwatch(client.process, wait)
         )

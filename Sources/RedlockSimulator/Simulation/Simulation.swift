@@ -201,7 +201,9 @@ final class Simulation: @unchecked Sendable {
             nodes: known.map { ($0, routes[$0.number]) },
             configuration: configuration(ofMember: number)
         )
-        client.surroundings.observer = { [judge] node, command in judge.sends(command, to: node, by: process.number) }
+        client.surroundings.observer = { [judge] node, command in
+            for part in command.parts { judge.sends(part, to: node, by: process.number) }
+        }
         if scenario.hasGuessableTokens, purpose == .locking { client.surroundings.randomness = { 42 } }
         return client
     }
@@ -375,73 +377,5 @@ final class Simulation: @unchecked Sendable {
     func restart(_ member: Member) {
         member.client = makeClient(of: member.number, in: makeProcess())
         beginWork(of: member)
-    }
-}
-
-extension Simulation: SimulatedNodeObserver {
-    func keyBefore(_ command: NodeCommand, on node: SimulatedNode) -> FormerKey? {
-        Self.change(by: command).map { FormerKey($0.lock, on: node.server) }
-    }
-
-    func carriedOut(_ command: NodeCommand, on node: SimulatedNode, former: FormerKey?, reply: RESPValue) {
-        if let (lock, ownerToken) = Self.change(by: command) {
-            lookAtChange(of: lock, by: ownerToken, on: node, former: former)
-        }
-        switch command {
-        case .acquire(let command):
-            guard let code = reply.integer ?? reply.array?.first?.integer, code > 0 else { return }
-            lookAtGrant(of: command.keys, on: node)
-        case .repair(let command) where !command.keys.lock.isShared:
-            lookAtLife(of: command.keys[.lock], on: node, before: nil)
-        case .extend(let command): lookAtLockCount(of: command.keys, on: node)
-        case .keep(let command): lookAtLockCount(of: command.keys, on: node)
-        default: break
-        }
-    }
-
-    /// The key that a command of a holder may change, if it is one with a single owner token; of several, the first.
-    private static func change(by command: NodeCommand) -> (lock: String, ownerToken: OwnerToken)? {
-        let change: (keys: LockKeys, ownerToken: OwnerToken)? =
-            switch command {
-            case .release(let command): (command.keys, command.ownerToken)
-            case .extend(let command): (command.keys, command.ownerToken)
-            case .keep(let command): (command.keys, command.ownerToken)
-            case .repair(let command): (command.keys, command.ownerToken)
-            default: nil
-            }
-        guard let change, !change.keys.lock.isShared, change.keys.lockCount > 0 else { return nil }
-        return (change.keys[.lock], change.ownerToken)
-    }
-
-    private func lookAtGrant(of keys: LockKeys, on node: SimulatedNode) {
-        guard keys.lock.isShared else {
-            // What is granted was not there before.
-            for index in 0..<keys.lockCount { lookAtLife(of: keys.part(index)[.lock], on: node, before: nil) }
-            return
-        }
-        // The key ends with the last share; without an end, it would keep writers out for ever.
-        if node.server.lifeMilliseconds(at: keys[.readers]) == .max {
-            judge.violated(.endlessKey, "node \(node.number) keeps \(keys[.readers]) for ever")
-        }
-    }
-
-    private func lookAtLockCount(of keys: LockKeys, on node: SimulatedNode) {
-        if keys.lockCount == 0 {
-            judge.violated(.emptyExtension, "node \(node.number) was asked to keep no lock at all")
-        }
-    }
-
-    private func lookAtChange(of lock: String, by token: OwnerToken, on node: SimulatedNode, former: FormerKey?) {
-        if let before = former?.value, before != token.secretText, node.server.value(at: lock) != before {
-            judge.violated(.foreignKey, "node \(node.number) changed \(lock) for an owner that did not hold it")
-        }
-        lookAtLife(of: lock, on: node, before: former?.lifeMilliseconds)
-    }
-
-    /// A key lives no longer than the longest TTL, unless it already did when the clock was set back.
-    private func lookAtLife(of lock: String, on node: SimulatedNode, before: Int64?) {
-        let longest = max(longestTTL(ofMember: 1) / .millisecond, before ?? 0)
-        guard let life = node.server.lifeMilliseconds(at: lock), life > longest else { return }
-        judge.violated(.endlessKey, "node \(node.number) keeps \(lock) for \(life) ms")
     }
 }

@@ -177,14 +177,7 @@ extension CommandScript<Release> {
     /// Answers 2 if a lock was deleted and a waiter is woken, 1 if one was deleted, 0 if none was held.
     package static let release = CommandScript(
         keys: [.eachLock(.lock, .queue, .turn)],
-        arguments: [
-            .ownerToken,
-            // In one argument, as only a release with waiters needs them.
-            .encoded("waking") { command, encoder in
-                let heir = command.heir?.text ?? ScriptParameter<Release>.noHeir
-                encoder.append(command.turnMilliseconds, heir, command.keys.profile.keyPrefix, QueueMember.channelInfix)
-            },
-        ],
+        arguments: [.ownerToken, .waking],
         body: """
             local outcome = 0
             for each lock do
@@ -192,15 +185,30 @@ extension CommandScript<Release> {
                     redis.call('DEL', lock)
                     if outcome == 0 then outcome = 1 end
                     if redis.pcall('EXISTS', queue) == 1 then
-                        local turnTime, heir, channels = string.match(waking, '^(%d+) (%S+) (.*)$')
-                        \(Lua.wake)
-                        if \(Lua.wakeSuccessor) == 1 then outcome = 2 end
+                        \(Lua.wakeAfterRelease)
                     end
                 end
             end
             return outcome
             """
     )
+}
+
+extension ScriptParameter<Release> {
+    /// What `Lua.wakeAfterRelease` takes; in one argument, as only a release with waiters needs it.
+    static let waking = encoded("waking") { command, encoder in
+        let heir = command.heir?.text ?? noHeir
+        encoder.append(command.turnMilliseconds, heir, command.keys.profile.keyPrefix, QueueMember.channelInfix)
+    }
+}
+
+extension Lua {
+    /// Wakes the successor in `queue`, and leaves 2 in `outcome` if there is one.
+    static let wakeAfterRelease = """
+        local turnTime, heir, channels = string.match(waking, '^(%d+) (%S+) (.*)$')
+        \(wake)
+        if \(wakeSuccessor) == 1 then outcome = 2 end
+        """
 }
 
 extension CommandScript<Enqueue> {

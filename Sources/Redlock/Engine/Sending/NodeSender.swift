@@ -20,6 +20,8 @@ final class NodeSender: CommandSending {
     private enum Awaited {
         /// `isDigest`: whether it was sent as the digest of a script, which the node may not have.
         case reply(any ReplyReceiver, isVote: Bool, isDigest: Bool)
+        /// One receiver for each command of a batch.
+        case batch([any ReplyReceiver], isVote: Bool)
         /// The TIME at the end of a write.
         case time(sent: Instant)
     }
@@ -40,6 +42,13 @@ final class NodeSender: CommandSending {
     /// Those of them whose write is to end with TIME.
     @exclusivity(unchecked) private var nodesToTime: NodeSet = []
     @exclusivity(unchecked) private var votesAtHand: [Vote] = []
+    @exclusivity(unchecked) private var releases = OpenBatch<Release>()
+    @exclusivity(unchecked) private var acquires = OpenBatch<Acquire>()
+    /// How the next batch of each type is sent: whole if a node may lack its script; only that for releases is preloaded.
+    @exclusivity(unchecked) private var releaseBatchForm = ScriptForm.digest
+    @exclusivity(unchecked) private var acquireBatchForm = ScriptForm.whole
+    /// The node whose failure a receiver is told at this moment.
+    @exclusivity(unchecked) private var failing: (node: Int, failure: NodeFailure)?
 
     init(context: EngineContext) {
         self.context = context
@@ -48,20 +57,71 @@ final class NodeSender: CommandSending {
         backlogs = context.nodeNames.map { _ in Backlog() }
     }
 
+    /// Commands about one lock leave in the order in which they come.
+    ///
+    /// Among different locks, releases may overtake acquires.
     func send(_ command: NodeCommand, to nodes: NodeSet, receiver: any ReplyReceiver, form: ScriptForm) {
+        guard !nodes.isEmpty else { return }
+        switch command {
+        case .acquire(let acquire) where form == .digest && acquire.fitsBatch:
+            while !acquires.takes(acquire, for: nodes) { closeBatches() }
+            acquires.add(acquire, for: nodes, receiver: receiver)
+            flushSoon(nodes)
+        case .release(let release) where form == .digest && release.fitsBatch:
+            while !releases.takes(release, for: nodes) || acquires.has(release.keys.lock) { closeBatches() }
+            releases.add(release, for: nodes, receiver: receiver)
+            flushSoon(nodes)
+        default:
+            closeBatches()
+            encode(command, form, for: nodes, receivers: CollectionOfOne(receiver))
+        }
+    }
+
+    /// Encodes the open batches; a receiver that fails at once may open another one.
+    private func closeBatches() {
+        closeReleases()
+        while !acquires.isEmpty {
+            close(exchange(&acquires, with: OpenBatch())) { exchange(&acquireBatchForm, with: .digest) }
+            closeReleases()
+        }
+    }
+
+    private func closeReleases() {
+        while !releases.isEmpty {
+            close(exchange(&releases, with: OpenBatch())) { exchange(&releaseBatchForm, with: .digest) }
+        }
+    }
+
+    private func close<Command>(_ batch: OpenBatch<Command>, takeForm: () -> ScriptForm) {
+        guard batch.commands.count > 1 else {
+            return encode(batch.commands[0].alone, .digest, for: batch.nodes, receivers: batch.receivers)
+        }
+        encode(Command.together(Batch(batch.commands)), takeForm(), for: batch.nodes, receivers: batch.receivers)
+    }
+
+    /// - Parameter receivers: one, or one for each command of a batch.
+    private func encode(
+        _ command: NodeCommand,
+        _ form: ScriptForm,
+        for nodes: NodeSet,
+        receivers: some Collection<any ReplyReceiver>
+    ) {
+        guard let first = receivers.first else { return }
         let isVote = verifiesVotes && command.isVote && !isPlanted(.votesNotVerified)
-        let sent = append(
-            command,
-            form,
-            to: nodes,
-            awaiting: .reply(receiver, isVote: isVote, isDigest: form == .digest)
-        )
+        let awaited: Awaited =
+            receivers.count == 1
+            ? .reply(first, isVote: isVote, isDigest: form == .digest) : .batch(Array(receivers), isVote: isVote)
+        // No release could follow an acquire on a connection that is ending.
+        let spared = command.isAcquire ? failing : nil
+        let sent = append(command, form, to: spared.map { nodes.subtracting([$0.node]) } ?? nodes, awaiting: awaited)
         if verifiesVotes, command.isVote { nodesToTime = nodesToTime.union(sent) }
         flushSoon(sent)
-        // Told only now: the receiver may send, which needs the encoder.
+        // Told only now: a receiver may send, which needs the encoder.
         for node in nodes.subtracting(sent) {
-            let failure = surroundings.failure(of: node) ?? NodeFailure(.closed, "the command could not be encoded")
-            receiver.failed(failure, at: node)
+            let failure =
+                surroundings.failure(of: node) ?? spared?.failure
+                ?? NodeFailure(.closed, "the command could not be encoded")
+            for receiver in receivers { receiver.failed(failure, at: node) }
         }
     }
 
@@ -95,6 +155,7 @@ final class NodeSender: CommandSending {
     /// Writes what is in the buffers.
     func flush() {
         guard !nodesToFlush.isEmpty else { return }
+        closeBatches()
         let nodes = surroundings.usable(of: exchange(&nodesToFlush, with: []))
         if !nodesToTime.isEmpty {
             _ = append(.time, .digest, to: exchange(&nodesToTime, with: []), awaiting: .time(sent: surroundings.now))
@@ -104,6 +165,12 @@ final class NodeSender: CommandSending {
 
     /// Calls back when the nodes have answered all that they were sent, or will answer no more.
     func whenAnswered(_ completion: @escaping () -> Void) {
+        // Twice: a node that lacks a script is sent its commands again, behind the first question.
+        drain { [self] in drain(completion) }
+    }
+
+    private func drain(_ completion: @escaping () -> Void) {
+        closeBatches()
         let nodes = NodeSet(connectedNodes.filter { !backlogs[$0].awaited.isEmpty })
         guard !nodes.isEmpty else { return completion() }
         send(.time, to: nodes, receiver: DrainReceiver(to: nodes, completion), form: .digest)
@@ -121,18 +188,47 @@ extension NodeSender: ReplyReceiver {
         case .time(let sent): verifyVotes(in: backlog, by: reply, sent: sent, node: node)
         case .reply(let receiver, let isVote, let isDigest):
             // Once: a node that does not know the whole script either gives an answer like any other.
-            if isDigest, reply.isScriptMissing,
-                let command = (receiver as? any ScriptReplyReceiver)?.commandToResend(to: node)
-            {
-                // Most often the scripts were flushed. If it is another server behind the same connection, the
-                // inspection tells, and the answer of the script comes behind it.
-                auditor?.inspect(node)
-                send(command, to: [node], receiver: receiver, form: .wholeInstead)
-            } else if isVote {
-                backlog.unverified.append(Vote(reply: reply, receiver: receiver))
-            } else {
-                receiver.received(reply, from: node)
+            if isDigest, reply.isScriptMissing, resend(for: receiver, to: node) { return }
+            pass(reply, to: receiver, isVote: isVote, from: node)
+        case .batch(let receivers, let isVote): receivedBatch(reply, for: receivers, isVote: isVote, from: node)
+        }
+    }
+
+    private func receivedBatch(_ reply: RESPValue, for receivers: [any ReplyReceiver], isVote: Bool, from node: Int) {
+        if case .array(let answers) = reply, answers.count == receivers.count {
+            for (answer, receiver) in zip(isPlanted(.batchAnswersReversed) ? answers.reversed() : answers, receivers) {
+                pass(answer, to: receiver, isVote: isVote, from: node)
             }
+            return
+        }
+        if reply.isScriptMissing { (releaseBatchForm, acquireBatchForm) = (.whole, .whole) }
+        // One answer for all is an error, or 0 for another record; any other must not count as a grant.
+        let reply = reply.error != nil || reply == .integer(0) ? reply : .null
+        for receiver in receivers {
+            // A batch that fails as a whole has done nothing. The reason may be one of its names, such as a key that the user
+            // may not touch; so each command is sent again, alone.
+            if reply.error != nil, resend(for: receiver, to: node) { continue }
+            pass(reply, to: receiver, isVote: isVote, from: node)
+        }
+    }
+
+    /// Sends the command of a receiver again, with its whole script; false if it must not be sent any more.
+    private func resend(for receiver: any ReplyReceiver, to node: Int) -> Bool {
+        // First, as it may fail the receiver at another node, and so end what the command was for.
+        closeBatches()
+        guard let command = (receiver as? any ScriptReplyReceiver)?.commandToResend(to: node) else { return false }
+        // Most often the scripts were flushed. If it is another server behind the same connection, the inspection tells, and
+        // the answer of the script comes behind it.
+        auditor?.inspect(node)
+        send(command, to: [node], receiver: receiver, form: .wholeInstead)
+        return true
+    }
+
+    private func pass(_ reply: RESPValue, to receiver: any ReplyReceiver, isVote: Bool, from node: Int) {
+        if isVote {
+            backlogs[node].unverified.append(Vote(reply: reply, receiver: receiver))
+        } else {
+            receiver.received(reply, from: node)
         }
     }
 
@@ -140,7 +236,21 @@ extension NodeSender: ReplyReceiver {
         let first = backlogs[node].awaited.popFirst()
         // These came before: what they are worth will never be known.
         failUnverifiedVotes(of: node, failure)
-        if case .reply(let receiver, _, _) = first { receiver.failed(failure, at: node) }
+        switch first {
+        case .reply(let receiver, _, _): tell(failure, to: receiver, at: node)
+        case .batch(let receivers, _): for receiver in receivers { tell(failure, to: receiver, at: node) }
+        case .time, nil: break
+        }
+    }
+
+    /// The receiver may answer with a release, which leaves behind its acquire before the connection ends.
+    ///
+    /// So that release does not wait for the end of the tick.
+    private func tell(_ failure: NodeFailure, to receiver: any ReplyReceiver, at node: Int) {
+        let outer = exchange(&failing, with: (node, failure))
+        receiver.failed(failure, at: node)
+        closeReleases()
+        failing = outer
     }
 
     private func verifyVotes(in backlog: Backlog, by time: RESPValue, sent: Instant, node: Int) {
@@ -167,7 +277,7 @@ extension NodeSender: ReplyReceiver {
     }
 
     private func failUnverifiedVotes(of node: Int, _ failure: NodeFailure) {
-        for vote in exchange(&backlogs[node].unverified, with: []) { vote.receiver.failed(failure, at: node) }
+        for vote in exchange(&backlogs[node].unverified, with: []) { tell(failure, to: vote.receiver, at: node) }
     }
 }
 

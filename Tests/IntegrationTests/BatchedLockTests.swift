@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import LocalRedis
+import Redlock
+import TestSupport
+import Testing
+
+/// Tasks of one client that ask at the same moment share the calls of scripts, and nothing else.
+@Suite(.serialized, .timeLimit(.minutes(1)))
+struct BatchedLockTests {
+    /// What became of each name; all are asked for in one tick of the loop.
+    private func outcomes(_ names: [String], of client: RedlockClient) async -> [String: String] {
+        await withTaskExecutorPreference(client.taskExecutor) {
+            await withTaskGroup(of: (String, String).self) { group in
+                for name in names {
+                    group.addTask {
+                        do {
+                            guard let lease = try await client.tryAcquire(name) else { return (name, "held") }
+                            await lease.release()
+                            return (name, "granted")
+                        } catch { return (name, "failed") }
+                    }
+                }
+                return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
+            }
+        }
+    }
+
+    @Test
+    func whatStandsInTheWayOfOneLockDoesNotTouchTheOthers() async throws {
+        try await Layout.one.withClient { client, redis in
+            let other = try await RedlockClient.connected(to: redis)
+            let (held, share) = (try await other.acquire("held"), try await other.acquire("shared", mode: .shared))
+            _ = try await redis[0].send("RPUSH", "redlock:fence:broken", "no counter")
+            let free = (0..<40).map { "free \($0)" }
+            var expected = ["held": "held", "shared": "held", "broken": "failed"]
+            for name in free { expected[name] = "granted" }
+            for _ in 0..<3 {
+                try await redis.resetStatistics()
+                #expect(await outcomes(Array(expected.keys), of: client) == expected)
+            }
+            let calls = try await redis[0].commandCalls()
+            #expect((calls["evalsha"] ?? 0) + (calls["eval"] ?? 0) < free.count, "alone they take two each: \(calls)")
+            #expect(try await client.locks().map(\.resource) == ["held", "shared"])
+            await held.release()
+            await share.release()
+            await other.shutdown()
+        }
+    }
+
+    @Test
+    func nameThatTheUserMayNotLockDoesNotFailTheOthers() async throws {
+        try await Layout.one.withClient { client, redis in
+            _ = try await redis[0].send("ACL", "SETUSER", "default", "resetkeys", "~redlock:node", "~redlock:*:app/*")
+            let expected = ["app/a": "granted", "other/b": "failed", "app/c": "granted"]
+            #expect(await outcomes(Array(expected.keys), of: client) == expected)
+        }
+    }
+
+    /// Why a grant is a script: `SET NX` and `INCRBY` as plain commands would be faster alone, and count also when they
+    /// are refused.
+    ///
+    /// The counter is what tells all clients the token of a holder, and the term of a leader.
+    @Test
+    func refusedAttemptLeavesTheTokenOfTheHolderAsItIs() async throws {
+        try await Layout.one.withClient { client, redis in
+            let lease = try await client.acquire("leader", options: LockOptions(allowsHandOver: false))
+            let other = try await RedlockClient.connected(to: redis)
+            #expect(await outcomes(["leader", "free"], of: other) == ["leader": "held", "free": "granted"])
+            #expect(try await other.inspect("leader").holderFencingToken == lease.fencingToken)
+
+            // The control.
+            #expect(try await redis[0].send("SET", "leader".lockKey, "another", "NX", "PX", "10000") == nil)
+            _ = try await redis[0].send("INCRBY", "redlock:fence:leader", "16")
+            #expect(try await other.inspect("leader").holderFencingToken != lease.fencingToken)
+            await lease.release()
+            await other.shutdown()
+        }
+    }
+}

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Hiredis
+import LockCore
+import RedisTransport
+import Testing
+
+@testable import Redlock
+
+/// Which commands of one tick share a batch, and who is told what of its answer.
+@Suite
+struct BatchTests {
+    private final class Receiver: ScriptReplyReceiver {
+        let command: NodeCommand
+        var replies: [RESPValue] = []
+        var failureCount = 0
+        var afterFailure = {}
+
+        init(_ command: NodeCommand) { self.command = command }
+
+        func commandToResend(to node: Int) -> NodeCommand? { command }
+        func received(_ reply: RESPValue, from node: Int) { replies.append(reply) }
+        func failed(_ failure: NodeFailure, at node: Int) {
+            failureCount += 1
+            afterFailure()
+        }
+    }
+
+    private let surroundings = StandingStill()
+    private let profile = LockProfile.standard(prefix: "")
+    private let sender: NodeSender
+
+    init() {
+        sender = NodeSender(context: .still(profile, in: surroundings))
+    }
+
+    private func acquire(_ name: String, ttl: Int64 = 1_000) -> NodeCommand {
+        .acquire(
+            Acquire(
+                keys: profile.keys(of: .exclusive(ResourceName(name))),
+                ownerToken: OwnerToken(highBits: 1, lowBits: 2, label: name),
+                ttlMilliseconds: ttl,
+                recordIDs: [RecordID(bits: 1)],
+                seeding: TokenCounter.Seeding(proposedMicroseconds: 0, toleranceMicroseconds: 0)
+            )
+        )
+    }
+
+    private func release(_ name: String) -> NodeCommand {
+        let token = OwnerToken(highBits: 1, lowBits: 2, label: name)
+        return .release(
+            Release(keys: profile.keys(of: .exclusive(ResourceName(name))), ownerToken: token, turnMilliseconds: 50)
+        )
+    }
+
+    @discardableResult
+    private func sendInOneTick(_ commands: [NodeCommand]) -> [Receiver] {
+        let receivers = commands.map(Receiver.init)
+        for receiver in receivers { sender.send(receiver.command, to: [0], receiver: receiver, form: .digest) }
+        sender.flush()
+        return receivers
+    }
+
+    /// What has left, in order: `+ab` acquires two locks together, `-a` releases one.
+    private var sent: [String] {
+        surroundings.commands.compactMap { command, _ in
+            switch command {
+            case .acquire(let one): "+" + one.keys.lock.resource
+            case .release(let one): "-" + one.keys.lock.resource
+            case .acquireBatch(let batch): "+" + batch.commands.map(\.keys.lock.resource).joined()
+            case .releaseBatch(let batch): "-" + batch.commands.map(\.keys.lock.resource).joined()
+            case .time: nil
+            default: "other"
+            }
+        }
+    }
+
+    @Test
+    func commandsForDifferentLocksGoTogether() {
+        sendInOneTick([acquire("a"), release("b"), acquire("c"), release("d")])
+        #expect(sent == ["-bd", "+ac"])
+    }
+
+    /// A release that overtook its acquire would leave the key behind.
+    @Test
+    func commandsForOneLockKeepTheirOrder() {
+        sendInOneTick([acquire("a"), acquire("b"), release("a"), acquire("a"), .plain(["PING"]), release("b")])
+        #expect(sent == ["+ab", "-a", "+a", "other", "-b"])
+    }
+
+    @Test
+    func batchHasOneTTLAndALimit() {
+        sendInOneTick([acquire("a"), acquire("b", ttl: 5)] + Array(repeating: acquire("c"), count: 66))
+        #expect(sent.map(\.count) == [2, 2, 65, 3])
+    }
+
+    @Test(arguments: [
+        (RESPValue.array([.integer(1), .error("WRONGTYPE")]), [RESPValue.integer(1), .error("WRONGTYPE")]),
+        (.integer(0), [.integer(0), .integer(0)]), (.integer(1), [.null, .null]),
+        (.array([.integer(1)]), [.null, .null]),
+    ])
+    func eachReceiverGetsItsAnswer(_ reply: RESPValue, _ answers: [RESPValue]) {
+        let receivers = sendInOneTick([release("a"), release("b")])
+        sender.received(reply, from: 0)
+        #expect(receivers.flatMap(\.replies) == answers)
+    }
+
+    @Test
+    func failureIsToldToAll() {
+        let receivers = sendInOneTick([acquire("a"), acquire("b")])
+        sender.failed(NodeFailure(.closed, "closed"), at: 0)
+        #expect(receivers.map(\.failureCount) == [1, 1])
+    }
+
+    /// The connection is closed before the tick ends.
+    @Test
+    func releasesThatAnswerAFailureLeaveAtOnce() {
+        for (name, receiver) in zip(["a", "b"], sendInOneTick([acquire("a"), acquire("b")])) {
+            let lastWord = Receiver(release(name))
+            receiver.afterFailure = { sender.send(lastWord.command, to: [0], receiver: lastWord, form: .digest) }
+        }
+        sender.failed(NodeFailure(.timedOut, "no answer"), at: 0)
+        #expect(sent == ["+ab", "-a", "-b"])
+    }
+
+    @Test
+    func acquireIsNotWrittenToAConnectionThatEnds() {
+        let (first, second) = (sendInOneTick([acquire("a")])[0], Receiver(acquire("b")))
+        sender.send(second.command, to: [0], receiver: second, form: .digest)
+        first.afterFailure = { sendInOneTick([.plain(["PING"])]) }
+        sender.failed(NodeFailure(.timedOut, "no answer"), at: 0)
+        #expect(sent == ["+a", "other"])
+        #expect(second.failureCount == 1)
+    }
+
+    @Test
+    func endWaitsForWhatIsSentAgain() {
+        sender.connectedNodes = [0]
+        sendInOneTick([release("a"), release("b")])
+        var hasEnded = false
+        sender.whenAnswered { hasEnded = true }
+        for reply in [RESPValue.error("NOSCRIPT"), .null, .integer(1), .integer(1), .null] {
+            #expect(!hasEnded)
+            sender.received(reply, from: 0)
+        }
+        #expect(hasEnded)
+    }
+
+    @Test
+    func nodeWithoutTheScriptIsSentItWithTheNextBatch() {
+        for reply in [RESPValue.array([.integer(1), .integer(1)]), .error("NOSCRIPT"), nil] {
+            sendInOneTick([release("a"), release("b")])
+            if let reply { sender.received(reply, from: 0) }
+        }
+        #expect(sent == ["-ab", "-ab", "-a", "-b", "-ab"])
+        #expect(surroundings.commands.map(\.form) == [.digest, .digest, .wholeInstead, .wholeInstead, .whole])
+    }
+}
