@@ -132,10 +132,10 @@ struct Executable {
         }
 
         /// Waits for the end; a run that takes longer than any should is killed, and its exit code is then 9.
-        func result() async throws -> Result {
+        func result(within limit: Duration = .seconds(60)) async throws -> Result {
             let process = process
             let watchdog = Task {
-                try await Task.sleep(for: .seconds(60))
+                try await Task.sleep(for: limit)
                 kill(process.processIdentifier, SIGKILL)
             }
             for await _ in ended.stream {}

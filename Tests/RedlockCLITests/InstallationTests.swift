@@ -5,14 +5,16 @@ import TestSupport
 import Testing
 
 /// What `make install` installs, made from the command that was built with the tests.
-@Suite(.timeLimit(.minutes(2)))
+@Suite(.timeLimit(.minutes(5)))
 struct InstallationTests {
     private static let script = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
         .deletingLastPathComponent().appending(path: ".scripts/install").path
 
     private func install(_ arguments: String...) async throws {
         let environment = Executable.environment([], ["DESTDIR": ""])
-        let result = try await Executable.Running(program: Self.script, arguments, environment: environment).result()
+        let running = try Executable.Running(program: Self.script, arguments, environment: environment)
+        // A command that is not optimised takes most of a minute to tell all its options, on a busy machine.
+        let result = try await running.result(within: .seconds(240))
         try #require(result.exitCode == 0, "\(result.errors)")
     }
 

@@ -14,7 +14,7 @@
     @Suite(.serialized)
     struct ModelAgainstRedisTests {
         private static let commandsPerSeed = 500
-        private static let commandCount = number("REDLOCK_MODEL_COMMANDS") ?? Repetition.count(40_000)
+        private static let commandCount = number("REDLOCK_MODEL_COMMANDS") ?? Repetition.count(80_000)
         /// What the random steps must come across, or they compare less than they should.
         private static let commonOutcomes: Set = [
             "acquire: 0", "acquire: many", "acquire: few", "acquire: for ever",
@@ -27,9 +27,9 @@
             "acquire: NOSCRIPT No matching script. Please use EVAL.",
             "raise: 0", "raise: 1", "raise: ERR user_script: attempt to compare nil with number",
             "acquireInTurn: 0", "acquireInTurn: many", "acquireInTurn: few", "acquireInTurn: for ever",
-            "acquireAll: 0", "acquireAll: [many 0]", "acquireAll: [few 1]", "acquireAll: [few many]",
-            "acquireAll: ERR the counter of fencing tokens is used up",
-            "acquireAll: ERR user_script: bad argument #2 to 'max' (number expected, got nil)",
+            "acquireSeveral: 0", "acquireSeveral: [many 0]", "acquireSeveral: [few 1]", "acquireSeveral: [few many]",
+            "acquireSeveral: ERR the counter of fencing tokens is used up",
+            "acquireSeveral: ERR user_script: bad argument #2 to 'max' (number expected, got nil)",
             "acquireShared: 0", "acquireShared: 1", "acquireShared: few", "acquireShared: for ever",
             "acquireShared: WRONGTYPE Operation against a key holding the wrong kind of value",
             "acquireSlot: 0", "acquireSlot: [many 0]", "acquireSlot: [many 1]", "acquireSlot: [few 0]",
@@ -37,7 +37,7 @@
             "repairSlot: 0", "repairSlot: 1", "releaseSlot: 0", "releaseSlot: 1", "releaseSlot: many",
             "extend: -3", "extend: -2", "extend: -1", "extend: many",
             "extendShared: -2", "extendShared: many",
-            "setLife: 0", "setLife: 1", "setLifeShared: 0", "setLifeShared: 1",
+            "keep: 0", "keep: 1", "keepShared: 0", "keepShared: 1",
             "repairShared: 0", "repairShared: 1", "releaseShared: 0", "releaseShared: 1", "releaseShared: many",
             "releasePlain: 0", "releasePlain: 1",
             "repair: 0", "repair: 1", "repair: ERR user_script: attempt to compare nil with number",
@@ -54,7 +54,7 @@
             "removeForeign: 0", "removeForeign: 1",
             "enrol: text", "replaceRecord: 0", "replaceRecord: 1", "raiseByHand: many",
             "raiseByHand: ERR user_script: attempt to compare number with nil",
-            "setIfAbsent: OK", "setIfAbsent: null",
+            "acquirePlain: OK", "acquirePlain: null",
         ]
         private static let firstSeed = UInt64(number("REDLOCK_MODEL_SEED") ?? 1)
 
@@ -69,7 +69,7 @@
                         return
                     }
                 }
-                guard Self.commandCount >= 40_000 else { return }
+                guard Self.commandCount >= 80_000 else { return }
                 let missing = Self.commonOutcomes.subtracting(comparison.outcomes).sorted()
                 #expect(missing == [], "only \(comparison.outcomes.sorted())")
                 let others = Script.all.filter { !comparison.scripts.contains($0.digest) }

@@ -3,10 +3,11 @@
 import Foundation
 import Hiredis
 import LockCore
-import Redlock
 import RedlockSimulation
 import RedlockTesting
 import TestSupport
+
+@testable import Redlock
 
 /// One thing that is done to a simulated server and to a real one.
 struct Step {
@@ -38,7 +39,7 @@ struct Step {
         let isCall = arguments[0].hasPrefix("EVAL")
         let script = isCall ? Script.all.first { [$0.digest, $0.text].contains(arguments[1]) } : nil
         var words = arguments.map { "\"\($0)\"" }
-        let kind = String("\(command)".prefix { $0 != "(" })
+        let kind = String("\(command)".prefix { $0 != "(" }) + variant(of: command)
         if script != nil { words.replaceSubrange(0..<2, with: [isWhole ? "whole \(kind)" : kind]) }
         return Step(
             name: words.joined(separator: " "),
@@ -47,6 +48,27 @@ struct Step {
             commandCount: 1,
             script: script?.digest
         ) { $0.execute(command, wholeScript: isWhole, recordID: recordID) }
+    }
+
+    /// What tells the scripts of one command apart.
+    private static func variant(of command: NodeCommand) -> String {
+        let keys: LockKeys
+        var isInTurn = false
+        switch command {
+        case .acquire(let command): (keys, isInTurn) = (command.keys, command.turn != nil)
+        case .extend(let command): keys = command.keys
+        case .repair(let command): keys = command.keys
+        case .keep(let command): keys = command.keys
+        case .release(let command): keys = command.keys
+        default: return ""
+        }
+        guard keys.profile.isStandard else { return "Plain" }
+        return switch keys.lock {
+        case .exclusive: isInTurn ? "InTurn" : ""
+        case .shared: "Shared"
+        case .several: "Several"
+        case .slot: "Slot"
+        }
     }
 
     static func plain(_ words: String...) throws -> Step {
