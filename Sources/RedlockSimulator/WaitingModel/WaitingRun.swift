@@ -27,6 +27,8 @@ struct WaitingRun {
         if let mistake { Mutant(mistake: .client(mistake)).plant(true) }
         defer { if let mistake { Mutant(mistake: .client(mistake)).plant(false) } }
         let deadline = ContinuousClock.now + limits.time
+        // A state takes about 2 KB, far more than a world of the rounds: the run must end before the memory does.
+        let mostStates = limits.worlds / 10
         var result = Result()
         var level = [(state: WaitingState(bounds), way: Way?.none)]
         var seen: Set = [level[0].state]
@@ -44,7 +46,7 @@ struct WaitingRun {
                     result.violation = (next.judge() ?? (next.isQuiet ? next.judgeCalmEnd() : nil)).map {
                         ($0, way.steps)
                     }
-                    result.isFinished = result.states < limits.worlds && ContinuousClock.now < deadline
+                    result.isFinished = result.states < mostStates && ContinuousClock.now < deadline
                     guard result.violation == nil, result.isFinished else { return result }
                     level.append((next, way))
                 }
