@@ -53,7 +53,7 @@ struct WaitingClient: Hashable {
     private var placeTicket: Int?
     private var turnOfOthers: Instant?
     /// Numbers attempts and rounds.
-    private var serial = 0
+    private(set) var serial = 0
 
     init(number: Int, quorum: Quorum) {
         self.number = number

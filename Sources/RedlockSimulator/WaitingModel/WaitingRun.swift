@@ -4,7 +4,7 @@ import LockCore
 
 /// One exploration of waiting: every order of the steps that its bounds allow, breadth first.
 ///
-/// Each state is judged as it is. Each state in which nothing is on its way is also run to a calm end, in which every
+/// Each state is judged as it is. Each state in which nothing is on its way, or at the bounds, is also run to a calm end, in which every
 /// waiter must get the lock: at once, or by its own timer if a wake-up was lost.
 struct WaitingRun {
     struct Result {
@@ -18,6 +18,9 @@ struct WaitingRun {
         var calmEnds = 0
     }
 
+    /// The states of one level are kept whole: the run must end before the memory does.
+    private static let widestLevel = 1_000_000
+
     let name: String
     let bounds: WaitingBounds
     /// The mistake that the run must find.
@@ -27,11 +30,10 @@ struct WaitingRun {
         if let mistake { Mutant(mistake: .client(mistake)).plant(true) }
         defer { if let mistake { Mutant(mistake: .client(mistake)).plant(false) } }
         let deadline = ContinuousClock.now + limits.time
-        // A state takes about 2 KB, far more than a world of the rounds: the run must end before the memory does.
-        let mostStates = limits.worlds / 10
         var result = Result()
         var level = [(state: WaitingState(bounds), way: Way?.none)]
-        var seen: Set = [level[0].state]
+        // Hashes of 64 bits, as a state takes 2 KB. The chance that two of five million states share one is below 1 in a million.
+        var seen: Set = [level[0].state.hashValue]
         while !level.isEmpty {
             result.depth += 1
             for (state, way) in exchange(&level, with: []) {
@@ -39,16 +41,19 @@ struct WaitingRun {
                     var next = state
                     next.take(step)
                     result.transitions += 1
-                    guard seen.insert(next).inserted else { continue }
+                    guard seen.insert(next.hashValue).inserted else { continue }
                     result.states += 1
-                    if next.isQuiet { result.calmEnds += 1 }
+                    let endsCalmly = next.isQuiet || !next.isWithinBounds
+                    if endsCalmly { result.calmEnds += 1 }
                     let way = Way(step, after: way)
-                    result.violation = (next.judge() ?? (next.isQuiet ? next.judgeCalmEnd() : nil)).map {
+                    result.violation = (next.judge() ?? (endsCalmly ? next.judgeCalmEnd() : nil)).map {
                         ($0, way.steps)
                     }
-                    result.isFinished = result.states < mostStates && ContinuousClock.now < deadline
+                    result.isFinished =
+                        result.states < limits.worlds && level.count < Self.widestLevel
+                        && ContinuousClock.now < deadline
                     guard result.violation == nil, result.isFinished else { return result }
-                    level.append((next, way))
+                    if next.isWithinBounds { level.append((next, way)) }
                 }
             }
         }
@@ -102,7 +107,7 @@ extension WaitingRun {
             name: "a waiter that does not wait, a lost lease, a lost subscription",
             bounds: .init(tasks: [[plain, impatient], [plain]], earlyTimers: 1, lostSubscriptions: 1, lostLeases: 1)
         ),
-        WaitingRun(name: "two nodes, split votes", bounds: .init(nodeCount: 2)),
+        WaitingRun(name: "two nodes, split votes, 5 rounds each", bounds: .init(nodeCount: 2, mostRounds: 5)),
         WaitingRun(
             name: "two nodes, faults",
             bounds: .init(

@@ -13,6 +13,10 @@ struct WaitingBounds: Hashable {
     var areCommandsInstant = false
     /// The tasks of each of the two clients, in the order in which they come.
     var tasks: [[WaitingLine.Waiter]] = [[.init()], [.init()]]
+    /// How many attempts and rounds of its place a client may begin; behind that, only the calm end follows.
+    ///
+    /// Clients that split the votes wake each other as they give up, and may so ask again without end.
+    var mostRounds = Int.max
     /// How many timers may fire while something else could happen too, as if every message were late.
     var earlyTimers = 0
     /// How many waiters may be cancelled or meet their deadline.
@@ -50,6 +54,8 @@ struct WaitingState: Hashable {
 
     /// Whether nothing is on its way.
     var isQuiet: Bool { clients.allSatisfy { $0.links.allSatisfy(\.isEmpty) } }
+
+    var isWithinBounds: Bool { clients.allSatisfy { $0.serial <= left.mostRounds } }
 
     /// What is wrong at this moment.
     func judge() -> WaitingViolation? {
