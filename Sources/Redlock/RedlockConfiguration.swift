@@ -91,6 +91,11 @@ public struct RedlockConfiguration: Sendable {
     /// How often a call that does not wait asks, at most, while votes are split between clients that ask at the same moment.
     package var mostAttemptsWithoutWaiting = 6
 
+    /// Whether commands of one tick share the call of a script.
+    ///
+    /// The simulator turns it off for some clients, which then send what earlier versions send.
+    package var sendsBatches = true
+
     /// The default configuration.
     public init() {}
 

@@ -124,6 +124,8 @@ final class Simulation: @unchecked Sendable {
         configuration.quorum = scenario.quorum
         configuration.drift = scenario.drift
         configuration.handOverTime = .nanoseconds(scenario.handOverTime)
+        // Hosts are updated one after another: old and new clients share the nodes.
+        configuration.sendsBatches = number.map { $0 % 3 != 1 } ?? true
         return configuration
     }
 

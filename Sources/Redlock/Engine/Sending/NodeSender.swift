@@ -37,6 +37,7 @@ final class NodeSender: CommandSending {
     private let context: EngineContext
     private let surroundings: any Surroundings
     private let verifiesVotes: Bool
+    private let sendsBatches: Bool
     private let backlogs: [Backlog]
     @exclusivity(unchecked) private var nodesToFlush: NodeSet = []
     /// Those of them whose write is to end with TIME.
@@ -54,6 +55,7 @@ final class NodeSender: CommandSending {
         self.context = context
         surroundings = context.surroundings
         verifiesVotes = context.profile.isStandard
+        sendsBatches = context.configuration.sendsBatches
         backlogs = context.nodeNames.map { _ in Backlog() }
     }
 
@@ -63,11 +65,11 @@ final class NodeSender: CommandSending {
     func send(_ command: NodeCommand, to nodes: NodeSet, receiver: any ReplyReceiver, form: ScriptForm) {
         guard !nodes.isEmpty else { return }
         switch command {
-        case .acquire(let acquire) where form == .digest && acquire.fitsBatch:
+        case .acquire(let acquire) where sendsBatches && form == .digest && acquire.fitsBatch:
             while !acquires.takes(acquire, for: nodes) { closeBatches() }
             acquires.add(acquire, for: nodes, receiver: receiver)
             flushSoon(nodes)
-        case .release(let release) where form == .digest && release.fitsBatch:
+        case .release(let release) where sendsBatches && form == .digest && release.fitsBatch:
             while !releases.takes(release, for: nodes) || acquires.has(release.keys.lock) { closeBatches() }
             releases.add(release, for: nodes, receiver: receiver)
             flushSoon(nodes)
