@@ -64,7 +64,8 @@ extension LockClient {
         try await engine.waitUntilConnected()
         return try await withCheckedThrowingContinuation { continuation in
             engine.submit { engine in
-                let order = ReleaseOrder(lock: lock, ownerToken: ownerToken, timing: timing)
+                var order = ReleaseOrder(lock: lock, ownerToken: ownerToken, timing: timing)
+                order.looksForSpareToken = engine.context.profile.isStandard
                 engine.releaser.release(order, from: engine.context.allNodes) { result in
                     engine.waitingRoom.released(lock, under: ownerToken)
                     switch result.decision {

@@ -120,8 +120,7 @@ public struct LockStatus: Hashable, Sendable {
 
     /// One number for each owner that nodes showed, in the order of the owners' numbers.
     ///
-    /// Equal numbers in two pictures of one process mean equal values of the key; nothing can be learnt from them about
-    /// these.
+    /// Equal numbers in two pictures of one process mean the same owner; they tell nothing of its token.
     let ownerMarks: [Int]
 
     /// Whether a quorum of nodes agrees that the lock is held, by one holder alone or by several that share it.

@@ -61,10 +61,19 @@ public struct OwnerToken: Hashable, Sendable {
         }
     }
 
-    /// Another token of the same attempt, which says the same of its holder.
-    func remade(highBits: UInt64, lowBits: UInt64) -> OwnerToken {
-        let rest = String(secretText.utf8.dropFirst(Self.digitCount + 1)) ?? ""
-        return OwnerToken(highBits: highBits, lowBits: lowBits, label: rest)
+    /// The second token of the same attempt, for nodes on which a release of the first one may still arrive.
+    ///
+    /// The two differ in their first bit alone, so that a reader of the nodes sees that they have one owner.
+    var spare: OwnerToken {
+        OwnerToken(secretText: String(decoding: Self.spare(of: Array(secretText.utf8)), as: UTF8.self)) ?? self
+    }
+
+    /// The other one of the two values that an attempt may give a key; the value itself if this package did not write it.
+    static func spare(of value: [UInt8]) -> [UInt8] {
+        let digits = Array("0123456789abcdef".utf8)
+        guard value.count > digitCount, value[digitCount] == separator, let digit = digits.firstIndex(of: value[0])
+        else { return value }
+        return [digits[digit ^ 8]] + value.dropFirst()
     }
 
     /// 128 bits in hexadecimal digits.

@@ -228,10 +228,7 @@ func spread(
         }
         let ownerTokens = await withCheckedContinuation { continuation in
             held.context.inbox.submit {
-                let context = held.context
-                continuation.resume(
-                    returning: context.allNodes.map { held.footprint.ownerToken(on: $0, in: context.surroundings) }
-                )
+                continuation.resume(returning: held.context.allNodes.map(held.footprint.ownerToken(on:)))
             }
         }
         return zip(values, ownerTokens).allSatisfy { $0?.contains($1.secretText) == true }

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import LocalRedis
-import Redlock
 import TestSupport
 import Testing
+
+@testable import Redlock
 
 /// Extending never creates a key; what a node lost is set again only after a quorum said that it still has it.
 @Suite(.serialized)
@@ -102,6 +103,85 @@ struct RepairTests {
                 try await eventually { try await server.send("EXISTS", "late".lockKey) == "0" }
             }
         }
+    }
+
+    /// The lock has a quorum only with the node that has its spare token: all who read or release must count that node.
+    @Test
+    func aQuorumWithTheSpareTokenIsShownAndReleasedByForce() async throws {
+        try await showAndReleaseByForce(.exclusive)
+        try await showAndReleaseByForce(.shared)
+    }
+
+    private func showAndReleaseByForce(_ mode: some LockMode) async throws {
+        try await Layout.three.withClient { client, redis in
+            let lease = try await acquireWithSpareToken(mode, by: client, on: redis)
+            let status = try await client.inspect("spare")
+            #expect(status.isHeld && status.sharers.count == (mode is SharedMode ? 1 : 0), "\(status)")
+            #expect(try await client.releaseByForce(status))
+            #expect(try await client.inspect("spare").nodes.dropFirst().allSatisfy { $0.state == .free })
+            await lease.release()
+        }
+    }
+
+    @Test
+    func aQuorumWithTheSpareTokenIsExtendedAndReleasedByTheOwnerToken() async throws {
+        try await Layout.three.withClient { client, redis in
+            let lease = try await acquireWithSpareToken(.exclusive, by: client, on: redis)
+            let ownerToken = lease.ownerToken
+            #expect(try await client.extend("spare", ownerToken: ownerToken, ttl: .seconds(20)) > .seconds(15))
+            #expect(try await client.release("spare", ownerToken: ownerToken))
+            #expect(try await client.inspect("spare").nodes.dropFirst().allSatisfy { $0.state == .free })
+            await lease.release()
+        }
+    }
+
+    /// The control: a token that differs in another digit has another owner.
+    @Test
+    func noOtherTokenCountsAsTheSpareOne() async throws {
+        try await Layout.three.withClient { client, redis in
+            let lease = try await acquireWithSpareToken(.exclusive, by: client, on: redis)
+            var other = Array(lease.ownerToken.secretText)
+            other[1] = other[1] == "0" ? "1" : "0"
+            _ = try await redis[2].send("SET", "spare".lockKey, String(other), "KEEPTTL")
+            #expect(try await !client.inspect("spare").isHeld)
+            #expect(try await !client.release("spare", ownerToken: lease.ownerToken))
+            #expect(try await redis[2].send("GET", "spare".lockKey) == String(other))
+            await lease.release()
+        }
+    }
+
+    @Test
+    func aQuorumWithTheSpareTokenConfirmsAMinimumHold() async throws {
+        try await Layout.three.withClient { client, redis in
+            let lease = try await acquireWithSpareToken(.exclusive, minimumHold: .seconds(20), by: client, on: redis)
+            await lease.release()
+            let isKept = if case .kept = lease.releaseOutcome { true } else { false }
+            #expect(isKept, "\(String(describing: lease.releaseOutcome))")
+        }
+    }
+
+    /// The last node votes too late and is repaired; then the first node dies.
+    private func acquireWithSpareToken<Mode: LockMode>(
+        _ mode: Mode,
+        minimumHold: Duration? = nil,
+        by client: RedlockClient,
+        on redis: LocalRedisSet
+    ) async throws -> Lease<Mode.Fencing> {
+        try await client.waitUntilAllNodesAnswer()
+        try await redis[2].pause()
+        var options = LockOptions(ttl: .seconds(20))
+        options.minimumHold = minimumHold
+        let lease = try await client.acquire("spare", mode: mode, options: options)
+        let held = lease.held
+        try await eventually("the vote is too late") {
+            await withCheckedContinuation { continuation in
+                held.context.inbox.submit { continuation.resume(returning: held.footprint.takenBack.contains(2)) }
+            }
+        }
+        try await redis[2].resume()
+        try await spread(lease, to: redis, as: mode is SharedMode ? "redlock:readers:spare" : "spare".lockKey)
+        await redis[0].kill()
+        return lease
     }
 
     /// An operator gives the key a life of centuries: the client goes on, and takes the clock for wrong.

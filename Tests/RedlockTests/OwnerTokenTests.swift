@@ -82,12 +82,14 @@ struct OwnerTokenTests {
     }
 
     @Test
-    func anotherTokenOfTheSameAttemptSaysTheSame() {
+    func theSpareTokenDiffersInTheFirstBitAlone() {
         let identity = ClientIdentity(host: "web1", process: 4711)
         let token = OwnerToken(highBits: 1, lowBits: 2, label: "a:b", identity: identity, wallMilliseconds: 5)
-        let other = token.remade(highBits: 3, lowBits: 4)
-        #expect(other.secretText.hasPrefix("00000000000000030000000000000004:a:b\u{1F}"))
-        #expect(other.secretText.dropFirst(32) == token.secretText.dropFirst(32))
+        #expect(token.spare.secretText == "8" + token.secretText.dropFirst())
+        #expect(token.spare.spare == token)
+        for foreign in ["", "0", String(repeating: "0", count: 40), "x" + token.secretText.dropFirst()] {
+            #expect(OwnerToken.spare(of: Array(foreign.utf8)) == Array(foreign.utf8))
+        }
     }
 
     @Test

@@ -230,20 +230,18 @@ extension Model {
 
     private func beginRelease(_ client: Int, _ world: inout ModelState) {
         let state = world.clients[client]
-        let asked = (state.keys | state.repaired) & ~state.takenBack
+        let asked = state.keys & ~state.takenBack | state.repaired
         world.clients[client].becomeIdle()
         dropReplies(client, &world)
         world.clients[client].phase = .releasing
         world.clients[client].keys = asked
+        world.clients[client].takenBack = state.takenBack & asked
         world.clients[client].round = releaseRounds.begin(NodeSet(modelBits: asked))
         if let decision = releaseRounds[world.clients[client].round].decision {
             return endRelease(decision, client, &world)
         }
-        for node in 0..<ModelSize.nodeCount {
-            if (state.repaired & state.takenBack) >> node & 1 == 1 {
-                send(.release, isSpare: true, from: client, to: node, &world)
-            }
-            if asked >> node & 1 == 1 { send(.release, from: client, to: node, &world) }
+        for node in 0..<ModelSize.nodeCount where asked >> node & 1 == 1 {
+            send(.release, isSpare: isTakenBack(node, client, world), from: client, to: node, &world)
         }
         for node in 0..<ModelSize.nodeCount where asked >> node & 1 == 1 && world.links[client][node].isCut {
             released(.unknown, by: node, client, &world)

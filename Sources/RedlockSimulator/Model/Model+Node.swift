@@ -64,7 +64,9 @@ extension Model {
         switch command.kind {
         case .acquire, .raise: return client.phase == .acquiring
         case .extend: return client.phase == .extending && command.number == client.extensions
-        case .release: return client.phase == .releasing && !command.isSpare && client.keys >> node & 1 == 1
+        case .release:
+            let hasSpareToken = client.takenBack >> node & 1 == 1
+            return client.phase == .releasing && command.isSpare == hasSpareToken && client.keys >> node & 1 == 1
         case .repair: return false
         }
     }

@@ -182,10 +182,12 @@ final class Model {
 
     /// Judges a release that is said to be done.
     func judgeRelease(_ client: Int, _ world: inout ModelState) {
-        let owner = Owner(client: client, attempt: world.clients[client].attempt, isSpare: false)
-        // A node whose vote was taken back is not asked: that release went before, and the client does not wait for it.
-        let asked = NodeSet(modelBits: world.clients[client].keys)
-        let holding = asked.count { world.nodes[$0].owner == owner }
+        let state = world.clients[client]
+        // Of a node whose vote was taken back, only the spare token counts: the client does not wait for the other release.
+        let holding = NodeSet(modelBits: state.keys).count { node in
+            let isSpare = state.takenBack >> node & 1 == 1
+            return world.nodes[node].owner == Owner(client: client, attempt: state.attempt, isSpare: isSpare)
+        }
         if holding >= rules.quorum.votesNeeded { world.ledger.violation = .releasedButHeld }
     }
 }

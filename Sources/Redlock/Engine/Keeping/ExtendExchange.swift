@@ -17,6 +17,8 @@ final class ExtendExchange: ScriptReplyReceiver {
     private var lease: HeldLease?
     private let nodes: NodeAccess
     private var round: ExtendRound
+    /// The nodes that are asked for the spare token.
+    private var nodesWithSpareToken: NodeSet = []
     private var problems: [Int: String] = [:]
     private var completion: Completion?
     private var context: EngineContext { nodes.context }
@@ -65,9 +67,11 @@ final class ExtendExchange: ScriptReplyReceiver {
     func send() {
         let asked = nodes.electorate.extendingNodes
         nodes.renewAgreement(of: command.keys.lock, on: asked)
-        let withSpareToken = asked.intersection(lease?.footprint.takenBack ?? [])
-        nodes.send(.extend(command), to: asked.subtracting(withSpareToken), receiver: self)
-        if let node = withSpareToken.first { nodes.send(command(under: node), to: withSpareToken, receiver: self) }
+        nodesWithSpareToken = asked.intersection(lease?.footprint.takenBack ?? [])
+        nodes.send(.extend(command), to: asked.subtracting(nodesWithSpareToken), receiver: self)
+        if let node = nodesWithSpareToken.first {
+            nodes.send(command(under: node), to: nodesWithSpareToken, receiver: self)
+        }
         for node in context.allNodes.subtracting(asked) {
             problems[node] = nodes.electorate.problem(of: node)
             count(.unknown, by: node)
@@ -77,7 +81,8 @@ final class ExtendExchange: ScriptReplyReceiver {
     /// The command with the owner token that a node has.
     private func command(under node: Int) -> NodeCommand {
         var command = command
-        if let lease { command.ownerToken = lease.footprint.ownerToken(on: node, in: context.surroundings) }
+        let hasSpareToken = (lease?.footprint.takenBack ?? nodesWithSpareToken).contains(node)
+        if hasSpareToken { command.ownerToken = command.ownerToken.spare }
         return .extend(command)
     }
 
@@ -88,6 +93,11 @@ final class ExtendExchange: ScriptReplyReceiver {
 
     func received(_ reply: RESPValue, from node: Int) {
         switch reply {
+        // Without the lease it is not known which nodes have the spare token.
+        case .integer(-3 ... -2)
+        where lease == nil && context.profile.isStandard && !nodesWithSpareToken.contains(node):
+            nodesWithSpareToken.insert(node)
+            nodes.send(command(under: node), to: [node], receiver: self)
         case .integer(-2):
             problems[node] = "does not have the lock"
             count(.missing, by: node)

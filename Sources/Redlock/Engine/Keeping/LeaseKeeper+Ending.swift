@@ -66,9 +66,7 @@ extension LeaseKeeper {
         remove(lease)
         lease.callEndHandlers()
         next.lease.followExtensions(of: lease)
-        if isPlanted(.releasedAtHandOver) {
-            releaser.release(lease.footprint, heir: nil, keptUntil: nil, completion: nil)
-        }
+        if isPlanted(.releasedAtHandOver) { releaser.release(lease.footprint) }
         keep(next.lease, for: next.operation)
         lease.observer.handedOver(lease, to: next)
         // The link to the next lease, which may have successors of its own, is not needed any more.

@@ -9,6 +9,12 @@ final class ReadExchange: ScriptReplyReceiver {
     private struct Reading {
         let value: [UInt8]
         let remainingMilliseconds: Int64?
+
+        /// The same for an owner token and its spare token: together they make a quorum, as they do for the holder.
+        var owner: [UInt8] {
+            let spare = OwnerToken.spare(of: value)
+            return spare.lexicographicallyPrecedes(value) ? spare : value
+        }
     }
 
     /// The highest token that each node ever granted.
@@ -107,8 +113,8 @@ final class ReadExchange: ScriptReplyReceiver {
         for node in context.nodeNames.indices {
             let state: LockStatus.NodeState
             if let reading = readings[node] {
-                let number = ownerNumbers[reading.value] ?? ownerNumbers.count + 1
-                ownerNumbers[reading.value] = number
+                let number = ownerNumbers[reading.owner] ?? ownerNumbers.count + 1
+                ownerNumbers[reading.owner] = number
                 state = .held(Self.holder(reading.value, reading.remainingMilliseconds), ownerNumber: number)
             } else if foreign.contains(node) {
                 state = .notALock
@@ -121,8 +127,8 @@ final class ReadExchange: ScriptReplyReceiver {
             }
             nodes.append(LockStatus.Node(name: context.nodeNames[node], state: state))
         }
-        let owner = ownersOfQuorum(readings.values).first
-        let holdingNodes = readings.filter { $0.value.value == owner?.value }.keys
+        let owner = ownersOfQuorum(readings.values.map { [$0] }).first
+        let holdingNodes = readings.filter { $0.value.owner == owner?.value }.keys
         let counters = holdingNodes.compactMap { lastTokens[$0] }
         // A quorum has confirmed the grant. A node that voted after that may count higher.
         let confirmed = counters.first { counter in counters.count { $0 == counter } >= context.quorum.votesNeeded }
@@ -131,21 +137,23 @@ final class ReadExchange: ScriptReplyReceiver {
             slot: lock.slotNumber,
             nodes: nodes,
             holder: owner.map(Self.holder),
-            sharers: ownersOfQuorum(shares.values.joined()).map(Self.holder),
+            sharers: ownersOfQuorum(Array(shares.values)).map(Self.holder),
             lastFencingToken: lastTokens.values.max(),
             holderFencingToken: confirmed ?? counters.max(),
             waitingClients: waitingClients,
-            ownerTokens: ownerNumbers.sorted { $0.value < $1.value }.compactMap { Self.ownerToken($0.key) },
-            sharerTokens: Set(shares.values.joined().map(\.value)).compactMap(Self.ownerToken),
+            ownerTokens: Self.ownerTokens(readings.values),
+            sharerTokens: Self.ownerTokens(shares.values.joined()),
             ownerMarks: ownerNumbers.sorted { $0.value < $1.value }.map(\.key.hashValue),
             isQuorumReachable: nodes.count - problems.count >= context.quorum.votesNeeded
         )
     }
 
     /// The owners that a quorum shows; one holds as long as a quorum does, so the Q-th longest life counts.
-    private func ownersOfQuorum(_ readings: some Sequence<Reading>) -> [Reading] {
+    private func ownersOfQuorum(_ readingsOfNodes: [[Reading]]) -> [Reading] {
         let votesNeeded = context.quorum.votesNeeded
-        let groups = Dictionary(grouping: readings, by: \.value).filter { $0.value.count >= votesNeeded }
+        // A node may have a share under both tokens of its owner, and counts once.
+        let readings = readingsOfNodes.flatMap { Dictionary(grouping: $0, by: \.owner).values.map { $0[0] } }
+        let groups = Dictionary(grouping: readings, by: \.owner).filter { $0.value.count >= votesNeeded }
         return groups.sorted { $0.key.lexicographicallyPrecedes($1.key) }.map { value, group in
             let lives = group.compactMap(\.remainingMilliseconds).sorted(by: >)
             return Reading(
@@ -155,8 +163,11 @@ final class ReadExchange: ScriptReplyReceiver {
         }
     }
 
-    private static func ownerToken(_ value: [UInt8]) -> OwnerToken? {
-        String(validating: value, as: UTF8.self).flatMap { OwnerToken(secretText: $0) }
+    /// Each once, in an order that is the same for every look.
+    private static func ownerTokens(_ readings: some Sequence<Reading>) -> [OwnerToken] {
+        Set(readings.map(\.value)).sorted { $0.lexicographicallyPrecedes($1) }.compactMap {
+            String(validating: $0, as: UTF8.self).flatMap(OwnerToken.init(secretText:))
+        }
     }
 
     private static func holder(_ reading: Reading) -> LockStatus.Holder {

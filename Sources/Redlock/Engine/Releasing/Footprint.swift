@@ -24,7 +24,6 @@ final class Footprint {
     @exclusivity(unchecked) var repaired: NodeSet = []
     /// Whether nothing may set the key any more: a release is on its way, or another process has the owner token.
     @exclusivity(unchecked) var isClosed = false
-    private var spareToken: OwnerToken?
 
     init(lock: LockKind, ownerToken: OwnerToken, timing: LeaseTiming, start: Instant) {
         self.lock = lock
@@ -36,19 +35,12 @@ final class Footprint {
 
     /// The owner token under which a node has the key.
     ///
-    /// A node whose vote came too late gets a spare token, if it is to have the key after all: the release of the first
+    /// A node whose vote came too late gets the spare token, if it is to have the key after all: the release of the first
     /// one may still be on its way there, and must not find it.
-    func ownerToken(on node: Int, in surroundings: any Surroundings) -> OwnerToken {
-        guard takenBack.contains(node) else { return ownerToken }
-        let token =
-            spareToken ?? ownerToken.remade(highBits: surroundings.randomBits(), lowBits: surroundings.randomBits())
-        spareToken = token
-        return token
+    func ownerToken(on node: Int) -> OwnerToken {
+        takenBack.contains(node) ? ownerToken.spare : ownerToken
     }
 
-    /// The nodes that have the key under the owner token, or may have it, and were not sent a release yet.
-    var nodesWithOwnerToken: NodeSet { asked.union(repaired).subtracting(takenBack) }
-
-    /// The nodes that have the key under the spare token, or may have it.
-    var nodesWithSpareToken: NodeSet { repaired.intersection(takenBack) }
+    /// The nodes that have the key under one of the two tokens, or may have it, and were not sent its release yet.
+    var nodesWithKey: NodeSet { asked.subtracting(takenBack).union(repaired) }
 }

@@ -6,7 +6,7 @@ import RedisTransport
 
 /// One release on its way to the nodes; or, as long as the minimum hold is not over, what has them keep the lock for the rest.
 final class ReleaseExchange: ScriptReplyReceiver {
-    private let order: ReleaseOrder
+    @exclusivity(unchecked) private var order: ReleaseOrder
     private let releaser: Releaser
     @exclusivity(unchecked) private var round: ReleaseRound
     @exclusivity(unchecked) private var problems: [Int: String] = [:]
@@ -24,12 +24,17 @@ final class ReleaseExchange: ScriptReplyReceiver {
     func send() {
         let nodes = releaser.nodes
         let absent = round.open.subtracting(nodes.sender.connectedNodes)
-        nodes.send(command, to: round.open.subtracting(absent), receiver: self)
+        let asked = round.open.subtracting(absent)
+        let withSpareToken = asked.intersection(order.nodesWithSpareToken)
+        nodes.send(command(for: order), to: asked.subtracting(withSpareToken), receiver: self)
+        if let node = withSpareToken.first {
+            nodes.send(command(for: order.forNode(node)), to: withSpareToken, receiver: self)
+        }
         for node in absent { doubt(node, nodes.electorate.problem(of: node)) }
     }
 
     /// The command as it is to be sent now.
-    private var command: NodeCommand {
+    private func command(for order: ReleaseOrder) -> NodeCommand {
         let context = releaser.nodes.context
         let keys = context.profile.keys(of: order.lock)
         if let rest = order.keptUntil.map(context.now.nanoseconds(until:)), rest > 0, !isPlanted(.minimumHoldForgotten)
@@ -43,12 +48,16 @@ final class ReleaseExchange: ScriptReplyReceiver {
         )
     }
 
-    func commandToResend(to node: Int) -> NodeCommand? { command }
+    func commandToResend(to node: Int) -> NodeCommand? { command(for: order.forNode(node)) }
 
     func received(_ reply: RESPValue, from node: Int) {
         guard let outcome = reply.integer, (0...2).contains(outcome) else { return doubt(node, reply.problem) }
         if outcome == 2 { wokeWaiter = true }
-        releaser.confirmed(order, by: node)
+        releaser.confirmed(order.forNode(node), by: node)
+        if outcome == 0, order.looksForSpareToken, !order.nodesWithSpareToken.contains(node) {
+            order.nodesWithSpareToken.insert(node)
+            return releaser.nodes.send(command(for: order.forNode(node)), to: [node], receiver: self)
+        }
         count(outcome == 0 ? .notHeld : .deleted, by: node)
     }
 
@@ -58,7 +67,7 @@ final class ReleaseExchange: ScriptReplyReceiver {
 
     private func doubt(_ node: Int, _ problem: String) {
         problems[node] = problem
-        releaser.notConfirmed(order, by: node)
+        releaser.notConfirmed(order.forNode(node), by: node)
         count(.unknown, by: node)
     }
 

@@ -5,13 +5,26 @@ import LockCore
 /// One owner token that is to go from the nodes.
 struct ReleaseOrder {
     var lock: LockKind
-    let ownerToken: OwnerToken
+    var ownerToken: OwnerToken
+    /// The nodes that have the key under the spare token.
+    var nodesWithSpareToken: NodeSet = []
+    /// Whether a node that does not have the owner token is asked for the spare one: only the lease knows where that is.
+    var looksForSpareToken = false
     /// Tells by when the key has surely expired by itself.
     let timing: LeaseTiming
     /// The client to be woken first, if it waits.
     var heir: ClientIdentifier?
     /// Until when the nodes keep the lock all the same; it is deleted from then on, or at once if nil.
     var keptUntil: Instant?
+
+    /// The order with the token that a node has.
+    func forNode(_ node: Int) -> ReleaseOrder {
+        guard !nodesWithSpareToken.isEmpty else { return self }
+        var order = self
+        order.nodesWithSpareToken = []
+        if nodesWithSpareToken.contains(node) { order.ownerToken = ownerToken.spare }
+        return order
+    }
 }
 
 /// What came of a release.
@@ -36,6 +49,13 @@ protocol Releasing: AnyObject {
 
     /// Leaves the keys to the process that has the owner token now: it must not lose them to a late release.
     func giveAway(_ footprint: Footprint)
+}
+
+extension Releasing {
+    /// Releases a footprint at once, and tells no result.
+    func release(_ footprint: Footprint) {
+        release(footprint, heir: nil, keptUntil: nil, completion: nil)
+    }
 }
 
 /// Sends releases, and sends them again until the nodes have confirmed them or the keys have surely expired.
@@ -64,24 +84,15 @@ final class Releaser: Releasing {
 
     func release(_ footprint: Footprint, heir: ClientIdentifier?, keptUntil: Instant?, completion: Completion?) {
         footprint.isClosed = true
-        let (lock, timing) = (footprint.lock, footprint.timing)
-        if let node = footprint.nodesWithSpareToken.first {
-            let spareToken = footprint.ownerToken(on: node, in: context.surroundings)
-            let order = ReleaseOrder(lock: lock, ownerToken: spareToken, timing: timing, keptUntil: keptUntil)
-            // Its outcome changes nothing for the caller.
-            release(order, from: footprint.nodesWithSpareToken, completion: nil)
-        }
-        release(
-            ReleaseOrder(
-                lock: lock,
-                ownerToken: footprint.ownerToken,
-                timing: timing,
-                heir: heir,
-                keptUntil: keptUntil
-            ),
-            from: footprint.nodesWithOwnerToken,
-            completion: completion
+        let order = ReleaseOrder(
+            lock: footprint.lock,
+            ownerToken: footprint.ownerToken,
+            nodesWithSpareToken: footprint.takenBack,
+            timing: footprint.timing,
+            heir: heir,
+            keptUntil: keptUntil
         )
+        release(order, from: footprint.nodesWithKey, completion: completion)
     }
 
     func giveAway(_ footprint: Footprint) {

@@ -109,11 +109,7 @@ final class AcquireAttempt: ScriptReplyReceiver {
     func abandon() {
         observer = nil
         footprint.isClosed = true
-        if !isPlanted(.givenUpCallNotReleased) { release() }
-    }
-
-    private func release() {
-        releaser.release(footprint, heir: nil, keptUntil: nil, completion: nil)
+        if !isPlanted(.givenUpCallNotReleased) { releaser.release(footprint) }
     }
 
     private func takeUntried(_ node: Int) -> Bool {
@@ -151,9 +147,7 @@ final class AcquireAttempt: ScriptReplyReceiver {
             }
             if let slot { return countGrant(of: slot, token: token, by: node) }
             count(.granted(token: token), by: node)
-            if isPlanted(.sharerCountedTwice), token == nil {
-                count(.granted(token: nil), by: (node + 1) % command.recordIDs.count)
-            }
+            if isPlanted(.sharerCountedTwice), token == nil { count(.granted(token: nil), by: max(0, node - 1)) }
         case .held(let lifeNanoseconds, let name):
             noteHolder(of: name, lifeNanoseconds: lifeNanoseconds)
             count(.held, by: node)
@@ -265,7 +259,7 @@ final class AcquireAttempt: ScriptReplyReceiver {
             observer.take()?.attemptSucceeded(self, grant)
         case .end(.failed(let reason)):
             guard let observer = observer.take() else { return }
-            release()
+            releaser.release(footprint)
             findings.mayBeSplit = reason == .contended && !round.granted.isEmpty
             observer.attemptFailed(self, reason)
         }

@@ -82,14 +82,12 @@ extension LineDriver {
     }
 
     private func ownerToken(for operation: AcquireOperation) -> OwnerToken {
+        let reusedBits = isPlanted(.ownerTokenReused) ? operation.begun.nanoseconds.magnitude : nil
         let (terms, surroundings) = (operation.terms, context.surroundings)
-        if isPlanted(.ownerTokenReused) {
-            return OwnerToken(highBits: operation.begun.nanoseconds.magnitude, lowBits: 0, label: "")
-        }
         let now = surroundings.wallMicroseconds / 1_000
         return OwnerToken(
-            highBits: surroundings.randomBits(),
-            lowBits: surroundings.randomBits(),
+            highBits: reusedBits ?? surroundings.randomBits(),
+            lowBits: reusedBits ?? surroundings.randomBits(),
             label: terms.label,
             note: terms.note,
             identity: surroundings.identity,
@@ -104,12 +102,9 @@ extension LineDriver {
     /// checks them. Nor what the client knows of the nodes' clocks if it stood still meanwhile, so that a node takes its
     /// own time where the other is apart by more than an answer may take.
     private func seeding(lifeMilliseconds: Int64) -> TokenCounter.Seeding {
-        var (proposal, tolerance) = (
-            room.nodes.electorate.nodeMicroseconds ?? 0, context.nodeTimeoutNanoseconds / 1_000
-        )
-        if isPlanted(.seededByWallClock) {
-            (proposal, tolerance) = (context.surroundings.wallMicroseconds, 50 * tolerance)
-        }
+        var proposal = room.nodes.electorate.nodeMicroseconds ?? 0
+        if isPlanted(.seededByWallClock) { proposal = context.surroundings.wallMicroseconds }
+        let tolerance = context.nodeTimeoutNanoseconds / 1_000 * (isPlanted(.seededByWallClock) ? 50 : 1)
         return TokenCounter.Seeding(
             proposedMicroseconds: proposal,
             toleranceMicroseconds: tolerance,

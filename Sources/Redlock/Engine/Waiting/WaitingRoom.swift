@@ -112,7 +112,9 @@ final class WaitingRoom {
 
     /// A lock was released by its owner token; if this client holds it, its waiters ask the nodes.
     func released(_ lock: LockKind, under ownerToken: OwnerToken) {
-        guard let line = lines[lock], let holder = line.holder, holder.ownerToken == ownerToken else { return }
+        guard let line = lines[lock], let holder = line.holder,
+            [ownerToken, ownerToken.spare].contains(holder.ownerToken)
+        else { return }
         holder.refuseFurtherHandOver()
         // If the lock went to another task just now, the lease of that task finds it lost when it is extended.
         if !holder.isHandedOver { line.leaseEnded(holder) }
