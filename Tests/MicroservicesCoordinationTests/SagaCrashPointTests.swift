@@ -10,7 +10,9 @@
     import Testing
 
     /// Four steps at three participants, with a fault at every point; in a full run, with all pairs of faults.
-    @Suite
+    ///
+    /// One test at a time: a planted mistake holds for the whole process.
+    @Suite(.serialized)
     struct SagaCrashPointTests {
         enum Shape: CaseIterable {
             case inARow, parallel, refusedPivot, askablePivot, unrepeatablePivot, external

@@ -26,7 +26,7 @@ struct StockPanel: Panel {
         audit = StockAuditText(audit: try await stock.audit(), repairedCount: nil)
         crowds = try await stock.crowds()
         entries = audit.audit.entries.sorted {
-            ($0.isRight ? 1 : 0, -$0.level.held) < ($1.isRight ? 1 : 0, -$1.level.held)
+            ($0.isRight ? 0 : 1, $0.level.held) > ($1.isRight ? 0 : 1, $1.level.held)
         }
     }
 
