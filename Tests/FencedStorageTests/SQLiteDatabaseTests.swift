@@ -25,6 +25,20 @@
             }
         }
 
+        /// Else a moment that the caller has just read would lie in the future.
+        @Test
+        func theClockIsNotBehindThatOfTheProcess() async throws {
+            try await withFile { path in
+                let behindCount = try await SQLiteDatabase(path: path).read { transaction in
+                    try (0..<2_000).count { _ in
+                        let before = Int64(Date().timeIntervalSince1970 * 1_000 - 0.001)
+                        return try transaction.clockMilliseconds() < before
+                    }
+                }
+                #expect(behindCount == 0)
+            }
+        }
+
         @Test("Processes that make the file at the same moment, and then write, lose nothing")
         func severalProcesses() async throws {
             try await withFile { path in

@@ -27,7 +27,8 @@ public struct SQLDialect: Hashable, Sendable, CustomStringConvertible {
     /// It is not the start of the transaction: a statement that has waited for a row reads the time after that.
     public var clock: SQL {
         switch value {
-        case .sqlite: "CAST((julianday('now') - 2440587.5) * 86400000 AS INTEGER)"
+        // SQLite counts whole milliseconds, and the day as a floating-point number is often a little below them.
+        case .sqlite: "CAST(round((julianday('now') - 2440587.5) * 86400000) AS INTEGER)"
         case .postgreSQL: "CAST(extract(epoch FROM clock_timestamp()) * 1000 AS bigint)"
         }
     }

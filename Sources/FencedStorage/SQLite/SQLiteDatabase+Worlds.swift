@@ -51,8 +51,7 @@
                 { context, _, _ in
                     let clock = Unmanaged<SQLiteClock>.fromOpaque(sqlite3_user_data(context).unsafelyUnwrapped)
                     let milliseconds = clock.takeUnretainedValue().milliseconds()
-                    // A little more than the whole number, which is cut off.
-                    sqlite3_result_double(context, (Double(milliseconds) + 0.2) / 86_400_000 + 2_440_587.5)
+                    sqlite3_result_double(context, Double(milliseconds) / 86_400_000 + 2_440_587.5)
                 },
                 release: { Unmanaged<SQLiteClock>.fromOpaque($0.unsafelyUnwrapped).release() }
             )
