@@ -104,8 +104,7 @@ struct EnrolmentTests {
             let refused = try await Executable.run(long, redis: redis.urls)
             #expect(refused.exitCode == 69 && refused.errors.contains("redlock init --update"), "\(refused.errors)")
             let update = try await Executable.run(["init", "--update", "--max-ttl", "2s"], redis: redis.urls)
-            let told = (14...16).map { "enrolled 1 server anew; votes count again in \($0)s\n" }
-            #expect(told.contains(update.output), "\(update)")
+            #expect(update.output == "enrolled 1 server anew; votes count again in 16s\n", "\(update)")
             let again = try await Executable.run(["init", "--update", "--max-ttl", "2s", "--json"], redis: redis.urls)
             let quarantine = try #require(try again.object()["quarantineMilliseconds"] as? Int)
             // It lasts 15,022 ms. A client takes the clock of a server for as early as its readings allow.
