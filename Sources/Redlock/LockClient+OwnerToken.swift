@@ -64,7 +64,7 @@ extension LockClient {
         try await engine.waitUntilConnected()
         return try await withCheckedThrowingContinuation { continuation in
             engine.submit { engine in
-                var order = ReleaseOrder(lock: lock, ownerToken: ownerToken, timing: timing)
+                var order = ReleaseOrder(lock: lock, tokens: NodeTokens(ownerToken), timing: timing)
                 order.looksForSpareToken = engine.context.profile.isStandard
                 engine.releaser.release(order, from: engine.context.allNodes) { result in
                     engine.waitingRoom.released(lock, under: ownerToken)

@@ -70,7 +70,6 @@ public struct OwnerToken: Hashable, Sendable {
 
     /// The other one of the two values that an attempt may give a key; the value itself if this package did not write it.
     static func spare(of value: [UInt8]) -> [UInt8] {
-        let digits = Array("0123456789abcdef".utf8)
         guard value.count > digitCount, value[digitCount] == separator, let digit = digits.firstIndex(of: value[0])
         else { return value }
         return [digits[digit ^ 8]] + value.dropFirst()
@@ -78,6 +77,7 @@ public struct OwnerToken: Hashable, Sendable {
 
     /// 128 bits in hexadecimal digits.
     private static let digitCount = 32
+    private static let digits = Array("0123456789abcdef".utf8)
     private static let noteOpening = OwnerField.note.opening
 
     /// The readable label, or nil if another kind of client wrote the token.

@@ -228,7 +228,7 @@ func spread(
         }
         let ownerTokens = await withCheckedContinuation { continuation in
             held.context.inbox.submit {
-                continuation.resume(returning: held.context.allNodes.map(held.footprint.ownerToken(on:)))
+                continuation.resume(returning: held.context.allNodes.map { held.footprint.tokens[$0] })
             }
         }
         return zip(values, ownerTokens).allSatisfy { $0?.contains($1.secretText) == true }

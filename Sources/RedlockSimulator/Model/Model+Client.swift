@@ -54,7 +54,14 @@ extension Model {
                 extended(.unknown, by: node, client, &world)
             } else {
                 let number = world.clients[client].extensions
-                send(.extend, number: number, isSpare: isTakenBack(node, client, world), from: client, to: node, &world)
+                send(
+                    .extend,
+                    number: number,
+                    isSpare: world.clients[client].hasTakenBack(node),
+                    from: client,
+                    to: node,
+                    &world
+                )
             }
         }
         return true
@@ -190,7 +197,7 @@ extension Model {
 
     /// Sets the key again on a node that lost it; under the spare token where a release of the first one is on its way.
     private func repair(_ node: Int, _ client: Int, _ world: inout ModelState) {
-        let isSpare = isTakenBack(node, client, world)
+        let isSpare = world.clients[client].hasTakenBack(node)
         world.clients[client].repaired |= 1 << node
         send(.repair, number: world.clients[client].token, isSpare: isSpare, from: client, to: node, &world)
     }
@@ -241,15 +248,11 @@ extension Model {
             return endRelease(decision, client, &world)
         }
         for node in 0..<ModelSize.nodeCount where asked >> node & 1 == 1 {
-            send(.release, isSpare: isTakenBack(node, client, world), from: client, to: node, &world)
+            send(.release, isSpare: world.clients[client].hasTakenBack(node), from: client, to: node, &world)
         }
         for node in 0..<ModelSize.nodeCount where asked >> node & 1 == 1 && world.links[client][node].isCut {
             released(.unknown, by: node, client, &world)
         }
-    }
-
-    private func isTakenBack(_ node: Int, _ client: Int, _ world: ModelState) -> Bool {
-        world.clients[client].takenBack >> node & 1 == 1
     }
 
     private func dropReplies(_ client: Int, _ world: inout ModelState) {

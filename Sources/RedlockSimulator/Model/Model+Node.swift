@@ -65,7 +65,7 @@ extension Model {
         case .acquire, .raise: return client.phase == .acquiring
         case .extend: return client.phase == .extending && command.number == client.extensions
         case .release:
-            let hasSpareToken = client.takenBack >> node & 1 == 1
+            let hasSpareToken = client.hasTakenBack(node)
             return client.phase == .releasing && command.isSpare == hasSpareToken && client.keys >> node & 1 == 1
         case .repair: return false
         }

@@ -185,8 +185,7 @@ final class Model {
         let state = world.clients[client]
         // Of a node whose vote was taken back, only the spare token counts: the client does not wait for the other release.
         let holding = NodeSet(modelBits: state.keys).count { node in
-            let isSpare = state.takenBack >> node & 1 == 1
-            return world.nodes[node].owner == Owner(client: client, attempt: state.attempt, isSpare: isSpare)
+            world.nodes[node].owner == Owner(client: client, attempt: state.attempt, isSpare: state.hasTakenBack(node))
         }
         if holding >= rules.quorum.votesNeeded { world.ledger.violation = .releasedButHeld }
     }

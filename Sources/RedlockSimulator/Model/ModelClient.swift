@@ -80,6 +80,7 @@ struct ModelClient: BitPacked {
         get { self[Self.takenBack] }
         set { self[Self.takenBack] = newValue }
     }
+    func hasTakenBack(_ node: Int) -> Bool { takenBack >> node & 1 == 1 }
     /// The number of the round that the client is in.
     var round: Int {
         get { self[Self.round] }

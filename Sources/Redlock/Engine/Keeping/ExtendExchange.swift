@@ -17,11 +17,12 @@ final class ExtendExchange: ScriptReplyReceiver {
     private var lease: HeldLease?
     private let nodes: NodeAccess
     private var round: ExtendRound
-    /// The nodes that are asked for the spare token.
-    private var nodesWithSpareToken: NodeSet = []
+    /// What is known of the tokens without a lease.
+    private var guessedTokens: NodeTokens
     private var problems: [Int: String] = [:]
     private var completion: Completion?
     private var context: EngineContext { nodes.context }
+    private var tokens: NodeTokens { lease?.footprint.tokens ?? guessedTokens }
 
     /// The extension of a lock by its owner token.
     init(
@@ -35,6 +36,7 @@ final class ExtendExchange: ScriptReplyReceiver {
         self.timing = timing
         self.nodes = nodes
         self.completion = completion
+        guessedTokens = NodeTokens(ownerToken)
         let context = nodes.context
         command = Extend(
             keys: context.profile.keys(of: lock),
@@ -67,37 +69,29 @@ final class ExtendExchange: ScriptReplyReceiver {
     func send() {
         let asked = nodes.electorate.extendingNodes
         nodes.renewAgreement(of: command.keys.lock, on: asked)
-        nodesWithSpareToken = asked.intersection(lease?.footprint.takenBack ?? [])
-        nodes.send(.extend(command), to: asked.subtracting(nodesWithSpareToken), receiver: self)
-        if let node = nodesWithSpareToken.first {
-            nodes.send(command(under: node), to: nodesWithSpareToken, receiver: self)
-        }
+        tokens.split(asked) { nodes.send(command(under: $0), to: $1, receiver: self) }
         for node in context.allNodes.subtracting(asked) {
             problems[node] = nodes.electorate.problem(of: node)
             count(.unknown, by: node)
         }
     }
 
-    /// The command with the owner token that a node has.
-    private func command(under node: Int) -> NodeCommand {
+    private func command(under ownerToken: OwnerToken) -> NodeCommand {
         var command = command
-        let hasSpareToken = (lease?.footprint.takenBack ?? nodesWithSpareToken).contains(node)
-        if hasSpareToken { command.ownerToken = command.ownerToken.spare }
+        command.ownerToken = ownerToken
         return .extend(command)
     }
 
     /// Not any more once the lease has ended: nothing is renewed behind a release.
     func commandToResend(to node: Int) -> NodeCommand? {
-        lease?.isKept == false ? nil : command(under: node)
+        lease?.isKept == false ? nil : command(under: tokens[node])
     }
 
     func received(_ reply: RESPValue, from node: Int) {
         switch reply {
-        // Without the lease it is not known which nodes have the spare token.
         case .integer(-3 ... -2)
-        where lease == nil && context.profile.isStandard && !nodesWithSpareToken.contains(node):
-            nodesWithSpareToken.insert(node)
-            nodes.send(command(under: node), to: [node], receiver: self)
+        where lease == nil && context.profile.isStandard && guessedTokens.turnToSpare(on: node):
+            nodes.send(command(under: tokens[node]), to: [node], receiver: self)
         case .integer(-2):
             problems[node] = "does not have the lock"
             count(.missing, by: node)

@@ -24,7 +24,7 @@ final class RepairExchange: ScriptReplyReceiver {
         let command = NodeCommand.repair(
             Repair(
                 keys: context.profile.keys(of: lease.lock),
-                ownerToken: footprint.ownerToken(on: node),
+                ownerToken: footprint.tokens[node],
                 ttlMilliseconds: timing.ttlMilliseconds,
                 blockEnd: blockEnd,
                 counterLifeMilliseconds: counterLife

@@ -11,9 +11,13 @@ final class ReadExchange: ScriptReplyReceiver {
         let remainingMilliseconds: Int64?
 
         /// The same for an owner token and its spare token: together they make a quorum, as they do for the holder.
-        var owner: [UInt8] {
+        let owner: [UInt8]
+
+        init(value: [UInt8], remainingMilliseconds: Int64?) {
+            self.value = value
+            self.remainingMilliseconds = remainingMilliseconds
             let spare = OwnerToken.spare(of: value)
-            return spare.lexicographicallyPrecedes(value) ? spare : value
+            owner = spare.lexicographicallyPrecedes(value) ? spare : value
         }
     }
 

@@ -33,13 +33,7 @@ final class Footprint {
         lastAsked = start
     }
 
-    /// The owner token under which a node has the key.
-    ///
-    /// A node whose vote came too late gets the spare token, if it is to have the key after all: the release of the first
-    /// one may still be on its way there, and must not find it.
-    func ownerToken(on node: Int) -> OwnerToken {
-        takenBack.contains(node) ? ownerToken.spare : ownerToken
-    }
+    var tokens: NodeTokens { NodeTokens(ownerToken, nodesWithSpare: takenBack) }
 
     /// The nodes that have the key under one of the two tokens, or may have it, and were not sent its release yet.
     var nodesWithKey: NodeSet { asked.subtracting(takenBack).union(repaired) }

@@ -24,39 +24,35 @@ final class ReleaseExchange: ScriptReplyReceiver {
     func send() {
         let nodes = releaser.nodes
         let absent = round.open.subtracting(nodes.sender.connectedNodes)
-        let asked = round.open.subtracting(absent)
-        let withSpareToken = asked.intersection(order.nodesWithSpareToken)
-        nodes.send(command(for: order), to: asked.subtracting(withSpareToken), receiver: self)
-        if let node = withSpareToken.first {
-            nodes.send(command(for: order.forNode(node)), to: withSpareToken, receiver: self)
+        order.tokens.split(round.open.subtracting(absent)) { ownerToken, asked in
+            nodes.send(command(under: ownerToken), to: asked, receiver: self)
         }
         for node in absent { doubt(node, nodes.electorate.problem(of: node)) }
     }
 
     /// The command as it is to be sent now.
-    private func command(for order: ReleaseOrder) -> NodeCommand {
+    private func command(under ownerToken: OwnerToken) -> NodeCommand {
         let context = releaser.nodes.context
         let keys = context.profile.keys(of: order.lock)
         if let rest = order.keptUntil.map(context.now.nanoseconds(until:)), rest > 0, !isPlanted(.minimumHoldForgotten)
         {
-            return .keep(Keep(keys: keys, ownerToken: order.ownerToken, lifeMilliseconds: (rest + 999_999) / 1_000_000))
+            return .keep(Keep(keys: keys, ownerToken: ownerToken, lifeMilliseconds: (rest + 999_999) / 1_000_000))
         }
         // The heir of several names waits for one of them, to have it alone.
         let heir = order.heir.map { QueueMember(client: $0, waitingFor: order.lock.part(0)) }
         return .release(
-            Release(keys: keys, ownerToken: order.ownerToken, turnMilliseconds: context.turnMilliseconds, heir: heir)
+            Release(keys: keys, ownerToken: ownerToken, turnMilliseconds: context.turnMilliseconds, heir: heir)
         )
     }
 
-    func commandToResend(to node: Int) -> NodeCommand? { command(for: order.forNode(node)) }
+    func commandToResend(to node: Int) -> NodeCommand? { command(under: order.tokens[node]) }
 
     func received(_ reply: RESPValue, from node: Int) {
         guard let outcome = reply.integer, (0...2).contains(outcome) else { return doubt(node, reply.problem) }
         if outcome == 2 { wokeWaiter = true }
-        releaser.confirmed(order.forNode(node), by: node)
-        if outcome == 0, order.looksForSpareToken, !order.nodesWithSpareToken.contains(node) {
-            order.nodesWithSpareToken.insert(node)
-            return releaser.nodes.send(command(for: order.forNode(node)), to: [node], receiver: self)
+        releaser.confirmed(order.tokens[node], by: node)
+        if outcome == 0, order.looksForSpareToken, order.tokens.turnToSpare(on: node) {
+            return releaser.nodes.send(command(under: order.tokens[node]), to: [node], receiver: self)
         }
         count(outcome == 0 ? .notHeld : .deleted, by: node)
     }

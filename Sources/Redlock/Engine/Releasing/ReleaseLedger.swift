@@ -21,9 +21,10 @@ struct ReleaseLedger {
 
     /// Notes that a node did not confirm a release; tells whether it is to be asked again.
     mutating func note(_ order: ReleaseOrder, at node: Int, surelyExpired: Instant) -> Bool {
-        guard givenAway[order.ownerToken] == nil else { return false }
+        let ownerToken = order.tokens[node]
+        guard givenAway[ownerToken] == nil else { return false }
         entryCount += 1
-        var entry = entries[order.ownerToken] ?? Entry(number: entryCount, order: order, surelyExpired: surelyExpired)
+        var entry = entries[ownerToken] ?? Entry(number: entryCount, order: order, surelyExpired: surelyExpired)
         // The time of a node is that of the first doubt: retries do not make a key live longer.
         if !entry.nodes.contains(node) {
             entry.nodes.insert(node)
@@ -34,7 +35,7 @@ struct ReleaseLedger {
         entry.order.keptUntil = order.keptUntil ?? entry.order.keptUntil
         // The moment to prefer one waiter has passed.
         entry.order.heir = nil
-        entries[order.ownerToken] = entry
+        entries[ownerToken] = entry
         return true
     }
 

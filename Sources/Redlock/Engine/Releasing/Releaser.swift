@@ -5,9 +5,7 @@ import LockCore
 /// One owner token that is to go from the nodes.
 struct ReleaseOrder {
     var lock: LockKind
-    var ownerToken: OwnerToken
-    /// The nodes that have the key under the spare token.
-    var nodesWithSpareToken: NodeSet = []
+    var tokens: NodeTokens
     /// Whether a node that does not have the owner token is asked for the spare one: only the lease knows where that is.
     var looksForSpareToken = false
     /// Tells by when the key has surely expired by itself.
@@ -19,10 +17,8 @@ struct ReleaseOrder {
 
     /// The order with the token that a node has.
     func forNode(_ node: Int) -> ReleaseOrder {
-        guard !nodesWithSpareToken.isEmpty else { return self }
         var order = self
-        order.nodesWithSpareToken = []
-        if nodesWithSpareToken.contains(node) { order.ownerToken = ownerToken.spare }
+        order.tokens = NodeTokens(tokens[node])
         return order
     }
 }
@@ -86,8 +82,7 @@ final class Releaser: Releasing {
         footprint.isClosed = true
         let order = ReleaseOrder(
             lock: footprint.lock,
-            ownerToken: footprint.ownerToken,
-            nodesWithSpareToken: footprint.takenBack,
+            tokens: footprint.tokens,
             timing: footprint.timing,
             heir: heir,
             keptUntil: keptUntil
@@ -102,8 +97,8 @@ final class Releaser: Releasing {
 
     // MARK: Nodes that did not confirm
 
-    func confirmed(_ order: ReleaseOrder, by node: Int) {
-        ledger.settle(order.ownerToken, at: node)
+    func confirmed(_ ownerToken: OwnerToken, by node: Int) {
+        ledger.settle(ownerToken, at: node)
     }
 
     func notConfirmed(_ order: ReleaseOrder, by node: Int) {

@@ -43,11 +43,9 @@ final class NodeSender: CommandSending {
     /// Those of them whose write is to end with TIME.
     @exclusivity(unchecked) private var nodesToTime: NodeSet = []
     @exclusivity(unchecked) private var votesAtHand: [Vote] = []
-    @exclusivity(unchecked) private var releases = OpenBatch<Release>()
-    @exclusivity(unchecked) private var acquires = OpenBatch<Acquire>()
-    /// How the next batch of each type is sent: whole if a node may lack its script; only that for releases is preloaded.
-    @exclusivity(unchecked) private var releaseBatchForm = ScriptForm.digest
-    @exclusivity(unchecked) private var acquireBatchForm = ScriptForm.whole
+    /// Only the script for releases is preloaded.
+    @exclusivity(unchecked) private var releases = OpenBatch<Release>(form: .digest)
+    @exclusivity(unchecked) private var acquires = OpenBatch<Acquire>(form: .whole)
     /// The node whose failure a receiver is told at this moment.
     @exclusivity(unchecked) private var failing: (node: Int, failure: NodeFailure)?
 
@@ -83,22 +81,20 @@ final class NodeSender: CommandSending {
     private func closeBatches() {
         closeReleases()
         while !acquires.isEmpty {
-            close(exchange(&acquires, with: OpenBatch())) { exchange(&acquireBatchForm, with: .digest) }
+            close(acquires.take())
             closeReleases()
         }
     }
 
     private func closeReleases() {
-        while !releases.isEmpty {
-            close(exchange(&releases, with: OpenBatch())) { exchange(&releaseBatchForm, with: .digest) }
-        }
+        while !releases.isEmpty { close(releases.take()) }
     }
 
-    private func close<Command>(_ batch: OpenBatch<Command>, takeForm: () -> ScriptForm) {
+    private func close<Command>(_ batch: OpenBatch<Command>) {
         guard batch.commands.count > 1 else {
             return encode(batch.commands[0].alone, .digest, for: batch.nodes, receivers: batch.receivers)
         }
-        encode(Command.together(Batch(batch.commands)), takeForm(), for: batch.nodes, receivers: batch.receivers)
+        encode(Command.together(Batch(batch.commands)), batch.form, for: batch.nodes, receivers: batch.receivers)
     }
 
     /// - Parameter receivers: one, or one for each command of a batch.
@@ -203,7 +199,7 @@ extension NodeSender: ReplyReceiver {
             }
             return
         }
-        if reply.isScriptMissing { (releaseBatchForm, acquireBatchForm) = (.whole, .whole) }
+        if reply.isScriptMissing { (releases.form, acquires.form) = (.whole, .whole) }
         // One answer for all is an error, or 0 for another record; any other must not count as a grant.
         let reply = reply.error != nil || reply == .integer(0) ? reply : .null
         for receiver in receivers {

@@ -9,6 +9,13 @@ struct OpenBatch<Command: BatchedCommand> {
     private(set) var receivers: [any ReplyReceiver] = []
     private(set) var nodes: NodeSet = []
 
+    /// How the next batch of this type is sent: whole if a node may lack its script.
+    var form: ScriptForm
+
+    init(form: ScriptForm) {
+        self.form = form
+    }
+
     var isEmpty: Bool { commands.isEmpty }
 
     func takes(_ command: Command, for nodes: NodeSet) -> Bool {
@@ -22,5 +29,10 @@ struct OpenBatch<Command: BatchedCommand> {
         commands.append(command)
         receivers.append(receiver)
         self.nodes = nodes
+    }
+
+    /// Hands the commands out. A single one leaves with its own script, so that a node may still lack that of the batch.
+    mutating func take() -> Self {
+        exchange(&self, with: Self(form: commands.count > 1 ? .digest : form))
     }
 }

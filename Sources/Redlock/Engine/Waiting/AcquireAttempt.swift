@@ -208,7 +208,11 @@ final class AcquireAttempt: ScriptReplyReceiver {
         // A release was sent behind the question already; or the lease was given away, and its token is no longer ours.
         guard !footprint.isClosed, !isPlanted(.lateVoteNotTakenBack) else { return }
         footprint.takenBack.insert(node)
-        let order = ReleaseOrder(lock: footprint.lock, ownerToken: footprint.ownerToken, timing: footprint.timing)
+        let order = ReleaseOrder(
+            lock: footprint.lock,
+            tokens: NodeTokens(footprint.ownerToken),
+            timing: footprint.timing
+        )
         releaser.release(order, from: [node], completion: nil)
     }
 
