@@ -192,7 +192,7 @@ import UnixSignals
             _ ledger: ScheduleLedger
         ) throws -> TaskScheduler {
             var configuration = SchedulerConfiguration()
-            configuration.accountAge = .seconds(365 * 86_400)
+            configuration.accountLife = .seconds(365 * 86_400)
             let scheduler = try TaskScheduler(
                 redlock,
                 name: "billing",

@@ -151,7 +151,7 @@ struct PoolCommandTests {
     @Test("A unit is reserved, drained, and wanted back from its user, who is told why")
     func operatorsDecide() async throws {
         try await withLab("[board] rest=0s\nb-1") { lab in
-            let reserved = try await lab.pool("reserve", "b-1", "--for", "ann", "--during", "1h", "--note", "demo")
+            let reserved = try await lab.pool("reserve", "b-1", "--person", "ann", "--for", "1h", "--note", "demo")
             #expect(reserved.output.hasPrefix("b-1 is reserved for ann for ") && reserved.output.hasSuffix(": demo\n"))
             #expect(try await lab.claim("-w", "100ms", "board", "--", "true").exitCode == 1)
             #expect(try await lab.pool("unreserve", "b-1").output == "b-1 is free\n")

@@ -82,7 +82,7 @@ struct WorkerLedgerTests {
         let memory = MemoryLedger(wallTime: { Runtime.system.wallTime() - offset })
         var configuration = SchedulerConfiguration.quick
         configuration.clockTolerance = .seconds(3_600)
-        configuration.accountAge = .seconds(3_600)
+        configuration.accountLife = .seconds(3_600)
         try await withSite(ledger: ScheduleLedger(memory)) { site in
             let workers = try site.workers(3, configuration: configuration)
             try workers.add(Self.task())

@@ -25,7 +25,7 @@ public final class SagaCoordinator: Service {
         /// For how long the log keeps a saga after its end; 30 days by default, nil for ever.
         ///
         /// Older IDs cannot be started. It is for the whole log: the shortest time of all its coordinators counts.
-        public var retention: Duration? = .seconds(30 * 86_400)
+        public var sagaLife: Duration? = .seconds(30 * 86_400)
 
         /// The defaults.
         public init() {}
@@ -69,11 +69,11 @@ public final class SagaCoordinator: Service {
         }
         let times = [configuration.lockTTL, configuration.callTimeout]
         guard configuration.concurrency > 0, times.allSatisfy(Duration.sensibleWaits.contains),
-            configuration.retention.map({ $0 > .zero }) ?? true
+            configuration.sagaLife.map({ $0 > .zero }) ?? true
         else {
             throw SagaError(
                 .invalidArgument,
-                "concurrency and retention are above 0; lockTTL and callTimeout are 1 ms to a day"
+                "concurrency and sagaLife are above 0; lockTTL and callTimeout are 1 ms to a day"
             )
         }
         try redlock.validate(lockTTL: configuration.lockTTL) { SagaError(.invalidArgument, $0) }
@@ -139,7 +139,7 @@ public final class SagaCoordinator: Service {
         repeat {
             do {
                 try await log.removeAbsentCoordinators()
-                if let retention = configuration.retention { try await log.purge(olderThan: retention) }
+                if let sagaLife = configuration.sagaLife { try await log.purge(olderThan: sagaLife) }
             } catch {
                 logger.warn("the log of sagas was not purged", of: error)
             }

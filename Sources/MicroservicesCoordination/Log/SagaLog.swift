@@ -87,7 +87,7 @@ public final class SagaLog: Sendable {
 
     /// Forgets the sagas that have ended and whose IDs are older than a time, and refuses to start such IDs from then on.
     ///
-    /// Coordinators do that by themselves; see ``SagaCoordinator/Configuration/retention``.
+    /// Coordinators do that by themselves; see ``SagaCoordinator/Configuration/sagaLife``.
     ///
     /// - Returns: how many sagas were forgotten.
     /// - Throws: ``SagaError``.

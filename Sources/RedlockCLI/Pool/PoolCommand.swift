@@ -24,7 +24,7 @@ struct PoolCommand: ParsableCommand {
               redlock pool list --watch             # who has what, and who waits?
               redlock pool explain job-42           # why does it wait?
               redlock pool history board-7          # who had it, and what went wrong?
-              redlock pool reserve board-7 --for ann --during 8h --note demo
+              redlock pool reserve board-7 --person ann --for 8h --note demo
               redlock pool cleaner imx8 -- ./reflash.sh
               redlock pool gate --unit board-7 --to 10.0.0.7:23 --listen 0.0.0.0:7307
             """,

@@ -24,7 +24,7 @@ struct PoolReserveCommand: ParsableCommand {
             \(jsonHelp)
 
             EXAMPLES
-              redlock pool reserve board-7 --for ann --during 8h --note demo
+              redlock pool reserve board-7 --person ann --for 8h --note demo
             """
     )
 
@@ -32,11 +32,15 @@ struct PoolReserveCommand: ParsableCommand {
     @OptionGroup var unit: PoolUnitArgument
     @OptionGroup var reason: NoteOption
 
-    @Option(name: .customLong("for"), parsing: .unconditional, help: ArgumentHelp("The person.", valueName: "name"))
+    @Option(
+        name: .long,
+        parsing: .unconditional,
+        help: ArgumentHelp("The person that it is kept for.", valueName: "name")
+    )
     var person: String
 
     @Option(
-        name: .customLong("during"),
+        name: .customLong("for"),
         parsing: .unconditional,
         help: ArgumentHelp("For how long from now, such as 8h or 3d.", valueName: "duration"),
         transform: DurationArgument.option

@@ -107,7 +107,7 @@ struct ScheduleRunCommand: ParsableCommand {
     var ttl: Duration?
 
     @Option(
-        name: .customLong("account-age"),
+        name: .customLong("account-life"),
         parsing: .unconditional,
         help: ArgumentHelp(
             "For how long the ledger tells what became of each time. (default: 30d)",
@@ -115,7 +115,7 @@ struct ScheduleRunCommand: ParsableCommand {
         ),
         transform: DurationArgument.option
     )
-    var accountAge: Duration?
+    var accountLife: Duration?
 
     @Flag(
         name: .customLong("log-prefix"),
@@ -143,7 +143,7 @@ struct ScheduleRunCommand: ParsableCommand {
         let client = try settings.makeStandardClient(for: "schedule run", reporter)
         for warning in crontab.warnings { reporter.report(.warning("\(file): \(warning)")) }
         let worker = worker ?? RedlockConfiguration().label
-        let session = ScheduleSession(client, settings, worker: worker, accountAge: accountAge, reporter)
+        let session = ScheduleSession(client, settings, worker: worker, accountLife: accountLife, reporter)
         if let warning = session.deadlines().warning(killAfter: settings.values.killAfter) {
             reporter.report(.warning(warning))
         }

@@ -16,7 +16,7 @@ final class ScheduleSession: Sendable {
     private let settings: Settings
     private let worker: String
     /// For how long the ledger tells what became of each time; nil for the default.
-    private let accountAge: Duration?
+    private let accountLife: Duration?
     private let reporter: Reporter
     private let state = Mutex(State())
 
@@ -24,13 +24,13 @@ final class ScheduleSession: Sendable {
         _ client: RedlockClient,
         _ settings: Settings,
         worker: String,
-        accountAge: Duration?,
+        accountLife: Duration?,
         _ reporter: Reporter
     ) {
         self.client = client
         self.settings = settings
         self.worker = worker
-        self.accountAge = accountAge
+        self.accountLife = accountLife
         self.reporter = reporter
     }
 
@@ -79,7 +79,7 @@ final class ScheduleSession: Sendable {
         var configuration = SchedulerConfiguration()
         configuration.lockTTL = lockTTL
         configuration.cancellationMargin = deadlines().margin
-        if let accountAge { configuration.accountAge = accountAge }
+        if let accountLife { configuration.accountLife = accountLife }
         let scheduler = try ledger.makeScheduler(client, worker: worker, configuration)
         // Finds out now, and not when the first task is due, if no lock can be had.
         try await scheduler.tryLocks()

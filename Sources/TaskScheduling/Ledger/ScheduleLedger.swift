@@ -266,7 +266,7 @@ extension ScheduleLedger {
 
     /// Deletes what ended long ago from the account; nothing runs again for that.
     ///
-    /// Workers do so by themselves, see ``SchedulerConfiguration/accountAge``.
+    /// Workers do so by themselves, see ``SchedulerConfiguration/accountLife``.
     ///
     /// - Returns: how many entries there were.
     /// - Throws: `StorageError`.

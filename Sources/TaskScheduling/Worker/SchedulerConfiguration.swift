@@ -29,7 +29,7 @@ public struct SchedulerConfiguration: Hashable, Sendable {
     /// For how long the ledger tells what became of a time at which a task was due; 30 days by default.
     ///
     /// Every few minutes, one of the workers deletes what is older. What runs or waits stays.
-    public var accountAge: Duration = .seconds(30 * 86_400)
+    public var accountLife: Duration = .seconds(30 * 86_400)
 
     /// For how long a worker keeps the lock of a run that has ended while the ledger cannot be told so: behind the life of the lock.
     package var patienceWithLedger: Duration = .seconds(60)
@@ -41,7 +41,7 @@ public struct SchedulerConfiguration: Hashable, Sendable {
     static let missedReports = 3
 
     func validate() throws(ScheduleError) {
-        guard lockTTL > .zero, reportInterval > .zero, clockTolerance > .zero, accountAge > .zero else {
+        guard lockTTL > .zero, reportInterval > .zero, clockTolerance > .zero, accountLife > .zero else {
             throw ScheduleError(.invalidArgument, "the times of a scheduler must be longer than 0")
         }
         guard (.zero...lockTTL / 2).contains(cancellationMargin ?? .zero) else {

@@ -22,7 +22,7 @@ extension TaskScheduler {
         let turn = now.milliseconds / Self.purgeInterval.milliseconds
         guard view.isFirst(for: "purge \(turn)") else { return }
         do {
-            let count = try await storage.purge(name, endedBefore: now - configuration.accountAge)
+            let count = try await storage.purge(name, endedBefore: now - configuration.accountLife)
             logger.debug("old entries were deleted from the account", metadata: ["count": "\(count)"])
         } catch let error as StorageError {
             // Nothing else depends on it, and it is tried again.
