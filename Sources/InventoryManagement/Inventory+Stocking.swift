@@ -139,7 +139,8 @@ extension Inventory {
     /// - Throws: ``StockError``.
     public func activeHolds(limit: Int = 1_000) async throws -> [Hold] {
         try await StockError.translating { [database] in
-            try await database.read { transaction in
+            try StorageError.requireValid(limit: limit)
+            return try await database.read { transaction in
                 try transaction.rows(
                     "SELECT * FROM stock_holds WHERE state = 'active' ORDER BY created_ms DESC, name LIMIT \(limit)"
                 ).map(Hold.init)
@@ -153,7 +154,8 @@ extension Inventory {
     /// - Throws: ``StockError``.
     public func history(of sku: String, limit: Int = 100) async throws -> [StockMovement] {
         try await StockError.translating { [database] in
-            try await database.read { transaction in
+            try StorageError.requireValid(limit: limit)
+            return try await database.read { transaction in
                 try transaction.rows(
                     """
                     SELECT * FROM stock_movements WHERE sku = \(sku)

@@ -51,7 +51,7 @@ public final class Inventory: Sendable {
     ///     stock whose locks are on the same nodes. The stock itself is that of the database, whatever the name.
     ///   - configuration: times and limits.
     ///   - logger: takes what operators should know.
-    /// - Throws: ``StockError``; `StorageError`, with `newerSchema` if a newer version of this package has made the tables.
+    /// - Throws: ``StockError``, with `newerSchema` if a newer version of this package has made the tables.
     public init(
         _ database: some SQLDatabase,
         redlock: RedlockClient? = nil,
@@ -67,10 +67,12 @@ public final class Inventory: Sendable {
         self.database = database
         self.redlock = redlock
         self.configuration = configuration
-        self.logger = logger ?? .silent
+        var logger = logger ?? .silent
+        logger[metadataKey: "inventory"] = "\(name)"
+        self.logger = logger
         runtime = redlock?.runtime ?? .system
         desk = StockDesk(database, runtime)
         waitingRooms = WaitingRooms(database, runtime)
-        try await database.migrate(Self.schema.component, StockSchema.migrations)
+        try await StockError.translating { try await database.migrate(Self.schema.component, StockSchema.migrations) }
     }
 }

@@ -108,6 +108,7 @@ extension StockError: StorageErrorTranslation {
         switch error.code {
         case .outcomeUnknown: self = .outcomeUnknown
         case .newerSchema: self.init(.newerSchema, error.message)
+        case .invalidArgument: self.init(.invalidArgument, error.message)
         default: self.init(.storeUnavailable, "the stock cannot be used now: \(error)")
         }
     }

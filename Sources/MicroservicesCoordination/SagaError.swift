@@ -72,6 +72,7 @@ extension SagaError: StorageErrorTranslation {
     package init(_ error: StorageError) {
         switch error.code {
         case .newerSchema: self.init(.newerSchema, error.message)
+        case .invalidArgument: self.init(.invalidArgument, error.message)
         case .outcomeUnknown:
             self.init(.outcomeUnknown, "the database may have made the change; make the same request again: \(error)")
         case .refused: self.init(.storeUnavailable, "the database has refused a statement: \(error)")

@@ -83,6 +83,7 @@ extension PoolError: StorageErrorTranslation {
         case .outcomeUnknown:
             self.init(.outcomeUnknown, "the database did not answer, and may have made the change: make it again")
         case .newerSchema: self.init(.newerSchema, error.message)
+        case .invalidArgument: self.init(.invalidArgument, error.message)
         default: self.init(.storeUnavailable, "the pool cannot be used now: \(error)")
         }
     }

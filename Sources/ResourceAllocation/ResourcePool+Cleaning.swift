@@ -50,7 +50,7 @@ public struct UnitCleaner: Service {
             } catch {
                 pool.logger.warning(
                     "units could not be cleaned; it is tried again in a second",
-                    metadata: ["pool": "\(pool.name)", "kind": "\(kind)", "reason": "\(error)"]
+                    metadata: ["kind": "\(kind)", "reason": "\(error)"]
                 )
                 try? await pool.runtime.sleep(for: .seconds(1))
             }
@@ -113,7 +113,7 @@ public struct UnitCleaner: Service {
             PoolMetrics.cleaned(isSuccess: false, in: pool.name)
             pool.logger.warning(
                 "a unit could not be cleaned",
-                metadata: ["pool": "\(pool.name)", "unit": "\(unit)", "reason": "\(reason)"]
+                metadata: ["unit": "\(unit)", "reason": "\(reason)"]
             )
         }
     }

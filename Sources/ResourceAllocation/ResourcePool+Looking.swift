@@ -113,9 +113,10 @@ extension ResourcePool {
     ///   - unit: its name.
     ///   - limit: how many uses at most.
     /// - Throws: ``PoolError``.
-    public func history(of unit: String, limit: Int) async throws -> [PastUse] {
+    public func history(of unit: String, limit: Int = 100) async throws -> [PastUse] {
         let rows = try await PoolError.translating { [desk] in
-            try await desk.database.read { transaction in
+            try StorageError.requireValid(limit: limit)
+            return try await desk.database.read { transaction in
                 try transaction.rows(
                     """
                     SELECT * FROM pool_uses WHERE pool = \(desk.pool) AND unit = \(unit) ORDER BY token DESC LIMIT \(limit)

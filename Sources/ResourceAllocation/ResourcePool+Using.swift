@@ -133,7 +133,7 @@ extension ResourcePool {
         } catch {
             logger.error(
                 "units could not be given back: they are taken not to be clean when their locks have ended",
-                metadata: ["pool": "\(name)", "claim": "\(claim.name)", "reason": "\(error)"]
+                metadata: ["claim": "\(claim.name)", "reason": "\(error)"]
             )
         }
     }

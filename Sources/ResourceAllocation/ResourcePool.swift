@@ -50,7 +50,7 @@ public final class ResourcePool: Sendable {
     ///   - redlock: for the locks of the units.
     ///   - configuration: times.
     ///   - logger: takes what operators should know.
-    /// - Throws: ``PoolError``; `StorageError`, with `newerSchema` if a newer version of this package has made the tables.
+    /// - Throws: ``PoolError``, with `newerSchema` if a newer version of this package has made the tables.
     public init(
         _ name: String,
         in database: some SQLDatabase,
@@ -70,7 +70,9 @@ public final class ResourcePool: Sendable {
         self.name = name
         self.redlock = redlock
         self.configuration = configuration
-        self.logger = logger ?? .silent
+        var logger = logger ?? .silent
+        logger[metadataKey: "pool"] = "\(name)"
+        self.logger = logger
         let client = String(redlock.runtime.randomBits(), radix: 36)
         register = ClaimRegister()
         desk = PoolDesk(
@@ -86,8 +88,8 @@ public final class ResourcePool: Sendable {
             desk: desk,
             redlock: redlock,
             configuration: configuration,
-            logger: self.logger
+            logger: logger
         )
-        try await database.migrate(Self.schema.component, PoolSchema.migrations)
+        try await PoolError.translating { try await database.migrate(Self.schema.component, PoolSchema.migrations) }
     }
 }

@@ -110,6 +110,7 @@ extension SessionError: StorageErrorTranslation {
         switch error.code {
         case .outcomeUnknown: self = .outcomeUnknown
         case .newerSchema: self.init(.newerSchema, error.message)
+        case .invalidArgument: self.init(.invalidArgument, error.message)
         default: self.init(.storeUnavailable, "the sessions cannot be used now: \(error)")
         }
     }

@@ -61,6 +61,16 @@ public struct StorageError: Error, Hashable, Sendable, CustomStringConvertible {
 }
 
 extension StorageError {
+    /// Whether it may be over when the same is tried again.
+    package var isPassing: Bool { [.unreachable, .conflict, .timedOut, .outcomeUnknown].contains(code) }
+
+    /// Refuses the limit of a list that is below 0: SQLite would take it for no limit, and PostgreSQL for a failure.
+    package static func requireValid(limit: Int) throws(StorageError) {
+        guard limit >= 0 else {
+            throw StorageError(.invalidArgument, "the limit of a list is \(limit); it is 0 or more")
+        }
+    }
+
     /// Whether a table was not made, as another process made it at the same moment.
     var isOfTableMadeMeanwhile: Bool {
         sqlState.map { ["23505", "42P07", "42710"].contains($0) } ?? false

@@ -23,7 +23,7 @@ extension SagaLog {
         in states: Set<SagaState> = Set(SagaState.allCases),
         limit: Int = 100
     ) async throws -> [SagaStatus] {
-        guard limit >= 0 else { throw SagaError(.invalidArgument, "the limit of a list cannot be below 0") }
+        try await SagaError.translating { try StorageError.requireValid(limit: limit) }
         return try await database.readSagas { transaction in
             let isWanted = try transaction.dialect.isOne("state", of: states.map(\.rawValue))
             let open = try Self.statuses(

@@ -149,7 +149,7 @@ extension Simulation {
                 try await desk.backfill(task, in: scheduler, key: key, from: range.start, through: range.end)
             }
         default:
-            let age = Duration.nanoseconds(world.number(in: 0...4 * .second))
+            let age = Duration.nanoseconds(1 + world.number(in: 0...4 * .second))
             await patiently(process) { try await desk.purge(scheduler, olderThan: age) }
         }
     }

@@ -70,8 +70,7 @@ final class PoolDesk: Sendable {
                 return try await withCheckedThrowingContinuation { add(PendingDecision(for: $0, decision)) }
             } catch let error as StorageError {
                 if error.code == .outcomeUnknown { doubt = error }
-                let mayPass = [.conflict, .outcomeUnknown, .unreachable, .timedOut].contains(error.code)
-                guard mayPass, runtime.now() + pause < end else { throw PoolError(doubt ?? error) }
+                guard error.isPassing, runtime.now() + pause < end else { throw PoolError(doubt ?? error) }
                 try await runtime.sleep(for: pause)
                 pause = min(pause * 2, .seconds(1))
             }

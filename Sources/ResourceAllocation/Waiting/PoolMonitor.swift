@@ -45,7 +45,7 @@ struct PoolMonitor: Sendable {
         } catch {
             logger.warning(
                 "the pool could not be looked after; it is tried again in a second",
-                metadata: ["pool": "\(desk.pool)", "reason": "\(error)"]
+                metadata: ["reason": "\(error)"]
             )
         }
     }
@@ -126,7 +126,7 @@ struct PoolMonitor: Sendable {
         }
         logger.warning(
             "a holder has not given its units back in time: they are taken away",
-            metadata: ["pool": "\(desk.pool)", "claim": "\(claim.name)", "holder": "\(claim.label)"]
+            metadata: ["claim": "\(claim.name)", "holder": "\(claim.label)"]
         )
         for lock in locks where lock.isHeld { _ = try await redlock.releaseByForce(lock) }
     }

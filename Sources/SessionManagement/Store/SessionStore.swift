@@ -26,7 +26,8 @@ public struct SessionStore: Sendable {
     /// make room. With `appendfsync everysec`, which is the default, a power cut undoes the last second.
     ///
     /// - Parameter url: `redis://host:6379/0`, as for the nodes.
-    /// - Throws: `StorageError` if it cannot be reached, or may bring back what was ended.
+    /// - Throws: `StorageError`, as every store does when it is opened: `unreachable` may be worth another try, and `refused` is
+    ///   for a server that may bring back what was ended.
     public static func redis(_ url: String) async throws -> SessionStore {
         SessionStore(try await RedisSessionStorage(url))
     }

@@ -105,6 +105,7 @@ extension ScheduleLedger {
         since start: Date? = nil,
         limit: Int = 100
     ) async throws -> [AccountEntry] {
+        try StorageError.requireValid(limit: limit)
         let key = TaskKey(scheduler: scheduler, task: task)
         return try await storage.account(of: key, since: start.map(UnixTime.init), limit: limit)
     }
@@ -269,9 +270,10 @@ extension ScheduleLedger {
     /// Workers do so by themselves, see ``SchedulerConfiguration/accountLife``.
     ///
     /// - Returns: how many entries there were.
-    /// - Throws: `StorageError`.
+    /// - Throws: `StorageError`, with `invalidArgument` unless the age is above 0.
     @discardableResult
     public func purge(_ scheduler: String, olderThan age: Duration) async throws -> Int {
+        guard age > .zero else { throw StorageError(.invalidArgument, "a purge needs an age above 0") }
         let now = try await storage.tasks(of: scheduler, named: []).now
         return try await storage.purge(scheduler, endedBefore: now - age)
     }

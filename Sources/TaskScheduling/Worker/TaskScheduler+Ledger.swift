@@ -217,11 +217,6 @@ extension TaskScheduler {
     }
 }
 
-extension StorageError {
-    /// Whether it may be over when the same is tried again.
-    var isPassing: Bool { [.unreachable, .conflict, .timedOut, .outcomeUnknown].contains(code) }
-}
-
 extension Duration {
     /// How far a clock is from another, in words: `7s ahead of`.
     fileprivate var distanceText: String {
