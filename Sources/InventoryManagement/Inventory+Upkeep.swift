@@ -84,15 +84,16 @@ extension Inventory: Service {
         }
     }
 
-    /// Deletes rows in steps, as others wait for each; rows that others have locked are left for the next day.
+    /// Rows that others have locked are left for the next day.
     private static func delete(from table: String, _ condition: SQL, in database: any SQLDatabase) async throws {
-        let step = 1_000
-        let statement: SQL = """
-            DELETE FROM \(identifier: table) WHERE name IN (
-                SELECT name FROM \(identifier: table) WHERE \(sql: condition) LIMIT \(step)
-                \(sql: database.dialect.forUpdateSkippingLocked)
-            )
-            """
-        while try await database.write({ try $0.run(statement) }) == step {}
+        try await inPortions { limit in
+            let statement: SQL = """
+                DELETE FROM \(identifier: table) WHERE name IN (
+                    SELECT name FROM \(identifier: table) WHERE \(sql: condition) LIMIT \(limit)
+                    \(sql: database.dialect.forUpdateSkippingLocked)
+                )
+                """
+            return try await database.write { try $0.run(statement) }
+        }
     }
 }

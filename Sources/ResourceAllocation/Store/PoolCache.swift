@@ -143,11 +143,20 @@ struct PoolCache: Sendable {
     }
 
     /// Deletes records of what is gone, and the history of uses that ended long ago.
-    static func forgetOld(_ pool: String, historyLife: Duration, in transaction: any SQLTransaction) throws {
+    ///
+    /// - Returns: how many uses there were; at most `limit`.
+    static func forgetOld(_ pool: String, historyLife: Duration, limit: Int, in transaction: any SQLTransaction) throws -> Int {
         let now = try transaction.time()
         try transaction.run(
             "DELETE FROM pool_records WHERE pool = \(pool) AND value IS NULL AND changed_ms < \(now - longestLife * 2)"
         )
-        try transaction.run("DELETE FROM pool_uses WHERE pool = \(pool) AND ended_ms < \(now - historyLife)")
+        return try transaction.run(
+            """
+            DELETE FROM pool_uses WHERE pool = \(pool) AND (unit, token) IN (
+                SELECT unit, token FROM pool_uses WHERE pool = \(pool) AND ended_ms < \(now - historyLife) LIMIT \(limit)
+                \(sql: transaction.dialect.forUpdateSkippingLocked)
+            )
+            """
+        )
     }
 }

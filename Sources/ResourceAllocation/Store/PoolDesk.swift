@@ -135,8 +135,8 @@ final class PoolDesk: Sendable {
 
     /// Deletes records of what is gone, and the history of uses that ended long ago.
     func forgetOldRecords(historyLife: Duration) async throws {
-        try await database.write { [pool] in
-            try PoolCache.forgetOld(pool, historyLife: historyLife, in: $0)
+        try await inPortions { [pool] limit in
+            try await database.write { try PoolCache.forgetOld(pool, historyLife: historyLife, limit: limit, in: $0) }
         }
     }
 
