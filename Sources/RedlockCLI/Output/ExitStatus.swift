@@ -54,7 +54,16 @@ enum ExitStatus {
     static func code(for code: ScheduleError.Code) -> Int32 {
         switch code {
         case .unknownTask: conflict
+        case .unreadableRecord: unavailable
         case .runsAlready, .runIsOver, .otherDatabase: internalError
+        default: usage
+        }
+    }
+
+    /// The code for an error about sessions.
+    static func code(for code: SessionError.Code) -> Int32 {
+        switch code {
+        case .storeUnavailable, .locksUnavailable, .outcomeUnknown, .newerSchema: unavailable
         default: usage
         }
     }
@@ -177,36 +186,30 @@ struct CommandFailure: Error, CustomStringConvertible {
             )
             nodes = error.nodes
         case let error as SessionError:
-            let isOutage = [.storeUnavailable, .outcomeUnknown, .newerSchema].contains(error.code)
-            self.init(
-                exitCode: isOutage ? ExitStatus.unavailable : ExitStatus.usage,
-                code: isOutage ? error.code.description : nil,
-                error.message
-            )
+            self.init(exitCode: ExitStatus.code(for: error.code), kind: error.code.description, error.message)
         case let error as StockError:
-            let exitCode = ExitStatus.code(for: error.code)
-            self.init(
-                exitCode: exitCode,
-                code: exitCode == ExitStatus.usage ? nil : error.code.description,
-                error.message
-            )
+            self.init(exitCode: ExitStatus.code(for: error.code), kind: error.code.description, error.message)
+        case let error as SagaError:
+            self.init(exitCode: ExitStatus.code(for: error.code), kind: error.code.rawValue, error.message)
+        case let error as ScheduleError:
+            let kind = error.code == .unreadableRecord ? "newerSchema" : error.code.description
+            self.init(exitCode: ExitStatus.code(for: error.code), kind: kind, error.message)
         case let error as PoolError:
-            let exitCode = ExitStatus.code(for: error.code, conflictExitCode: conflictExitCode)
+            // A claim that can never be satisfied is wrong usage, and scripts can tell it from the other kinds.
             self.init(
-                exitCode: exitCode,
+                exitCode: ExitStatus.code(for: error.code, conflictExitCode: conflictExitCode),
                 code: error.code == .invalidArgument ? nil : error.code.description,
                 error.message
             )
-        case let error as SagaError:
-            let code = error.code == .invalidArgument ? nil : error.code.rawValue
-            self.init(exitCode: ExitStatus.code(for: error.code), code: code, error.message)
-        case let error as ScheduleError:
-            let exitCode = ExitStatus.code(for: error.code)
-            let isUsual = exitCode != ExitStatus.conflict
-            self.init(exitCode: exitCode, code: isUsual ? nil : error.code.description, error.message)
         default:
             self.init(exitCode: ExitStatus.internalError, String(describing: error))
         }
+    }
+
+    /// An error of a use case. Scripts are told its kind, unless it is wrong usage or a fault of the program.
+    private init(exitCode: Int32, kind: String, _ description: String) {
+        let isGeneral = exitCode == ExitStatus.usage || exitCode == ExitStatus.internalError
+        self.init(exitCode: exitCode, code: isGeneral ? nil : kind, description)
     }
 
     /// Any error in one line, where no exit code depends on it.

@@ -33,7 +33,7 @@ struct PoolOptions: ParsableArguments {
     var pool: String?
 
     func validate() throws {
-        try StoreURL.requireNoPassword(in: store, of: "--store", butIn: "REDLOCK_POOL_STORE", "pool-store")
+        try StoreURL.requireNoPassword(in: store, of: .pools)
     }
 
     /// What these options say, for `Settings`.
@@ -102,13 +102,7 @@ struct OpenPool: Sendable {
         logger: Logger? = nil,
         isNew: Bool = false
     ) async throws {
-        guard let text = settings.values.poolStore else {
-            throw UsageError(
-                "no pool: name its database with --store or REDLOCK_POOL_STORE, as postgresql://HOST/DATABASE, or sqlite:PATH for "
-                    + "the users of one machine"
-            )
-        }
-        let url = try StoreURL(text, of: .pools)
+        let url = try StoreURL(required: settings.values.poolStore, of: .pools)
         pool = try await url.open(
             isNew: isNew,
             sql: { database in

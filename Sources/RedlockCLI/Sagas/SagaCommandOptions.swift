@@ -20,7 +20,7 @@ struct SagaCommandOptions: ParsableArguments {
     @OptionGroup var command: ConfiguredCommandOptions
 
     func validate() throws {
-        try StoreURL.requireNoPassword(in: store, of: "--store", butIn: "REDLOCK_SAGAS", "sagas")
+        try StoreURL.requireNoPassword(in: store, of: .sagas)
     }
 
     /// Opens the log for the body, which a signal cancels, and prints what the body found or did.
@@ -34,12 +34,7 @@ struct SagaCommandOptions: ParsableArguments {
     }
 
     private static func openLog(_ settings: Settings) async throws -> SagaLog {
-        guard let text = settings.values.sagas else {
-            throw UsageError(
-                "no log of sagas: name its database with --store or REDLOCK_SAGAS, as postgresql://HOST/DATABASE or sqlite:PATH"
-            )
-        }
-        let url = try StoreURL(text, of: .sagas)
+        let url = try StoreURL(required: settings.values.sagas, of: .sagas)
         return try await url.open(
             isNew: false,
             sql: { try await SagaLog($0) }

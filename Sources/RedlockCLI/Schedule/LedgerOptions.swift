@@ -34,7 +34,7 @@ struct LedgerOptions: ParsableArguments {
     var scheduler: String?
 
     func validate() throws {
-        try StoreURL.requireNoPassword(in: ledger, of: "--ledger", butIn: "REDLOCK_LEDGER", "ledger")
+        try StoreURL.requireNoPassword(in: ledger, of: .ledger)
     }
 
     /// What these options say, for `Settings`.
@@ -52,13 +52,7 @@ struct OpenLedger: Sendable {
     /// - Parameter isNew: whether a file may be made that is not there.
     /// - Throws: `UsageError` if no ledger was named; `CommandFailure`.
     init(_ settings: Settings, isNew: Bool = false) async throws {
-        guard let text = settings.values.ledger, !text.isEmpty else {
-            throw UsageError(
-                "no ledger, in which all workers see what ran: name it with --ledger or REDLOCK_LEDGER, such as "
-                    + "sqlite:/var/lib/redlock/schedule.db for workers on this machine alone, or postgresql://HOST/DATABASE"
-            )
-        }
-        url = try StoreURL(text, of: .ledger)
+        url = try StoreURL(required: settings.values.ledger, of: .ledger)
         scheduler = settings.values.scheduler ?? Self.defaultScheduler
         ledger = try await url.open(
             isNew: isNew,

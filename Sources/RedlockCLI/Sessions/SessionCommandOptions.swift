@@ -21,7 +21,7 @@ struct SessionCommandOptions: ParsableArguments {
     @OptionGroup var command: ConfiguredCommandOptions
 
     func validate() throws {
-        try StoreURL.requireNoPassword(in: store, of: "--store", butIn: "REDLOCK_SESSIONS", "sessions")
+        try StoreURL.requireNoPassword(in: store, of: .sessions)
     }
 
     /// Opens the store for the body, which a signal cancels, and prints what the body found or did.
@@ -43,12 +43,7 @@ struct OpenSessionStore: Sendable {
 
     /// - Throws: `UsageError` if no store was named; `CommandFailure`.
     init(_ settings: Settings) async throws {
-        guard let text = settings.values.sessions else {
-            throw UsageError(
-                "no store of sessions: name that of the service with --store or REDLOCK_SESSIONS, such as redis://HOST"
-            )
-        }
-        url = try StoreURL(text, of: .sessions)
+        url = try StoreURL(required: settings.values.sessions, of: .sessions)
         store = try await url.open(
             isNew: false,
             sql: { try await SessionStore.sql($0) },

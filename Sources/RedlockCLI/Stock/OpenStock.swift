@@ -22,14 +22,9 @@ struct OpenStock: Sendable {
         redlock: RedlockClient? = nil,
         name: String = Self.defaultName
     ) async throws {
-        guard let text = settings.values.stock else {
-            throw UsageError(
-                "no stock: name the database of the shop with --store or REDLOCK_STOCK, as postgresql://HOST/DATABASE or sqlite:PATH"
-            )
-        }
         var configuration = Inventory.Configuration()
         configuration.lockTTL = settings.values.ttl(usually: configuration.lockTTL)
-        let url = try StoreURL(text, of: .stock)
+        let url = try StoreURL(required: settings.values.stock, of: .stock)
         stock = try await url.open(
             isNew: isNew,
             sql: { try await Inventory($0, redlock: redlock, name: name, configuration: configuration) }

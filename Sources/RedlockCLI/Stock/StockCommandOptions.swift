@@ -20,7 +20,7 @@ struct StockStoreOptions: ParsableArguments {
     var store: String?
 
     func validate() throws {
-        try StoreURL.requireNoPassword(in: store, of: "--store", butIn: "REDLOCK_STOCK", "stock")
+        try StoreURL.requireNoPassword(in: store, of: .stock)
     }
 
     /// What this option says, for `Settings`.

@@ -30,6 +30,17 @@ enum StoreContents: String, CaseIterable, Sendable {
     /// What messages call its store.
     var noun: String { self == .ledger ? "ledger" : "store" }
 
+    /// Where a command is told its URL: the option, the variable of the environment, and the name in the configuration file.
+    var naming: (option: String, variable: String, setting: String) {
+        switch self {
+        case .ledger: ("--ledger", "REDLOCK_LEDGER", "ledger")
+        case .pools: ("--store", "REDLOCK_POOL_STORE", "pool-store")
+        case .sagas, .barrier: ("--store", "REDLOCK_SAGAS", "sagas")
+        case .stock: ("--store", "REDLOCK_STOCK", "stock")
+        case .sessions: ("--store", "REDLOCK_SESSIONS", "sessions")
+        }
+    }
+
     /// What makes it.
     var maker: String {
         switch self {

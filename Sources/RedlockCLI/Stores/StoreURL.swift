@@ -47,6 +47,20 @@ struct StoreURL: Sendable {
         }
     }
 
+    /// The store that a command cannot do without.
+    ///
+    /// - Parameter text: its URL, as the settings have it.
+    /// - Throws: `UsageError` if there is none, or it is no such URL.
+    init(required text: String?, of contents: StoreContents) throws(UsageError) {
+        guard let text, !text.isEmpty else {
+            let (option, variable, _) = contents.naming
+            throw UsageError(
+                "no \(contents.noun) was named: name it with \(option) or \(variable), as \(contents.urls); SQLite is for one machine alone"
+            )
+        }
+        try self.init(text, of: contents)
+    }
+
     private static func path(_ text: String) -> String? {
         text.lowercased().hasPrefix("sqlite:") ? String(text.dropFirst("sqlite:".count)) : nil
     }
@@ -58,17 +72,12 @@ struct StoreURL: Sendable {
 
     /// Refuses a URL with a password as an option, and says where it can stand.
     ///
-    /// - Parameters:
-    ///   - option: the option with the URL.
-    ///   - variable: the variable of the environment that takes it as well.
-    ///   - setting: its name in the configuration file.
-    static func requireNoPassword(
-        in url: String?,
-        of option: String,
-        butIn variable: String,
-        _ setting: String
-    ) throws {
+    /// - Parameter option: the option with the URL, if it is not that of the contents.
+    static func requireNoPassword(in url: String?, of contents: StoreContents, option: String? = nil) throws {
         guard let url, hasPassword(url) else { return }
+        let (option, variable, setting) = (
+            option ?? contents.naming.option, contents.naming.variable, contents.naming.setting
+        )
         throw ValidationError(
             """
             \(option): every user of this machine can see a password on the command line; put the URL into \(variable), or as \

@@ -17,6 +17,6 @@ struct StoresOption: ParsableArguments {
     var urls: [String] = []
 
     func validate() throws {
-        for url in urls { try StoreURL.requireNoPassword(in: url, of: "--store", butIn: "REDLOCK_LEDGER", "ledger") }
+        for url in urls { try StoreURL.requireNoPassword(in: url, of: .ledger, option: "--store") }
     }
 }
