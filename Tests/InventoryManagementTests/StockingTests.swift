@@ -200,6 +200,20 @@
             }
         }
 
+        @Test("A limit below 0 and tables of a newer version are errors of the stock", arguments: DatabaseKind.allCases)
+        func errorsAreThoseOfTheStock(_ kind: DatabaseKind) async throws {
+            try await kind.withShop { stocks, database in
+                let history = await #expect(throws: StockError.self) {
+                    try await stocks[0].history(of: "mug", limit: -1)
+                }
+                let holds = await #expect(throws: StockError.self) { try await stocks[0].activeHolds(limit: -1) }
+                #expect(history?.code == .invalidArgument && holds?.code == .invalidArgument)
+                try await database.run("UPDATE schema_versions SET version = 99")
+                let opening = await #expect(throws: StockError.self) { try await Inventory(database) }
+                #expect(opening?.code == .newerSchema)
+            }
+        }
+
         @Test("What other statements have done is found and put right", arguments: DatabaseKind.allCases)
         func theAuditFindsForeignChanges(_ kind: DatabaseKind) async throws {
             try await kind.withShop { stocks, database in

@@ -164,6 +164,20 @@
         }
 
         @Test
+        func aTaskThatANewerVersionHasWrittenSaysSo() async throws {
+            try await withStore(.sqlite, "ledger") { url, _ in
+                try await SQLiteDatabase(path: String(url.dropFirst(7))).run(
+                    "INSERT INTO schedule_tasks VALUES ('default', 'newer', '{}', 0)"
+                )
+                let result = try await run("schedule pause newer --ledger \(url) --json")
+                #expect(
+                    result.exitCode == 69 && result.event("error")?["code"] as? String == "newerSchema",
+                    "\(result)"
+                )
+            }
+        }
+
+        @Test
         func whatCannotBeReadSaysSo() async throws {
             try await withStore(.sqlite, "draft") { url, _ in
                 let result = try await run("session stats --store \(url)")

@@ -38,6 +38,22 @@
             }
         }
 
+        @Test("An age or a limit below 0 is refused, and the account stays")
+        func negativeArguments() async throws {
+            let storage = try await SQLLedger(try await SQLiteDatabase.inMemory())
+            let ledger = ScheduleLedger(storage)
+            #expect(try await SQLLedgerTests.claim("a", token: 1, in: storage))
+            try await SQLLedgerTests.finish("a", in: storage)
+            let purge = await #expect(throws: StorageError.self) {
+                try await ledger.purge("s", olderThan: .seconds(-60))
+            }
+            let list = await #expect(throws: StorageError.self) {
+                try await ledger.account(of: "t", in: "s", limit: -1)
+            }
+            #expect(purge?.code == .invalidArgument && list?.code == .invalidArgument)
+            #expect(try await !ledger.account(of: "t", in: "s").isEmpty)
+        }
+
         @Test("However much is in the tables, each statement finds its rows by an index")
         func indexes() async throws {
             let database = try await SQLiteDatabase.inMemory()

@@ -145,7 +145,9 @@ struct PoolCache: Sendable {
     /// Deletes records of what is gone, and the history of uses that ended long ago.
     ///
     /// - Returns: how many uses there were; at most `limit`.
-    static func forgetOld(_ pool: String, historyLife: Duration, limit: Int, in transaction: any SQLTransaction) throws -> Int {
+    static func forgetOld(_ pool: String, historyLife: Duration, limit: Int, in transaction: any SQLTransaction) throws
+        -> Int
+    {
         let now = try transaction.time()
         try transaction.run(
             "DELETE FROM pool_records WHERE pool = \(pool) AND value IS NULL AND changed_ms < \(now - longestLife * 2)"

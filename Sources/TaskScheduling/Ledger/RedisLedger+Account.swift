@@ -10,7 +10,7 @@ extension RedisLedger {
         let reply = try await run(
             scripts.account,
             keys: [keys.tasks, keys.entries(of: task.task), keys.times(of: task.task)],
-            [task.task, start.map { "\($0.milliseconds)" } ?? "-inf", "\(max(0, limit))"],
+            [task.task, start.map { "\($0.milliseconds)" } ?? "-inf", "\(limit)"],
             isRead: true
         )
         let parts = try reply.parts(count: 2)

@@ -5,7 +5,6 @@ import Redlock
 
 extension SQLLedger {
     func account(of task: TaskKey, since start: UnixTime?, limit: Int) async throws -> [AccountEntry] {
-        let limit = max(0, limit)
         let start = start ?? UnixTime(milliseconds: .min)
         return try await database.read { transaction in
             if transaction.dialect == .postgreSQL {

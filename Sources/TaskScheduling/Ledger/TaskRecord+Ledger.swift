@@ -144,7 +144,7 @@ extension [AccountEntry] {
     ///   - start: only entries about that time and later; nil for all.
     package func newest(_ limit: Int, since start: UnixTime?) -> [AccountEntry] {
         let entries = start.map { start in filter { $0.time >= start } } ?? self
-        return Array(entries.sorted(by: AccountEntry.isNewer).prefix(Swift.max(0, limit)))
+        return Array(entries.sorted(by: AccountEntry.isNewer).prefix(limit))
     }
 }
 
