@@ -19,8 +19,10 @@ struct Plan: Sendable {
         for nodeCount in 1...7 {
             let isCompared = sizes.contains(nodeCount)
             var subjects = isCompared ? allSubjects : scalingSubjects
-            if nodeCount == 1 { subjects += subjectsOnLoop }
-            if nodeCount == 5 { subjects += subjectsOnLoop + [.withLockStandard, .withLockCompatible] }
+            if nodeCount == 1 { subjects += subjectsOnLoop + [.standardOnTwoLoops] }
+            if nodeCount == 5 {
+                subjects += subjectsOnLoop + [.standardOnTwoLoops, .withLockStandard, .withLockCompatible]
+            }
             groups.append(cycles(.concurrent, nodeCount, 64, subjects, seconds))
             if isCompared { groups.append(cycles(.concurrent, nodeCount, 1_024, allSubjects, seconds)) }
         }

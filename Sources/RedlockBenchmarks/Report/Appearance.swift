@@ -31,6 +31,7 @@ extension BenchmarkReport.Subject {
         case .withLockStandard: Appearance(colourClass: "with-lock-standard", dash: "2 3", marker: .triangle)
         case .withLockCompatible: Appearance(colourClass: "with-lock-compatible", dash: "1 4", marker: .triangleDown)
         case .standardOnLoop: Appearance(colourClass: "standard", dash: "1 3", marker: .circle)
+        case .standardOnTwoLoops: Appearance(colourClass: "standard", dash: "1 6", marker: .triangle)
         case .compatibleOnLoop: Appearance(colourClass: "compatible", dash: "1 3", marker: .diamond)
         }
     }
@@ -38,7 +39,7 @@ extension BenchmarkReport.Subject {
     /// Limits first: what comes after is compared with them.
     static let inOrder: [Self] = [
         .limitPlain, .limitHiredis, .limitStandard, .compatible, .compatibleOnLoop, .withLockCompatible, .standard,
-        .standardOnLoop, .withLockStandard,
+        .standardOnLoop, .standardOnTwoLoops, .withLockStandard,
     ]
 
     /// Where it stands in that order.

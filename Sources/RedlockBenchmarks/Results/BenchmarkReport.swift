@@ -76,14 +76,18 @@ struct BenchmarkReport: Codable, Sendable {
         case standardOnLoop = "standard, on the loop"
         /// The compatible profile, with the tasks on the event loop of the client.
         case compatibleOnLoop = "compatible, on the loop"
+        /// Two clients of the standard profile, each with half of the tasks on its event loop.
+        case standardOnTwoLoops = "standard, on two loops"
 
-        var isOnLoop: Bool { self == .standardOnLoop || self == .compatibleOnLoop }
+        var isOnLoop: Bool { [.standardOnLoop, .compatibleOnLoop, .standardOnTwoLoops].contains(self) }
 
         /// Whether it is a client of the compatible profile.
         var isCompatible: Bool {
             switch self {
             case .compatible, .compatibleOnLoop, .withLockCompatible: true
-            case .standard, .standardOnLoop, .withLockStandard, .limitPlain, .limitStandard, .limitHiredis: false
+            case .standard, .standardOnLoop, .standardOnTwoLoops, .withLockStandard, .limitPlain, .limitStandard,
+                .limitHiredis:
+                false
             }
         }
     }

@@ -19,7 +19,7 @@ struct WorkerCommand: AsyncParsableCommand {
         let servers = try LocalRedisSet.load(directory: order.servers).servers
         let measurement: Measurement
         switch order.subject {
-        case .standard, .standardOnLoop, .withLockStandard:
+        case .standard, .standardOnLoop, .standardOnTwoLoops, .withLockStandard:
             measurement = try await measure(RedlockClient.self, servers)
         case .compatible, .compatibleOnLoop, .withLockCompatible:
             measurement = try await measure(CompatibleRedlockClient.self, servers)

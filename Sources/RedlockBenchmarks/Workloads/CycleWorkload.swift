@@ -14,18 +14,23 @@ struct CycleWorkload<Client: LockClient> {
 
     func measure() async throws -> Measurement {
         try await nodes.withClient { (client: Client) in
-            let tally = CycleTally()
-            // What is counted in instructions must be the same work whenever it is run.
-            try await run(
-                client,
-                order.cycles == nil ? .time(nanoseconds: Self.warmUpNanoseconds) : .cycles(Self.warmUpCycles),
-                CycleTally()
-            )
-            let end = order.cycles.map(End.cycles) ?? .time(nanoseconds: Int64(order.seconds * 1e9))
-            var measurement = try await nodes.measuring { try await run(client, end, tally) }
-            (measurement.cycles, measurement.acquire) = tally.result
-            return measurement
+            guard order.subject == .standardOnTwoLoops else { return try await measure([client]) }
+            return try await nodes.withClient { (second: Client) in try await measure([client, second]) }
         }
+    }
+
+    private func measure(_ clients: [Client]) async throws -> Measurement {
+        let tally = CycleTally()
+        // What is counted in instructions must be the same work whenever it is run.
+        try await run(
+            clients,
+            order.cycles == nil ? .time(nanoseconds: Self.warmUpNanoseconds) : .cycles(Self.warmUpCycles),
+            CycleTally()
+        )
+        let end = order.cycles.map(End.cycles) ?? .time(nanoseconds: Int64(order.seconds * 1e9))
+        var measurement = try await nodes.measuring { try await run(clients, end, tally) }
+        (measurement.cycles, measurement.acquire) = tally.result
+        return measurement
     }
 
     /// When the tasks stop.
@@ -35,12 +40,13 @@ struct CycleWorkload<Client: LockClient> {
         case cycles(Int)
     }
 
-    private func run(_ client: Client, _ end: End, _ tally: CycleTally) async throws {
+    private func run(_ clients: [Client], _ end: End, _ tally: CycleTally) async throws {
         let begin = MonotonicClock.now
-        let cycle = cycle(client, tally)
         try await withThrowingTaskGroup { group in
             for task in 0..<order.tasks {
                 let name = BenchmarkNodes.lockName(ofTask: task)
+                let client = clients[task % clients.count]
+                let cycle = cycle(client, tally)
                 group.addTask(executorPreference: order.executor(of: client)) {
                     switch end {
                     case .time(let nanoseconds):
@@ -62,7 +68,8 @@ struct CycleWorkload<Client: LockClient> {
                 try await client.withLock(name, options: options) { _ in }
                 tally.count(acquireNanoseconds: nil)
             }
-        case .standard, .compatible, .standardOnLoop, .compatibleOnLoop, .limitPlain, .limitStandard, .limitHiredis:
+        case .standard, .compatible, .standardOnLoop, .compatibleOnLoop, .standardOnTwoLoops, .limitPlain,
+            .limitStandard, .limitHiredis:
             return { name in
                 let asked = MonotonicClock.now
                 let lease = try await client.acquire(name, options: options)
