@@ -136,7 +136,7 @@
                 }
                 let paths =
                     ["/", "/json", "/metrics", "/action?kind=release&name=batch"]
-                    + ["servers", "locks", "sessions", "stores"].map { "/json/\($0)" }
+                    + ["servers", "locks", "sessions", "stores", "journal"].map { "/json/\($0)" }
                 for path in paths {
                     let body = try await site.get(path).body
                     for secret in [
@@ -219,6 +219,8 @@
 
                 worker.send(SIGTERM)
                 try await site.waitFor("no worker is there", at: "/json")
+                let journal = try await site.get("/json/journal").body
+                #expect(journal.contains(/"kind":"roleLeft".*"kind":"action".*of backup failed/), "\(journal)")
                 await client.shutdown()
             }
         }

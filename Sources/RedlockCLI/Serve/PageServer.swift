@@ -83,6 +83,7 @@
             router.get("events") { request, _ in events(for: viewer(of: request)) }
             router.get("metrics") { _, _ in Response(overview.snapshot.metrics, type: "text/plain; version=0.0.4") }
             router.get("json") { _, _ in Response(overview.snapshot.json) }
+            router.get("json/journal") { _, _ in Response(overview.snapshot.journal.json) }
             router.get("json/:part") { _, context in json(ofPart: context.parameters.get("part") ?? "") }
             router.get("action") { request, _ in
                 await atDesk { await $0.ask(FormFields(query: request.uri.query ?? "")) }

@@ -66,6 +66,24 @@ extension Overview.Snapshot {
     }
 }
 
+extension Journal {
+    var json: JSONLine { .object([("entries", .array(entries.map(\.json)))]) }
+}
+
+extension Journal.Entry {
+    fileprivate var json: JSONLine {
+        let name =
+            switch kind {
+            case .began(let severity): severity.rawValue
+            case .ended: "ended"
+            case .roleTaken: "roleTaken"
+            case .roleLeft: "roleLeft"
+            case .action: "action"
+            }
+        return .object([("timeMilliseconds", .time(time)), ("kind", .string(name)), ("text", .string(text))])
+    }
+}
+
 extension Gauge {
     fileprivate var line: String {
         let pairs = labels.map { name, value in

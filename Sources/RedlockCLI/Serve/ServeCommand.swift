@@ -23,6 +23,7 @@ struct ServeCommand: ParsableCommand {
               /             the page
               /json/PART    servers, locks, elections, schedules, pools, sagas, stock,
                             sessions or stores; /json has the troubles of all
+              /json/journal what happened, the newest first
               /metrics      all parts, for Prometheus
 
             EXAMPLES
