@@ -82,7 +82,7 @@ deb: release ## Makes a package for Debian and Ubuntu, and prints where it is
 test: requirements-for-tests lint check ## Runs everything CI runs: lint, layers, all tests, the demo, simulated worlds
 	@.scripts/test $(ALL_GUARDS)
 
-test-full: requirements-for-tests lint check ## Runs all of it as often as it ever is, and the benchmarks (two hours)
+test-full: requirements-for-tests lint check ## Runs all of it as often as it ever is, and the benchmarks (an hour)
 	@REDLOCK_TEST_FULL=1 .scripts/test $(ALL_GUARDS)
 
 lint: ## Checks the formatting and the style of the sources
@@ -186,7 +186,7 @@ mutants: simulator ## Plants mistakes into the client and its scripts, and looks
 necessity: simulator ## Breaks every assumption, with the guard against it and without
 	@$(SIMULATOR) necessity --worlds $(WORLDS)
 
-model: simulator ## Tries everything that can happen to a small set of nodes (seven minutes once built)
+model: simulator ## Tries everything that can happen to a small set of nodes (ten minutes once built)
 	@$(SIMULATOR) model
 
 soak: requirements-for-tests ## Runs the long form of the tests of load and deadlines

@@ -129,7 +129,8 @@ struct RedlockCommand: AsyncParsableCommand {
                         notFound, interrupted or clientShutDown; of schedule also noLedger,
                         noTasks, unknownTask, runsAlready, notConfirmed or ledgerUnavailable;
                         of session noStore, noSession, storeUnavailable or outcomeUnknown;
-                        of stock noStore, differences, insufficient, unknownArticle, keyReused,
+                        of stock noStore, differences, insufficient, unknownArticle,
+                        unknownHold, holdEnded, keyReused,
                         keyTooOld, countOutdated, countUnderWay, storeUnavailable,
                         locksUnavailable or outcomeUnknown; of claim and pool noStore, neverSatisfiable,
                         wouldDeadlock, conflictingRequest, claimedAlready, revoked, unknownUnit,

@@ -32,6 +32,8 @@ public struct ScheduleError: Error, Hashable, Sendable {
         /// The ledger is in no database with SQL.
         public static let otherDatabase = Code(value: .otherDatabase)
         /// A newer version of this package wrote what the ledger has of a task.
+        ///
+        /// Other tasks go on. If it made the tables, opening the ledger throws `StorageError` with `newerSchema`.
         public static let unreadableRecord = Code(value: .unreadableRecord)
 
         /// The name of the code.

@@ -206,7 +206,7 @@ struct CommandFailure: Error, CustomStringConvertible {
         }
     }
 
-    /// An error of a use case. Scripts are told its kind, unless it is wrong usage or a fault of the program.
+    /// An error of a use case, whose kind scripts are told, unless it is wrong usage or a fault of the program.
     private init(exitCode: Int32, kind: String, _ description: String) {
         let isGeneral = exitCode == ExitStatus.usage || exitCode == ExitStatus.internalError
         self.init(exitCode: exitCode, code: isGeneral ? nil : kind, description)

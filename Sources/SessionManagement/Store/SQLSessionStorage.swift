@@ -170,8 +170,15 @@ struct SQLSessionStorage: SessionStorage {
                 )
                 """
             )
-            let life = SessionRevocation.life.milliseconds
-            try transaction.run("DELETE FROM session_revocations WHERE revoked_ms < \(sql: clock) - \(life)")
+            // The condition stands twice: a revocation that is renewed meanwhile must stay.
+            let isOld: SQL = "revoked_ms < \(sql: clock) - \(SessionRevocation.life.milliseconds)"
+            try transaction.run(
+                """
+                DELETE FROM session_revocations WHERE \(sql: isOld) AND user_name IN (
+                    SELECT user_name FROM session_revocations WHERE \(sql: isOld) LIMIT 1000
+                )
+                """
+            )
         }
     }
 

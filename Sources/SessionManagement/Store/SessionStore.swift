@@ -26,7 +26,7 @@ public struct SessionStore: Sendable {
     /// make room. With `appendfsync everysec`, which is the default, a power cut undoes the last second.
     ///
     /// - Parameter url: `redis://host:6379/0`, as for the nodes.
-    /// - Throws: `StorageError`, as every store does when it is opened: `unreachable` may be worth another try, and `refused` is
+    /// - Throws: `StorageError`, as a ledger or a database does when it is opened: `unreachable` may be worth another try, and `refused` is
     ///   for a server that may bring back what was ended.
     public static func redis(_ url: String) async throws -> SessionStore {
         SessionStore(try await RedisSessionStorage(url))

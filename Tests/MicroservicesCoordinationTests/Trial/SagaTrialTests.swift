@@ -38,7 +38,7 @@
             return trial
         }
 
-        @Test
+        @Test("The money is constant, whatever crashes")
         func moneyIsConstantWhateverCrashes() async throws {
             let trial = Self.trial
             let outcome = try await trial.run()
@@ -98,24 +98,24 @@
             return outcome
         }
 
-        @Test
+        @Test("Without barriers, money is lost")
         func withoutBarriersMoneyIsLost() async throws {
             let outcome = try await Self.control(.noBarrier, seconds: 4)
             #expect(outcome.missingCents != 0 && outcome.count(.effectTwice) > 0 && outcome.count(.hangingAction) > 0)
         }
 
-        @Test(.enabled(if: isFull || Repetition.isFull))
+        @Test("With a barrier ID that grows, effects are doubled", .enabled(if: isFull || Repetition.isFull))
         func withABarrierIDThatGrowsEffectsAreDoubled() async throws {
             let outcome = try await Self.control(nil, seconds: 4) { $0.plan.numbersCalls = true }
             #expect(outcome.count(.effectTwice) > 0)
         }
 
-        @Test(.enabled(if: isFull || Repetition.isFull))
+        @Test("Without the stage beyond, effects are left", .enabled(if: isFull || Repetition.isFull))
         func withoutTheStageBeyondEffectsAreLeft() async throws {
             #expect(try await Self.control(.noStageBeyond, seconds: 4).count(.effectLeft) > 0)
         }
 
-        @Test(.enabled(if: isFull || Repetition.isFull))
+        @Test("Without tokens, stale coordinators are obeyed", .enabled(if: isFull || Repetition.isFull))
         func withoutTokensStaleCoordinatorsAreObeyed() async throws {
             let outcome = try await Self.control(.barrierIgnoresToken, seconds: 12) { trial in
                 // So slow that a coordinator comes back while its successor has repeated only some of its calls.

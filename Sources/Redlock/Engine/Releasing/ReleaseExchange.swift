@@ -63,7 +63,7 @@ final class ReleaseExchange: ScriptReplyReceiver {
 
     private func doubt(_ node: Int, _ problem: String) {
         problems[node] = problem
-        releaser.notConfirmed(order.forNode(node), by: node)
+        releaser.notConfirmed(order, by: node)
         count(.unknown, by: node)
     }
 

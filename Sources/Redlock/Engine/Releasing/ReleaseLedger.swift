@@ -21,7 +21,7 @@ struct ReleaseLedger {
 
     /// Notes that a node did not confirm a release; tells whether it is to be asked again.
     mutating func note(_ order: ReleaseOrder, at node: Int, surelyExpired: Instant) -> Bool {
-        let ownerToken = order.tokens[node]
+        let (ownerToken, order) = (order.tokens[node], order.forNode(node))
         guard givenAway[ownerToken] == nil else { return false }
         entryCount += 1
         var entry = entries[ownerToken] ?? Entry(number: entryCount, order: order, surelyExpired: surelyExpired)

@@ -31,7 +31,9 @@ struct OpenBatch<Command: BatchedCommand> {
         self.nodes = nodes
     }
 
-    /// Hands the commands out. A single one leaves with its own script, so that a node may still lack that of the batch.
+    /// Hands the commands out.
+    ///
+    /// A single one leaves with its own script, so that a node may still lack that of the batch.
     mutating func take() -> Self {
         exchange(&self, with: Self(form: commands.count > 1 ? .digest : form))
     }
