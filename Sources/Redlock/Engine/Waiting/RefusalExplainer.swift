@@ -62,7 +62,8 @@ struct RefusalExplainer {
         guard obstacle.findings.nodesWithForeignData.count > quorum.nodesThatMayFail, lock.slotCount == nil else {
             return completion(error)
         }
-        nodes.read(lock.part(0), within: lookupNanoseconds) { completion(notALock($0) ?? error) }
+        // The code of the error depends on this look, so it has all the time that a node may take.
+        nodes.read(lock.part(0), within: nodes.context.nodeTimeoutNanoseconds) { completion(notALock($0) ?? error) }
     }
 
     private func explainHolder(of lock: LockKind, waitedMilliseconds: Int64, _ completion: @escaping Completion) {
