@@ -103,7 +103,8 @@
         private func json(ofPart name: String) -> Response {
             guard let part = Part(rawValue: name) else {
                 return Response(
-                    refusal: "the parts are \(Part.allCases.map(\.rawValue).joined(separator: ", "))",
+                    refusal:
+                        "the parts are \(Part.allCases.map(\.rawValue).joined(separator: ", ")); see also /json/journal",
                     .notFound
                 )
             }
