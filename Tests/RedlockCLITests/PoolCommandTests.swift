@@ -148,6 +148,17 @@ struct PoolCommandTests {
         }
     }
 
+    @Test("A user whose unit is wanted back at once is told why, too")
+    func revocationWithoutTime() async throws {
+        try await withLab("[board] rest=0s\nb-1") { lab in
+            let holder = try lab.start("claim", "board", "--", "sleep", "60")
+            try await eventually("the board is in use") { try await lab.unit("b-1")["state"] as? String == "inUse" }
+            #expect(try await lab.pool("revoke", "b-1", "--after", "1ms", "--note", "fire drill").exitCode == 0)
+            let ended = try await holder.result()
+            #expect(ended.exitCode == 75 && ended.errors.contains("fire drill"), "\(ended)")
+        }
+    }
+
     @Test("A unit is reserved, drained, and wanted back from its user, who is told why")
     func operatorsDecide() async throws {
         try await withLab("[board] rest=0s\nb-1") { lab in

@@ -100,14 +100,13 @@ struct ClaimSession: Sendable {
         }
     }
 
+    /// Looks once more when it is cancelled: the command may have been stopped between two looks.
     private func tellOfRevocation(of claim: UnitClaim) async {
-        while (try? await Task.sleep(for: .milliseconds(500))) != nil {
-            guard let revocation = claim.revocation else { continue }
-            let rest = Duration.seconds(max(0, revocation.deadline.timeIntervalSinceNow))
-            return mailbox.post(
-                .warning("the units are wanted back (\(revocation.reason)): the command is stopped in \(rest.readable)")
-            )
-        }
+        while claim.revocation == nil, (try? await Task.sleep(for: .milliseconds(500))) != nil {}
+        guard let revocation = claim.revocation else { return }
+        let rest = Duration.seconds(max(0, revocation.deadline.timeIntervalSinceNow))
+        let fate = Task.isCancelled ? "" : ": the command is stopped in \(rest.readable)"
+        mailbox.post(.warning("the units are wanted back (\(revocation.reason))\(fate)"))
     }
 }
 
