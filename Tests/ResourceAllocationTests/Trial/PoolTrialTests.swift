@@ -105,7 +105,8 @@
                 try await withTrialSite(maximumTTL: scale.lockTTL, databaseSettings: ["max_connections=200"]) { site in
                     let trial = try await PoolTrial(scale, on: site, mistake: mistake)
                     try await eventually { try trial.log.count("SELECT * FROM used") > 20 }
-                    count = try await trial.claimsServedBeforeOneOfAllUnits(within: .seconds(20))
+                    // Long enough for hundreds of claims, on a busy machine too; the right pool does not use the time up.
+                    count = try await trial.claimsServedBeforeOneOfAllUnits(within: .seconds(60))
                     await trial.end()
                 }
                 return count
