@@ -109,8 +109,10 @@ public final class LocalRedisServer: Sendable {
     }
 
     /// Ends the process as a crash does (KILL) and returns when it is gone.
+    ///
+    /// A child that saves its data is killed with it.
     public func kill() async {
-        guard let process, process.signal(SIGKILL) else { return }
+        guard let process, process.killWithChildren() else { return }
         _ = await process.hasEnded(within: .seconds(30))
     }
 

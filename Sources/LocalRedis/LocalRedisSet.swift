@@ -241,9 +241,7 @@ extension LocalRedisSet {
     private static func removeFiles(directory: String, count: Int) throws {
         do {
             let names = (1...count).map { "node-\($0)" } + [descriptionName]
-            for name in names where FileManager.default.fileExists(atPath: "\(directory)/\(name)") {
-                try FileManager.default.removeItem(atPath: "\(directory)/\(name)")
-            }
+            for name in names { try removeIfPresent("\(directory)/\(name)") }
         } catch {
             throw LocalRedisError(.directory, "\(directory) cannot be removed: \(fileErrorText(error))")
         }

@@ -28,9 +28,7 @@ struct ServerFiles: Sendable {
     }
 
     func removeData() throws {
-        for name in ["appendonlydir", "dump.rdb"] where FileManager.default.fileExists(atPath: directory + "/" + name) {
-            try FileManager.default.removeItem(atPath: directory + "/" + name)
-        }
+        for name in ["appendonlydir", "dump.rdb"] { try removeIfPresent(directory + "/" + name) }
     }
 
     func write(_ record: Record) throws {
@@ -155,6 +153,13 @@ func percentEncodedPath(_ path: String) -> String {
 func fileErrorText(_ error: any Error) -> String {
     let cause = (error as? CocoaError)?.underlying ?? error
     return (cause as? POSIXError).map { errorText($0.code.rawValue) } ?? "\(error)"
+}
+
+/// Removes a file of a dead server, or a directory with all in it.
+func removeIfPresent(_ path: String) throws {
+    // A killed child of the server still ends the one call that it is in, which may rename a file under the first attempt.
+    try? FileManager.default.removeItem(atPath: path)
+    if FileManager.default.fileExists(atPath: path) { try FileManager.default.removeItem(atPath: path) }
 }
 
 func createPrivateDirectory(_ path: String) throws {

@@ -82,6 +82,19 @@ final class ServerProcess: Sendable {
         isDead.withLock { look(&$0) != .dead && sendSignal(number, to: identity.pid) }
     }
 
+    /// Sends KILL to the process and to its children, and tells whether it was there.
+    ///
+    /// A server saves its data in a child, which would outlive it and go on changing its files.
+    func killWithChildren() -> Bool {
+        isDead.withLock { isDead in
+            guard look(&isDead) != .dead else { return false }
+            // It leads a group, unless a wrapper has started it. A server in a container may tell of the number 1, and
+            // -1 would stand for all processes.
+            let leadsGroup = identity.pid > 1 && getpgid(identity.pid) == identity.pid
+            return sendSignal(SIGKILL, to: leadsGroup ? -identity.pid : identity.pid)
+        }
+    }
+
     func hasEnded(within limit: Duration) async -> Bool {
         await eventually(within: limit) { self.condition == .dead }
     }

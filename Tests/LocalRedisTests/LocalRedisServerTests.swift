@@ -22,6 +22,20 @@ import Testing
         }
     }
 
+    @Test func childThatSavesIsKilledWithItsServer() async throws {
+        try await withLocalRedis(nodes: 1) { redis in
+            let server = redis[0]
+            try await server.send("SET", "name", "value")
+            try await server.send("CONFIG", "SET", "rdb-key-save-delay", "60000000")  // microseconds
+            try await server.send("BGSAVE")
+            let found = try #require(server.logTail.firstMatch(of: /saving started by pid (\d+)/))
+            let child = try #require(Int32(found.1))
+            #expect(ProcessSnapshot(of: child)?.isZombie == false)
+            await server.kill()
+            #expect(try await eventuallyTrue { ProcessSnapshot(of: child)?.isZombie ?? true })
+        }
+    }
+
     @Test func restartStopsARunningServerAndMayEmptyIt() async throws {
         try await withLocalRedis(nodes: 1, options: .init(persistence: .appendOnlyAlways)) { redis in
             try await redis[0].send("SET", "name", "value")
