@@ -15,8 +15,12 @@ package struct UnixTime: Hashable, Sendable {
     }
 
     /// The moment of a date; fractions of a millisecond are cut off.
+    ///
+    /// A date that is infinite, or more than 100,000 years away, counts as that far. NaN counts as the farthest future.
     package init(_ date: Date) {
-        milliseconds = Int64((date.timeIntervalSince1970 * 1_000).rounded(.down))
+        let farthestSeconds = 100_000.0 * 365 * 86_400
+        let seconds = Double.maximum(-farthestSeconds, .minimum(date.timeIntervalSince1970, farthestSeconds))
+        milliseconds = Int64((seconds * 1_000).rounded(.down))
     }
 
     package var date: Date { Date(timeIntervalSince1970: Double(milliseconds) / 1_000) }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Foundation
 import Redlock
 import Testing
 
@@ -104,6 +105,15 @@ struct CalendarDefectsTests {
         }
         // The control: a host that goes by its own clock alone finds the same time.
         #expect(timetable.next(after: timetable.place(at: now - .seconds(2)))?.identifier == place.identifier)
+    }
+
+    @Test("A date without an end does not crash the process", arguments: [Double.infinity, -.infinity, .nan, 1e300])
+    func datesWithoutAnEnd(seconds: Double) throws {
+        let (date, now) = (Date(timeIntervalSince1970: seconds), Date.now)
+        #expect((UnixTime(date) < UnixTime(now)) == (seconds < 0))
+        for schedule in [Schedule.cron("30 2 * * *", timeZone: "Europe/Berlin"), .every(.seconds(60)), .at(now)] {
+            #expect(try schedule.next(after: date).allSatisfy { $0 > UnixTime(date).date })
+        }
     }
 
     // MARK: Jitter
