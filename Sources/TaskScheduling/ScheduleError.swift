@@ -6,7 +6,7 @@ public struct ScheduleError: Error, Hashable, Sendable {
     public struct Code: Hashable, Sendable, CustomStringConvertible {
         private enum Value: String {
             case invalidExpression, impossibleDate, unknownTimeZone, invalidSchedule, invalidArgument
-            case nameTaken, unknownTask, runsAlready, runIsOver, otherDatabase, unreadableRecord
+            case nameTaken, unknownTask, runsAlready, runIsOver, otherDatabase, newerSchema
         }
 
         private let value: Value
@@ -33,8 +33,8 @@ public struct ScheduleError: Error, Hashable, Sendable {
         public static let otherDatabase = Code(value: .otherDatabase)
         /// A newer version of this package wrote what the ledger has of a task.
         ///
-        /// Other tasks go on. If it made the tables, opening the ledger throws `StorageError` with `newerSchema`.
-        public static let unreadableRecord = Code(value: .unreadableRecord)
+        /// Other tasks go on. If it made the tables, opening the ledger throws `StorageError` with the same code.
+        public static let newerSchema = Code(value: .newerSchema)
 
         /// The name of the code.
         public var description: String { value.rawValue }

@@ -201,11 +201,11 @@
                 let error = await #expect(throws: ScheduleError.self) {
                     try await Self.claim("b", token: 2, in: ledger)
                 }
-                #expect(error?.code == .unreadableRecord)
+                #expect(error?.code == .newerSchema)
                 #expect(error?.message.contains("\"t\"") == true && error?.message.contains("update") == true)
                 // Workers go on with the other tasks.
                 let tasks = try await ledger.tasks(of: "s", named: nil)
-                #expect(tasks.records.isEmpty && tasks.problems.mapValues(\.code) == ["t": .unreadableRecord])
+                #expect(tasks.records.isEmpty && tasks.problems.mapValues(\.code) == ["t": .newerSchema])
                 // It can be forgotten.
                 #expect(try await ledger.forget(Self.task))
                 #expect(try await Self.claim("b", token: 2, in: ledger))

@@ -54,7 +54,7 @@ enum ExitStatus {
     static func code(for code: ScheduleError.Code) -> Int32 {
         switch code {
         case .unknownTask: conflict
-        case .unreadableRecord: unavailable
+        case .newerSchema: unavailable
         case .runsAlready, .runIsOver, .otherDatabase: internalError
         default: usage
         }
@@ -192,8 +192,7 @@ struct CommandFailure: Error, CustomStringConvertible {
         case let error as SagaError:
             self.init(exitCode: ExitStatus.code(for: error.code), kind: error.code.rawValue, error.message)
         case let error as ScheduleError:
-            let kind = error.code == .unreadableRecord ? "newerSchema" : error.code.description
-            self.init(exitCode: ExitStatus.code(for: error.code), kind: kind, error.message)
+            self.init(exitCode: ExitStatus.code(for: error.code), kind: error.code.description, error.message)
         case let error as PoolError:
             // A claim that can never be satisfied is wrong usage, and scripts can tell it from the other kinds.
             self.init(

@@ -31,7 +31,7 @@ final class KnownRecords: Sendable {
 
     /// The definitions that a worker has told as a text: with every report the same, until its next deploy.
     ///
-    /// - Throws: ``ScheduleError`` with `unreadableRecord`.
+    /// - Throws: ``ScheduleError`` with `newerSchema`.
     func definitions(_ text: String, of worker: String) throws(ScheduleError) -> [String: WorkerReport.Definition] {
         if let known = definitions.withLock({ $0[worker] }), known.text == text { return known.value }
         let value = try text.ledgerValue(
@@ -62,7 +62,7 @@ final class KnownRecords: Sendable {
     /// The record that a ledger has kept as a text.
     ///
     /// - Parameter version: of the record, where the ledger tells it.
-    /// - Throws: ``ScheduleError`` with `unreadableRecord`.
+    /// - Throws: ``ScheduleError`` with `newerSchema`.
     func record(_ text: String, of task: TaskKey, _ version: Version? = nil) throws(ScheduleError) -> TaskRecord {
         let known = entries.withLock { entries in
             guard let known = entries[task], known.text == text else { return nil as TaskRecord? }

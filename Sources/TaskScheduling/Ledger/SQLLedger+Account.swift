@@ -179,7 +179,7 @@ extension SQLRow {
         let text: String = try get(column)
         guard let word = Word(rawValue: text) else {
             throw ScheduleError(
-                .unreadableRecord,
+                .newerSchema,
                 "this version does not know the \(column) \"\(text)\" in the account of a task: update this program"
             )
         }

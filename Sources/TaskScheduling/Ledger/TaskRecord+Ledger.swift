@@ -13,13 +13,13 @@ extension TaskRecord {
 
     /// Reads what a ledger has kept; keys that this version does not know are ignored.
     ///
-    /// - Throws: ``ScheduleError`` with `unreadableRecord`.
+    /// - Throws: ``ScheduleError`` with `newerSchema`.
     init(ledgerText text: String, task: String) throws(ScheduleError) {
         do {
             self = try StoredJSON.value(Kept.self, of: text).record
         } catch {
             throw ScheduleError(
-                .unreadableRecord,
+                .newerSchema,
                 "this version cannot read what the ledger has of the task \"\(task)\" (\(Self.reason(of: error))): update this "
                     + "program, or forget the task, so that workers add it anew"
             )
@@ -99,7 +99,7 @@ extension String {
         do {
             return try StoredJSON.value(type, of: self)
         } catch {
-            throw ScheduleError(.unreadableRecord, "this version cannot read \(name): update this program")
+            throw ScheduleError(.newerSchema, "this version cannot read \(name): update this program")
         }
     }
 }

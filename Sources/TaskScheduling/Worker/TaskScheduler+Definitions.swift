@@ -26,7 +26,7 @@ extension TaskScheduler {
             }
             do {
                 note(try await register(task, support, seen), of: task)
-            } catch let error as ScheduleError where error.code == .unreadableRecord {
+            } catch let error as ScheduleError where error.code == .newerSchema {
                 // The other tasks go on.
                 note((.unusable, "others run it: \(error)"), of: task)
             }
