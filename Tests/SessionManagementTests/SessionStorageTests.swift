@@ -149,6 +149,31 @@ struct SessionStorageTests {
         }
     }
 
+    #if SQLite && PostgreSQL
+        @Test(
+            "A purge deletes up to 1,000 old sessions and sign-outs, and no others",
+            arguments: [StoreKind.sqlite, .postgreSQL]
+        )
+        func purgeIsBounded(in kind: StoreKind) async throws {
+            try await kind.withStorage { open in
+                let storage = try #require(try await open() as? SQLSessionStorage)
+                _ = try await Self.add(to: storage)
+                try #require(try await storage.revoke("Ann", as: "new", except: nil, after: nil))
+                try await storage.database.write { transaction in
+                    for name in (1...1_200).map({ "old \($0)" }) {
+                        try transaction.run("INSERT INTO sessions VALUES (\(name), '1', NULL, '{}', 0)")
+                        try transaction.run("INSERT INTO session_revocations VALUES (\(name), 'old', 0, NULL)")
+                    }
+                }
+                for left in [201, 1, 1] {
+                    try await storage.purge()
+                    #expect(try await storage.database.run("SELECT digest FROM sessions").count == left)
+                    #expect(try await storage.database.run("SELECT user_name FROM session_revocations").count == left)
+                }
+            }
+        }
+    #endif
+
     /// The list of a user ends with the session that may live longest, and forgets those that are over.
     @Test
     func theListInRedisLivesForAsLongAsItsSessions() async throws {

@@ -162,7 +162,7 @@ struct SQLSessionStorage: SessionStorage {
     func purge() async throws {
         let clock = database.dialect.clock
         try await database.write { transaction in
-            // In steps, as all that runs in SQLite waits for it.
+            // A bounded number of rows: a request waits for it, and so does all else that runs in SQLite.
             try transaction.run(
                 """
                 DELETE FROM sessions WHERE digest IN (

@@ -51,7 +51,7 @@ package protocol SessionStorage: Sendable {
     /// - Throws: `StorageError`.
     func sessions(withPrefix prefix: String) async throws -> [SessionSnapshot]
 
-    /// Deletes what has ended, if the store does not do so by itself.
+    /// Deletes what has ended, if the store does not do so by itself; where that is much, the rest is left to the next call.
     ///
     /// - Throws: `StorageError`.
     func purge() async throws
