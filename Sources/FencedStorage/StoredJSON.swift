@@ -28,6 +28,7 @@ package enum StoredJSON {
     /// An array of objects with the same members, such as the rows of a ``JSONTable``.
     ///
     /// An encoder would take several times as long, which is most of the time of a transaction that writes many rows.
+    /// A zero byte becomes U+FFFD: PostgreSQL would refuse all rows for it.
     package static func text(ofRows rows: [[SQLValue]], named names: [String]) -> String {
         let names = names.map { "\"\($0)\":" }
         var text = "["
@@ -58,6 +59,7 @@ package enum StoredJSON {
                 for scalar in value.unicodeScalars {
                     switch scalar {
                     case "\"", "\\": text += "\\\(scalar)"
+                    case "\0": text += "\u{FFFD}"
                     case _ where scalar.value < 0x20:
                         let digits = String(scalar.value, radix: 16)
                         text += "\\u" + String(repeating: "0", count: 4 - digits.count) + digits

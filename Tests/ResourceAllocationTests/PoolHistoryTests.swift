@@ -43,6 +43,27 @@
             }
         }
 
+        @Test("A unit is given back whatever its trouble has in it; PostgreSQL keeps no zero byte")
+        func troubleWithAZeroByte() async throws {
+            try await withPostgreSQL { server in
+                let database = try await PostgreSQLDatabase(server.url)
+                defer { database.shutdown() }
+                try await withPool(boards: 1, in: database) { site in
+                    try await site.pool.withClaim(UnitRequest("board")) { $0.markUnclean("board-0", because: "a\0b") }
+                    #expect(try await site.pool.history(of: "board-0").map(\.trouble) == ["a\u{FFFD}b"])
+                }
+            }
+        }
+
+        @Test
+        func recordOfANewerVersionIsToldAsThat() async throws {
+            try await withPool { site in
+                try await site.database.run("UPDATE pool_records SET value = '[]' WHERE kind = 'unit'")
+                let error = await #expect(throws: PoolError.self) { try await site.otherPool.units() }
+                #expect(error?.code == .newerSchema)
+            }
+        }
+
         @Test("A limit below 0 and tables of a newer version are errors of the pool")
         func errorsAreThoseOfThePool() async throws {
             let database = try await SQLiteDatabase.inMemory()

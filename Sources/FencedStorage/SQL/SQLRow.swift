@@ -38,12 +38,17 @@ public struct SQLRow: Hashable, Sendable {
 extension SQLRow {
     /// The case of an enumeration that a column names; later versions may add cases.
     package func getCase<Value: RawRepresentable<String>>(_ column: String) throws(StorageError) -> Value {
-        guard let value = Value(rawValue: try get(column)) else {
-            throw StorageError(
-                .newerSchema,
-                "a newer version of this package wrote the column \(column): update this program"
-            )
-        }
+        guard let value = Value(rawValue: try get(column)) else { throw Self.unreadable(column) }
         return value
+    }
+
+    /// The value that a column has as JSON; later versions may write what this one cannot read.
+    package func getJSON<Value: Decodable>(_ column: String) throws(StorageError) -> Value {
+        let text: String = try get(column)
+        do { return try StoredJSON.value(Value.self, of: text) } catch { throw Self.unreadable(column) }
+    }
+
+    private static func unreadable(_ column: String) -> StorageError {
+        StorageError(.newerSchema, "a newer version of this package wrote the column \(column): update this program")
     }
 }

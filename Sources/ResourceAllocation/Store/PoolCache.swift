@@ -69,8 +69,8 @@ struct PoolCache: Sendable {
 
     private mutating func load(_ record: SQLRow) throws {
         let name: String = try record.get("name")
-        let text: String? = try record.get("value")
-        func value<Value: Decodable>() throws -> Value? { try text.map { try StoredJSON.value(Value.self, of: $0) } }
+        let isGone = try record.get("value") as String? == nil
+        func value<Value: Decodable>() throws -> Value? { isGone ? nil : try record.getJSON("value") as Value }
         switch Kind(rawValue: try record.get("kind")) {
         case .unit: book.units.load(try value(), as: name)
         case .claim: book.claims.load(try value(), as: name)
@@ -142,20 +142,25 @@ struct PoolCache: Sendable {
         )
     }
 
-    /// Deletes records of what is gone, and the history of uses that ended long ago.
-    ///
-    /// - Returns: how many uses there were; at most `limit`.
-    static func forgetOld(_ pool: String, historyLife: Duration, limit: Int, in transaction: any SQLTransaction) throws
-        -> Int
-    {
+    /// Deletes the records of what is gone, which no cache still has.
+    static func forgetRemovals(of pool: String, in transaction: any SQLTransaction) throws {
         let now = try transaction.time()
         try transaction.run(
             "DELETE FROM pool_records WHERE pool = \(pool) AND value IS NULL AND changed_ms < \(now - longestLife * 2)"
         )
+    }
+
+    /// Deletes the history of uses that ended long ago.
+    ///
+    /// - Returns: how many uses there were; at most `limit`.
+    static func forgetUses(of pool: String, olderThan age: Duration, limit: Int, in transaction: any SQLTransaction)
+        throws -> Int
+    {
+        let now = try transaction.time()
         return try transaction.run(
             """
             DELETE FROM pool_uses WHERE pool = \(pool) AND (unit, token) IN (
-                SELECT unit, token FROM pool_uses WHERE pool = \(pool) AND ended_ms < \(now - historyLife) LIMIT \(limit)
+                SELECT unit, token FROM pool_uses WHERE pool = \(pool) AND ended_ms < \(now - age) LIMIT \(limit)
                 \(sql: transaction.dialect.forUpdateSkippingLocked)
             )
             """

@@ -101,7 +101,7 @@ final class PoolDesk: Sendable {
                 for answer in outcome.answers { answer() }
                 notify(outcome.cache.book)
             } catch {
-                // What is wrong with one of them is told to all: each caller tries again, or gives up.
+                // The transaction has failed, and all with it; a decision that is refused has an answer of its own.
                 for decision in decisions { decision.fail(error) }
             }
             // Callers that ask again at once are to share the next transaction, and not to follow its first decision.
@@ -135,8 +135,11 @@ final class PoolDesk: Sendable {
 
     /// Deletes records of what is gone, and the history of uses that ended long ago.
     func forgetOldRecords(historyLife: Duration) async throws {
+        try await database.write { [pool] in try PoolCache.forgetRemovals(of: pool, in: $0) }
         try await inPortions { [pool] limit in
-            try await database.write { try PoolCache.forgetOld(pool, historyLife: historyLife, limit: limit, in: $0) }
+            try await database.write {
+                try PoolCache.forgetUses(of: pool, olderThan: historyLife, limit: limit, in: $0)
+            }
         }
     }
 
