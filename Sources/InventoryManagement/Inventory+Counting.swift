@@ -72,6 +72,9 @@ extension Inventory {
             // The body has finished, and the database had compared its token: a lock that is lost after that does no harm.
             if let result { return result }
             if hasBegun { throw error }
+            if error.code == .invalidArgument {
+                throw StockError(.invalidArgument, "a count cannot have that article and location: \(error)")
+            }
             guard error.code == .timedOut else {
                 throw StockError(
                     .locksUnavailable,

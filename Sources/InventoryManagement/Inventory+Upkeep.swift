@@ -74,7 +74,10 @@ extension Inventory: Service {
             }.isEmpty
             guard isTime else { return }
             let oldest = now - life
-            try await database.write { try $0.run("UPDATE stock_memory SET oldest_key_ms = \(oldest)") }
+            // Never back: since the look above, another process may have forgotten later keys.
+            try await database.write {
+                try $0.run("UPDATE stock_memory SET oldest_key_ms = \(oldest) WHERE oldest_key_ms < \(oldest)")
+            }
             try await Self.delete(from: "stock_requests", "key_ms < \(oldest)", in: database)
             try await Self.delete(
                 from: "stock_holds",

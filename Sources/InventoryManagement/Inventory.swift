@@ -62,6 +62,7 @@ public final class Inventory: Sendable {
         guard configuration.longestHold > .zero, configuration.keyLife > configuration.longestHold else {
             throw StockError(.invalidArgument, "keys must be remembered for longer than the longest hold is kept")
         }
+        try Name(name).validate("an inventory")
         try redlock?.validate(lockTTL: configuration.lockTTL) { StockError(.invalidArgument, $0) }
         self.name = name
         self.database = database

@@ -170,6 +170,19 @@
             }
         }
 
+        @Test("A name that no lock can have is a wrong argument, and no outage")
+        func namesOfCounts() async throws {
+            let database = try await SQLiteDatabase.inMemory()
+            let opening = await #expect(throws: StockError.self) { try await Inventory(database, name: "a\nb") }
+            #expect(opening?.code == .invalidArgument)
+            let redlock = try RedlockClient(nodes: ["redis://127.0.0.1:1"])
+            let counting = await #expect(throws: StockError.self) {
+                try await Inventory(database, redlock: redlock).withCount(of: "a\nb", at: "berlin") { _ in }
+            }
+            #expect(counting?.code == .invalidArgument)
+            await redlock.shutdown()
+        }
+
         @Test("A count is refused if units came or went since it began, or another one did")
         func countsAreOfOneMoment() async throws {
             try await withLocalRedis(nodes: 1) { nodes in
@@ -262,6 +275,67 @@
                 return false
             }
         }
+
+        @Test("A process that stood still during its upkeep does not let keys in again that another has forgotten")
+        func forgottenKeysStayRefused() async throws {
+            let database = InterruptedDatabase(base: try await SQLiteDatabase.inMemory())
+            let stock = try await Inventory(database)
+            try await stock.add(1, of: "mug")
+            database.statement.change { $0 = "UPDATE stock_memory SET oldest_key_ms = \(UnixTime(.now - 60))" }
+            let running = Task { try await stock.run() }
+            defer { running.cancel() }
+            try await eventually("the upkeep writes") { database.statement.value == nil }
+            let error = await #expect(throws: StockError.self) {
+                let forgotten = IdempotencyKey("delivery", created: .now - 3_600)
+                try await stock.receive([StockLine("mug", 1)], at: "berlin", key: forgotten)
+            }
+            #expect(error?.code == .keyTooOld)
+        }
+
+        @Test("A note is kept whatever it has in it", arguments: [DatabaseKind.memory, .postgreSQL])
+        func noteWithAZeroByte(in kind: DatabaseKind) async throws {
+            try await kind.withShop { stocks, _ in
+                try await stocks[0].receive([StockLine("mug", 1)], at: "berlin", key: .new(), note: "a\0b")
+                #expect(try await stocks[0].history(of: "mug").first?.note == "a\u{FFFD}b")
+            }
+        }
+
+        @Test
+        func holdOfANewerVersionIsToldAsThat() async throws {
+            try await DatabaseKind.memory.withShop { stocks, database in
+                try await stocks[0].add(1, of: "mug")
+                let hold = try await stocks[0].hold(1, of: "mug")
+                try await database.run("UPDATE stock_holds SET shortfalls = '{}'")
+                let error = await #expect(throws: StockError.self) { try await stocks[0].commit(hold.key) }
+                #expect(error?.code == .newerSchema)
+            }
+        }
+    }
+
+    /// A database in which another process runs a statement just before the next transaction that writes.
+    private struct InterruptedDatabase: SQLDatabase {
+        let base: any SQLDatabase
+        /// Nil again when that transaction has ended.
+        let statement = Shared<SQL?>(nil)
+
+        var dialect: SQLDialect { base.dialect }
+        var tokenTable: FencedTokenTable { base.tokenTable }
+
+        func transaction<Value: Sendable>(
+            _ access: SQLAccess,
+            by deadline: TransactionDeadline?,
+            _ body: @escaping @Sendable (any SQLTransaction) throws -> Value
+        ) async throws -> Value {
+            guard access == .writing, let interruption = statement.value else {
+                return try await base.transaction(access, by: deadline, body)
+            }
+            try await base.run(interruption)
+            defer { statement.change { $0 = nil } }
+            return try await base.transaction(access, by: deadline, body)
+        }
+
+        func run(_ statement: SQL) async throws -> [SQLRow] { try await base.run(statement) }
+        func changes(of topic: String) -> AsyncStream<Void> { base.changes(of: topic) }
     }
 
 #endif

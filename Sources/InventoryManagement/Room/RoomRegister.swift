@@ -64,7 +64,7 @@ struct RoomRegister: Sendable {
         let row = try transaction.row(
             "SELECT reports FROM stock_rooms WHERE name = \(room) \(sql: transaction.dialect.forUpdate)"
         )
-        var reports = try row.map { try StoredJSON.value([String: Int].self, of: $0.get("reports")) } ?? [:]
+        var reports: [String: Int] = try row?.getJSON("reports") ?? [:]
         for process in dead { reports[process] = nil }
         reports[process] = number
         try transaction.run("UPDATE stock_rooms SET reports = \(StoredJSON.text(of: reports)) WHERE name = \(room)")

@@ -131,8 +131,8 @@ extension Hold {
         self.init(
             key: try row.get("name"),
             state: try row.getCase("state"),
-            lines: try StoredJSON.value([Line].self, of: row.get("lines")),
-            shortfalls: try StoredJSON.value([Shortfall].self, of: row.get("shortfalls")),
+            lines: try row.getJSON("lines"),
+            shortfalls: try row.getJSON("shortfalls"),
             keyTime: try row.get("key_ms"),
             createdTime: try row.get("created_ms"),
             expiryTime: try row.get("expires_ms"),
