@@ -56,17 +56,25 @@ struct DiagnosisText {
         Reporter.inOneLine(String((node.reason ?? "the reason is unknown").trimmingPrefix("has no vote: ")))
     }
 
-    var summary: String {
-        func nodes(_ count: Int) -> String { count == 1 ? "1 node" : "\(count) nodes" }
+    var summary: String { diagnosis.hasQuorum ? "\(tally); \(limitOfSafety)" : tally }
+
+    /// How many votes count, and how far that is from the quorum.
+    var tally: String {
         let votes = diagnosis.nodes.count(where: \.hasVote)
         let count = "\(votes) of \(diagnosis.nodes.count) votes count, \(diagnosis.quorum) are needed"
         guard votes >= diagnosis.quorum else {
             return "\(count): no lock is granted without \(nodes(diagnosis.quorum - votes)) more"
         }
         let more = diagnosis.nodesThatMayFail == 1 ? "1 more node" : "\(diagnosis.nodesThatMayFail) more nodes"
-        return "\(count): \(more) may fail; "
-            + "if \(nodes(diagnosis.nodesThatMayForget + 1)) lost data unnoticed, two clients could hold one lock"
+        return "\(count): \(more) may fail"
     }
+
+    /// What the quorum does not survive, if the assumptions do not hold.
+    var limitOfSafety: String {
+        "if \(nodes(diagnosis.nodesThatMayForget + 1)) lost data unnoticed, two clients could hold one lock"
+    }
+
+    private func nodes(_ count: Int) -> String { count == 1 ? "1 node" : "\(count) nodes" }
 
     // MARK: Assumptions
 

@@ -61,7 +61,10 @@ struct LocksPanel: Panel {
                 viewer.link(to: Action(.release, lock.resource, slot: lock.slot)),
             ]
         }
-        return .html("\(table)\(selection.remark)")
+        let standbys: Markup? =
+            waiterCount > 0
+            ? .note("A process that stands by to take over, as the next leader does, counts as waiting.") : nil
+        return .html("\(table)\(selection.remark)\(standbys)")
     }
 
     private func holders(of lock: LockStatus) -> Markup {

@@ -56,7 +56,7 @@ struct ServersPanel: Panel {
                 lines: [node.server, node.hasVote ? nil : Self.explanation(of: node)]
             )
         }
-        return .html("<p>\(text.summary).</p><ul class=\"board wide\">\(cards)</ul>\(assumptions)")
+        return .html("<p>\(text.tally).</p><ul class=\"board wide\">\(cards)</ul>\(assumptions)")
     }
 
     /// What does not pass, once for all nodes of which it is said.
@@ -81,6 +81,9 @@ struct ServersPanel: Panel {
             ]
         }
         let failed = groups.count { $0.finding.verdict == .fail }
-        return .folded("Assumptions behind the votes: \(failed) broken, \(groups.count - failed) not checked", table)
+        return .folded(
+            "Assumptions behind the votes: \(failed) broken, \(groups.count - failed) not checked",
+            .html("\(Markup.note("Why they matter: \(text.limitOfSafety)."))\(table)")
+        )
     }
 }
