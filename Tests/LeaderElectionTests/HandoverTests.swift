@@ -28,7 +28,8 @@ struct HandoverTests {
                     let own = try #require(electors.first { $0.candidate.identity == leader })
                     let elector = asked.map { electors[$0] } ?? own
                     try await elector.handOver(to: successor.candidate.identity)
-                    try await eventually { book.terms.count == round + 2 }
+                    try await eventually("the next term begins") { book.terms.count >= round + 2 }
+                    try #require(book.terms.count == round + 2, "another led in between: \(book.terms.map(\.identity))")
                     #expect(book.terms.last?.identity == successor.candidate.identity)
                 }
                 let history = try await electors[5].history()
