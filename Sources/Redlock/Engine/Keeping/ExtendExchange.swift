@@ -14,13 +14,13 @@ final class ExtendExchange: ScriptReplyReceiver {
     private let command: Extend
     private let timing: LeaseTiming
     /// The lease that is extended; nil if the caller has the owner token and no more.
-    private var lease: HeldLease?
+    @exclusivity(unchecked) private var lease: HeldLease?
     private let nodes: NodeAccess
-    private var round: ExtendRound
+    @exclusivity(unchecked) private var round: ExtendRound
     /// What is known of the tokens without a lease.
-    private var guessedTokens: NodeTokens
+    @exclusivity(unchecked) private var guessedTokens: NodeTokens
     private var problems: [Int: String] = [:]
-    private var completion: Completion?
+    @exclusivity(unchecked) private var completion: Completion?
     private var context: EngineContext { nodes.context }
     private var tokens: NodeTokens { lease?.footprint.tokens ?? guessedTokens }
 

@@ -105,7 +105,7 @@ final class HeldLease: @unchecked Sendable {
     /// Called once, when the lease is lost or released.
     @exclusivity(unchecked) var endHandlers: [() -> Void] = []
     /// Since when each node keeps the key for which TTL, at the latest that is certain; empty until the first extension.
-    private var lastExtensions: [Int: (start: Instant, timing: LeaseTiming)] = [:]
+    @exclusivity(unchecked) private var lastExtensions: [(start: Instant, timing: LeaseTiming)?] = []
 
     /// What a successor takes over from the lease before it.
     struct Inheritance {
@@ -156,12 +156,13 @@ final class HeldLease: @unchecked Sendable {
 
     /// Notes that a node keeps the key for the TTL since the start of a round at least.
     func noteExtension(at node: Int, start: Instant, timing: LeaseTiming) {
+        if lastExtensions.isEmpty { lastExtensions = Array(repeating: nil, count: context.nodeNames.count) }
         lastExtensions[node] = (start, timing)
     }
 
     /// How long the key may still live on a node, in nanoseconds, if its clock and ours agree.
     func expectedLife(at node: Int, now: Instant) -> ClosedRange<Int64> {
-        let last = lastExtensions[node] ?? (footprint.start, terms.timing)
+        let last = (lastExtensions.isEmpty ? nil : lastExtensions[node]) ?? (footprint.start, terms.timing)
         let least = now.nanoseconds(until: last.start.advanced(byNanoseconds: last.timing.ttlNanoseconds))
         // An extension never shortens a life, so an earlier and longer one may still count.
         return least...max(least, footprint.timing.ttlNanoseconds)
