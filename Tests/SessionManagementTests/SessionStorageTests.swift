@@ -172,6 +172,25 @@ struct SessionStorageTests {
                 }
             }
         }
+
+        /// A clock that is far ahead takes all for old; when it is set right, the sessions that are left must not be live.
+        @Test("A purge keeps a sign-out until its sessions are gone", arguments: [StoreKind.sqlite, .postgreSQL])
+        func signOutOutlastsItsSessions(in kind: StoreKind) async throws {
+            try await kind.withStorage { open in
+                let storage = try #require(try await open() as? SQLSessionStorage)
+                try await storage.database.write { transaction in
+                    try transaction.run("INSERT INTO session_revocations VALUES ('Ann', 'old', 0, NULL)")
+                    for name in (1...1_001).map({ "old \($0)" }) {
+                        try transaction.run("INSERT INTO sessions VALUES (\(name), '1', 'Ann', '{}', 0)")
+                    }
+                }
+                for left in [1, 0] {
+                    try await storage.purge()
+                    #expect(try await storage.database.run("SELECT digest FROM sessions").count == left)
+                    #expect(try await storage.database.run("SELECT user_name FROM session_revocations").count == left)
+                }
+            }
+        }
     #endif
 
     /// The list of a user ends with the session that may live longest, and forgets those that are over.

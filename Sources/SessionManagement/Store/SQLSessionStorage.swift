@@ -170,8 +170,13 @@ struct SQLSessionStorage: SessionStorage {
                 )
                 """
             )
+            // A revocation outlasts its sessions: if the clock is ahead now and is set right later, they would be live again.
+            let isOld: SQL = """
+                revoked_ms < \(sql: clock) - \(SessionRevocation.life.milliseconds) AND NOT EXISTS (
+                    SELECT 1 FROM sessions WHERE user_name = session_revocations.user_name AND delete_after_ms < \(sql: clock)
+                )
+                """
             // The condition stands twice: a revocation that is renewed meanwhile must stay.
-            let isOld: SQL = "revoked_ms < \(sql: clock) - \(SessionRevocation.life.milliseconds)"
             try transaction.run(
                 """
                 DELETE FROM session_revocations WHERE \(sql: isOld) AND user_name IN (
