@@ -201,10 +201,12 @@ struct SessionStorageTests {
             let old = try await Self.add(of: "Ann", to: storage)
             let absent = SessionSnapshot(digest: Self.newDigest(), now: old.now, record: nil, revocation: nil)
             var brief = Self.record(of: "Ann", at: old.now)
-            (brief.expiry, brief.absoluteExpiry) = (old.now + .milliseconds(300), old.now + .milliseconds(300))
+            // Two writes must reach the disk within this time, while other tests keep it busy.
+            let life = Duration.seconds(5)
+            (brief.expiry, brief.absoluteExpiry) = (old.now + life, old.now + life)
             try #require(try await storage.writeIfUnchanged([SessionWrite(former: absent, record: brief)]))
             #expect(try await storage.sessions(of: "Ann").count == 2)
-            try await Task.sleep(for: .milliseconds(400))
+            try await Task.sleep(for: life + .milliseconds(100))
             #expect(try await storage.sessions(of: "Ann").map(\.digest) == [old.digest])
         }
     }
