@@ -61,7 +61,7 @@ extension Inventory {
             let place = location.replacing("%", with: "%25").replacing("/", with: "%2F")
             return try await redlock.withLock("\(name)/count/\(place)/\(sku)", options: options) { lease in
                 hasBegun = true
-                guard let level = try await levels(of: sku).first(where: { $0.location == location }) else {
+                guard let level = try await levels(of: sku).first(where: { Name($0.location) == Name(location) }) else {
                     throw StockError.unknownArticle(at: StockPlace(sku: sku, location: location))
                 }
                 let value = try await body(StockCount(level: level, stock: self, lease: lease))

@@ -46,7 +46,9 @@ extension Inventory {
     ) async throws {
         let (lines, key) = (try lines.validatedTotals(), try key.validated())
         try Name(target).validate("a location")
-        guard source != target else { throw StockError(.invalidArgument, "the units are at \(source) already") }
+        guard Name(source) != Name(target) else {
+            throw StockError(.invalidArgument, "the units are at \(source) already")
+        }
         let needs = StockNeeds(requests: [Name(key.name)], skus: Set(lines.map(\.article)))
         try await desk.decide(needs) { book throws(StockError) in
             try book.transfer(lines, from: source, to: target, key)

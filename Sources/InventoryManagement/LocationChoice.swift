@@ -9,15 +9,15 @@ public struct LocationChoice: Sendable {
 
     /// One location if it has everything; or else those with most units first.
     public static let fewestParcels = LocationChoice { lines, levels in
-        let locations = Set(levels.map(\.location)).sorted()
-        func units(at location: String) -> Int {
-            let there = levels.filter { $0.location == location }
+        let locations = Set(levels.map { Name($0.location) }).sorted()
+        func units(at location: Name) -> Int {
+            let there = levels.filter { Name($0.location) == location }
             return lines.reduce(0) { sum, line in
-                sum + min(line.quantity, there.first { $0.sku == line.sku }?.available ?? 0)
+                sum + min(line.quantity, there.first { $0.article == line.article }?.available ?? 0)
             }
         }
         // Sorting keeps the order of those that have as much.
-        return locations.map { ($0, units(at: $0)) }.sorted { $0.1 > $1.1 }.map(\.0)
+        return locations.map { ($0.text, units(at: $0)) }.sorted { $0.1 > $1.1 }.map(\.0)
     }
 
     /// These locations alone, the first one first.

@@ -170,6 +170,25 @@
             }
         }
 
+        @Test("Locations that look alike, and have other bytes, are two: for counts, transfers and buyers")
+        func locationsThatLookAlike() async throws {
+            try await withLocalRedis(nodes: 1) { nodes in
+                try await RedlockClient.enrolNewSet(nodes: nodes.urls)
+                let redlock = try RedlockClient(nodes: nodes.urls)
+                let stock = try await Inventory(try await SQLiteDatabase.inMemory(), redlock: redlock)
+                let (composed, decomposed) = ("m\u{FC}nchen", "mu\u{308}nchen")
+                for location in [composed, decomposed] { try await stock.add(2, of: "mug", at: location) }
+                try await stock.withCount(of: "mug", at: composed) { try await $0.set(onHand: 5) }
+                // The decomposed name sorts first.
+                #expect(try await stock.levels(of: "mug").map(\.onHand) == [2, 5])
+                await #expect(throws: Never.self) {
+                    try await stock.transfer([StockLine("mug", 1)], from: composed, to: decomposed, key: .new())
+                }
+                await #expect(throws: Never.self) { _ = try await stock.hold(7, of: "mug") }
+                await redlock.shutdown()
+            }
+        }
+
         @Test("A name that no lock can have is a wrong argument, and no outage")
         func namesOfCounts() async throws {
             let database = try await SQLiteDatabase.inMemory()
