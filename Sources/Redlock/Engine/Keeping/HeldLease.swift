@@ -104,7 +104,9 @@ final class HeldLease: @unchecked Sendable {
     @exclusivity(unchecked) var keptUntil: Instant?
     /// Called once, when the lease is lost or released.
     @exclusivity(unchecked) var endHandlers: [() -> Void] = []
-    /// Since when each node keeps the key for which TTL, at the latest that is certain; empty until the first extension.
+    /// By node: since when it keeps the key for which TTL, at the latest that is certain; nil if it has extended nothing.
+    ///
+    /// Empty until the first extension, which most leases never have.
     @exclusivity(unchecked) private var lastExtensions: [(start: Instant, timing: LeaseTiming)?] = []
 
     /// What a successor takes over from the lease before it.
