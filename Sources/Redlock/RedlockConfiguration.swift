@@ -168,11 +168,24 @@ extension RedlockConfiguration {
     }
 
     static func validate(label: String, _ code: RedlockError.Code) throws(RedlockError) {
-        guard label.utf8.count <= 128 else {
-            throw RedlockError(code, "the label is \(label.utf8.count) bytes long, and at most 128 are allowed")
+        guard label.utf8.count <= longestLabel else {
+            throw RedlockError(
+                code,
+                "the label is \(label.utf8.count) bytes long, and at most \(longestLabel) are allowed"
+            )
         }
         guard !label.containsControlCharacters else { throw RedlockError(code, "the label has control characters") }
     }
+
+    /// The text as a label that a lock can have: control characters are replaced, and what is too long is cut off.
+    package static func label(fitting text: String) -> String {
+        var label = text.printable(limit: longestLabel)
+        while label.utf8.count > longestLabel { label.unicodeScalars.removeLast() }
+        return label
+    }
+
+    /// In bytes.
+    private static let longestLabel = 128
 }
 
 extension RedisEndpoint {

@@ -26,7 +26,7 @@ extension ResourcePool {
     ///   - request: what is needed; the claim gets all of it, or waits.
     ///   - name: a name for the claim, such as the number of a job: asked for again after a crash, it has the same place in the line. 1 to
     ///     200 signs of ASCII.
-    ///   - label: who asks, as others who wait see it; by default the label of the client.
+    ///   - label: who asks, as others who wait see it; by default the label of the client. Its first 128 bytes are kept.
     ///   - priority: each step counts as much as a minute of waiting; -100 to 100.
     ///   - wait: how long to wait for the units.
     ///   - isolation: the actor that the caller runs on; the body runs where it was written.
@@ -120,7 +120,12 @@ extension ResourcePool {
                     renewal: .automatic
                 )
             {
-                if let claim = try await begin(record, units, under: lease) { return claim }
+                do {
+                    if let claim = try await begin(record, units, under: lease) { return claim }
+                } catch {
+                    await lease.release()
+                    throw error
+                }
                 await lease.release()
             }
             try await withdraw(record)

@@ -3,6 +3,7 @@
 import FencedStorage
 import LockCore
 import Logging
+import RedisTransport
 import Redlock
 public import ServiceLifecycle
 
@@ -92,7 +93,7 @@ public struct UnitCleaner: Service {
             return .clean
         } catch {
             // A cleaner that is stopped, or has lost its lease, says nothing about the unit.
-            return Task.isCancelled ? .stopped : .failed("\(error)")
+            return Task.isCancelled ? .stopped : .failed("\(error)".printable(limit: 500))
         }
     }
 
@@ -127,7 +128,8 @@ extension ResourcePool {
     ///   - time: whether a unit is cleaned at once, or when a claim waits for such a unit.
     ///   - count: how many units it cleans at the same time.
     ///   - mostFailures: after so many failures in a row a unit is put on the bench, until an operator restores it.
-    ///   - clean: makes the unit as good as new. For a unit protected by `isolation` it begins with what cuts off all users.
+    ///   - clean: makes the unit as good as new. For a unit protected by `isolation` it begins with what cuts off all users. The text
+    ///     of an error that it throws goes into the history of the unit and to the logger: keep secrets out of it.
     public func cleaner(
         for kind: String,
         _ time: CleaningTime = .immediately,

@@ -26,12 +26,14 @@ extension ResourcePool {
     ) async throws -> Value? {
         var claim: UnitClaim?
         do {
-            return try await redlock.withLock(units.map(desk.lockName), options: options) { lease in
+            let value: Value? = try await redlock.withLock(units.map(desk.lockName), options: options) { lease in
                 claim = try await begin(record, units, under: lease)
                 guard let claim else { return nil }
                 PoolMetrics.waited(runtime.now() - asked, for: self.name)
                 return try await run(body, with: claim)
             }
+            await monitor.forgetOldRecordsIfMany()
+            return value
         } catch let error as RedlockError where claim == nil && options.wait == .never && error.mayPass {
             // Units that were not kept for the claim only seemed to be free; or the nodes did not answer, which it can wait for.
             return nil

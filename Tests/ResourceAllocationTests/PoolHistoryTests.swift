@@ -43,6 +43,48 @@
             }
         }
 
+        @Test("A process that ends before its first round deletes what has piled up", arguments: [true, false])
+        func shortProcessForgetsOldRecords(waits: Bool) async throws {
+            try await withPool { site in
+                try await site.database.write { transaction in
+                    for name in (1...100).map({ "gone \($0)" }) {
+                        try transaction.run("INSERT INTO pool_records VALUES ('lab', 'claim', \(name), 1, NULL, 0)")
+                    }
+                }
+                let pool = try await ResourcePool.quick("lab", in: site.database, site.pool.redlock)
+                if waits {
+                    try await pool.withClaim(UnitRequest("board")) { _ in }
+                } else {
+                    try await #require(try await pool.tryClaim(UnitRequest("board"))).giveBack()
+                }
+                #expect(try await site.database.run("SELECT name FROM pool_records WHERE changed_ms = 0").isEmpty)
+            }
+        }
+
+        @Test("A label that no lock can have is made to fit")
+        func labelIsMadeToFit() async throws {
+            try await withPool(boards: 1) { site in
+                let label = "a\nb" + String(repeating: "\u{FC}", count: 100)
+                try await site.pool.withClaim(UnitRequest("board"), label: label) { _ in }
+                let kept = "a?b" + String(repeating: "\u{FC}", count: 62)
+                #expect(try await site.pool.history(of: "board-0").map(\.label) == [kept])
+            }
+        }
+
+        @Test("The lock of a unit is released at once if its use cannot be written down")
+        func useThatIsNotWrittenDown() async throws {
+            try await withPool(boards: 1) { site in
+                try await site.database.run(
+                    """
+                    CREATE TRIGGER refusal BEFORE INSERT ON pool_records WHEN NEW.value LIKE '%"held"%'
+                    BEGIN SELECT RAISE(ABORT, 'refused'); END
+                    """
+                )
+                await #expect(throws: PoolError.self) { try await site.pool.tryClaim(UnitRequest("board")) }
+                #expect(try await !site.pool.redlock.inspect(site.pool.desk.lockName(of: "board-0")).isHeld)
+            }
+        }
+
         @Test("A unit is given back whatever its trouble has in it; PostgreSQL keeps no zero byte")
         func troubleWithAZeroByte() async throws {
             try await withPostgreSQL { server in

@@ -56,7 +56,9 @@ struct ClaimRecord: Hashable, Sendable, Codable {
         isCleaning: Bool = false,
         lockTTL: Duration = .seconds(10)
     ) {
-        (self.name, self.request, self.client, self.label) = (name, request, client, label)
+        (self.name, self.request, self.client) = (name, request, client)
+        // It becomes the label of the locks, which would refuse another one only after the wait for the units.
+        self.label = RedlockConfiguration.label(fitting: label)
         (self.priority, self.outerClaims) = (priority, outerClaims)
         (self.isCleaning, self.lockTTL) = (isCleaning, lockTTL)
     }

@@ -10,9 +10,12 @@ struct PoolCache: Sendable {
     private(set) var identity = ""
     private var version: Int64 = 0
     private var readTime = UnixTime(milliseconds: 0)
+    /// How many records of what is gone it has read that are old enough to be deleted.
+    var oldRemovalCount = 0
 
     /// An older cache is read anew: records of what is gone are kept for twice this time.
     private static let longestLife = Duration.seconds(300)
+    private static let removalLife = longestLife * 2
 
     private enum Kind: String { case unit, claim, client }
 
@@ -60,16 +63,17 @@ struct PoolCache: Sendable {
         if now - readTime > Self.longestLife { self = PoolCache() }
         if newest > version {
             let records = try transaction.rows(
-                "SELECT kind, name, value FROM pool_records WHERE pool = \(pool) AND version > \(version)"
+                "SELECT kind, name, value, changed_ms FROM pool_records WHERE pool = \(pool) AND version > \(version)"
             )
-            for record in records { try load(record) }
+            for record in records { try load(record, at: now) }
         }
         (identity, version, readTime, book.now) = (try row.get("identity"), newest, now, now)
     }
 
-    private mutating func load(_ record: SQLRow) throws {
+    private mutating func load(_ record: SQLRow, at now: UnixTime) throws {
         let name: String = try record.get("name")
         let isGone = try record.get("value") as String? == nil
+        if isGone, try record.get("changed_ms") < now - Self.removalLife { oldRemovalCount += 1 }
         func value<Value: Decodable>() throws -> Value? { isGone ? nil : try record.getJSON("value") as Value }
         switch Kind(rawValue: try record.get("kind")) {
         case .unit: book.units.load(try value(), as: name)
@@ -146,7 +150,7 @@ struct PoolCache: Sendable {
     static func forgetRemovals(of pool: String, in transaction: any SQLTransaction) throws {
         let now = try transaction.time()
         try transaction.run(
-            "DELETE FROM pool_records WHERE pool = \(pool) AND value IS NULL AND changed_ms < \(now - longestLife * 2)"
+            "DELETE FROM pool_records WHERE pool = \(pool) AND value IS NULL AND changed_ms < \(now - removalLife)"
         )
     }
 

@@ -133,8 +133,12 @@ final class PoolDesk: Sendable {
         }
     }
 
+    /// Whether this process had to read so many old records that it pays to delete them.
+    var hasReadManyOldRecords: Bool { state.withLock { $0.cache.oldRemovalCount >= 100 } }
+
     /// Deletes records of what is gone, and the history of uses that ended long ago.
     func forgetOldRecords(historyLife: Duration) async throws {
+        state.withLock { $0.cache.oldRemovalCount = 0 }
         try await database.write { [pool] in try PoolCache.forgetRemovals(of: pool, in: $0) }
         try await inPortions { [pool] limit in
             try await database.write {

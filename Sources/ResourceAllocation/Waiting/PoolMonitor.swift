@@ -39,6 +39,18 @@ struct PoolMonitor: Sendable {
     /// Reads what others have decided.
     func look() async { await trying { try await desk.refresh() } }
 
+    /// Deletes old records if many have piled up: processes that end within a second, as commands do, never make a round.
+    ///
+    /// To be called when the locks of a claim are released, so that no waiter waits for it.
+    func forgetOldRecordsIfMany() async {
+        guard desk.hasReadManyOldRecords else { return }
+        do {
+            try await desk.forgetOldRecords(historyLife: configuration.historyLife)
+        } catch {
+            logger.warning("old records of the pool could not be deleted", metadata: ["reason": "\(error)"])
+        }
+    }
+
     private func trying(_ body: () async throws -> Void) async {
         do {
             try await body()
