@@ -103,6 +103,19 @@
             }
         }
 
+        @Test("A late buyer gets units from a location that looks like the first one")
+        func lateBuyerAndLocationsThatLookAlike() async throws {
+            try await DatabaseKind.sqlite.withShop { stocks, _ in
+                let (composed, decomposed) = ("m\u{FC}nchen", "mu\u{308}nchen")
+                try await stocks[0].add(1, of: "mug", at: composed)
+                let late = try await stocks[0].hold(1, of: "mug", for: .milliseconds(20))
+                try await Task.sleep(for: .milliseconds(50))
+                _ = try await stocks[0].hold(1, of: "mug")
+                try await stocks[0].add(1, of: "mug", at: decomposed)
+                #expect(try await stocks[0].commit(late.key).state == .committed)
+            }
+        }
+
         @Test(
             "A name that a database cannot keep is refused, and holds up no other buyer",
             arguments: ["a\0b", "", "a\n"]

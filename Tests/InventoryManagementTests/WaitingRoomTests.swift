@@ -27,6 +27,21 @@
             return buyer
         }
 
+        @Test("Rooms whose names look alike, and have other bytes, are two")
+        func roomsThatLookAlike() async throws {
+            try await DatabaseKind.sqlite.withShop { stocks, _ in
+                let isInBoth = Shared(false)
+                let buyer = Task {
+                    try await stocks[0].withTurn(in: "M\u{FC}sli", size: 1) {
+                        try await stocks[0].withTurn(in: "Mu\u{308}sli", size: 1) { isInBoth.change { $0 = true } }
+                    }
+                }
+                defer { buyer.cancel() }
+                try await eventually("the buyer is in both rooms") { isInBoth.value }
+                try await buyer.value
+            }
+        }
+
         @Test(
             "Buyers of two processes have their turn in the order in which they came, and are told how many are before them",
             arguments: DatabaseKind.allCases

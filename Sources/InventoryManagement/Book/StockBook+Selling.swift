@@ -63,7 +63,7 @@ extension StockBook {
     private mutating func findAgain(_ former: [Hold.Line]) throws(StockError) -> [Hold.Line] {
         let preferred = former.map(\.location)
         let anywhere = LocationChoice.custom { _, levels in
-            preferred + Set(levels.map(\.location)).subtracting(preferred).sorted()
+            preferred + Set(levels.map { Name($0.location) }).sorted().map(\.text)
         }
         let isBackordered = former.contains { $0.backordered > 0 }
         let found = try holdUnits(former.totals, by: anywhere, isBackordered ? .backorder : .refuse).lines

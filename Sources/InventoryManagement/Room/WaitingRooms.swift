@@ -19,7 +19,7 @@ final class WaitingRooms: Sendable {
         var lastBuyer: Int64 = 0
         var lastReport = 0
         /// Those that a task of this process looks at.
-        var rooms: [String: Room] = [:]
+        var rooms: [Name: Room] = [:]
     }
 
     private let database: any SQLDatabase
@@ -61,13 +61,13 @@ final class WaitingRooms: Sendable {
     private func add(_ waiter: RoomBuyers.Waiter, as buyer: Int64, to room: String) {
         let wakeUps = state.withLock { state -> AsyncStream<Void>? in
             var wakeUps: AsyncStream<Void>?
-            if state.rooms[room] == nil {
+            if state.rooms[Name(room)] == nil {
                 let (stream, wakeUp) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
-                state.rooms[room] = Room(wakeUp: wakeUp)
+                state.rooms[Name(room)] = Room(wakeUp: wakeUp)
                 wakeUps = stream
             }
-            state.rooms[room]?.buyers.add(waiter, as: buyer)
-            state.rooms[room]?.wakeUp.yield()
+            state.rooms[Name(room)]?.buyers.add(waiter, as: buyer)
+            state.rooms[Name(room)]?.wakeUp.yield()
             return wakeUps
         }
         guard let wakeUps else { return }
@@ -88,8 +88,8 @@ final class WaitingRooms: Sendable {
     @discardableResult
     private func removeBuyer<Answer: Sendable>(from room: String, _ body: (inout RoomBuyers) -> Answer?) -> Answer? {
         state.withLock { state in
-            guard var attended = state.rooms[room] else { return nil }
-            defer { state.rooms[room] = attended }
+            guard var attended = state.rooms[Name(room)] else { return nil }
+            defer { state.rooms[Name(room)] = attended }
             attended.wakeUp.yield()
             return body(&attended.buyers)
         }
@@ -113,7 +113,7 @@ final class WaitingRooms: Sendable {
     }
 
     private func wake(_ room: String) {
-        state.withLock { _ = $0.rooms[room]?.wakeUp.yield() }
+        state.withLock { _ = $0.rooms[Name(room)]?.wakeUp.yield() }
     }
 
     private func look(by register: RoomRegister, at wakeUps: AsyncStream<Void>) async {
@@ -126,7 +126,7 @@ final class WaitingRooms: Sendable {
             let began = runtime.now()
             let (buyers, number) = state.withLock { state in
                 state.lastReport += 1
-                return (state.rooms[room]?.buyers.numbers ?? [], state.lastReport)
+                return (state.rooms[Name(room)]?.buyers.numbers ?? [], state.lastReport)
             }
             do {
                 if let reported, reported.buyers == buyers, began - reported.time < patience / 4 {
@@ -156,13 +156,13 @@ final class WaitingRooms: Sendable {
 
     /// Lets in those whose turn it is, and tells the others how many are before them.
     private func tell(_ buyersBefore: [Int64: Int], in room: String) {
-        let news = state.withLock { $0.rooms[room]?.buyers.admit(buyersBefore) }
+        let news = state.withLock { $0.rooms[Name(room)]?.buyers.admit(buyersBefore) }
         for notice in news?.notices ?? [] { notice.tellAhead(notice.ahead) }
         for turn in news?.turns ?? [] { turn.resume() }
     }
 
     private func fail(_ error: any Error, in room: String) {
-        let turns = state.withLock { $0.rooms[room]?.buyers.giveUpAll() } ?? []
+        let turns = state.withLock { $0.rooms[Name(room)]?.buyers.giveUpAll() } ?? []
         let error = (error as? StorageError).map(StockError.init) ?? error
         for turn in turns { turn.resume(throwing: error) }
     }
@@ -172,8 +172,8 @@ final class WaitingRooms: Sendable {
     /// - Returns: whether it is over.
     private func closeIfEmpty(_ room: String, after reported: [Int64]) -> Bool {
         state.withLock { state in
-            guard reported.isEmpty, state.rooms[room]?.buyers.numbers.isEmpty != false else { return false }
-            state.rooms[room] = nil
+            guard reported.isEmpty, state.rooms[Name(room)]?.buyers.numbers.isEmpty != false else { return false }
+            state.rooms[Name(room)] = nil
             return true
         }
     }

@@ -82,9 +82,11 @@ struct OpenStock: Sendable {
         _ body: () async throws -> (complete: [Hold], ended: [Hold])
     ) async throws -> (text: String, json: JSONLine) {
         let isRepeated = try await use { try await $0.wasApplied(key) }
-        let isNew = try await use { try await $0.levels(of: sku) }.allSatisfy { $0.location != location }
+        let isNew = try await use { try await $0.levels(of: sku) }.allSatisfy {
+            !$0.location.hasSameBytes(as: location)
+        }
         let holds = try await body()
-        let level = try await levels(of: sku).first { $0.location == location }
+        let level = try await levels(of: sku).first { $0.location.hasSameBytes(as: location) }
         let text = StockChangeText(
             sku: sku,
             location: location,

@@ -33,11 +33,11 @@ struct StockPanel: Panel {
     private var levels: [StockLevel] { entries.map(\.level) }
 
     private func rung(of level: StockLevel) -> Rung {
-        crowds.contains { $0.room == level.sku } ? .waitingRoom : level.held > 0 ? .contended : .quiet
+        crowds.contains { $0.room.hasSameBytes(as: level.sku) } ? .waitingRoom : level.held > 0 ? .contended : .quiet
     }
 
     var headline: String {
-        "\(Set(levels.map(\.sku)).count.counting("article")), "
+        "\(Set(levels.map { Array($0.sku.utf8) }).count.counting("article")), "
             + (audit.remaining.isEmpty ? "audit agrees" : "audit differs")
     }
 
