@@ -109,6 +109,7 @@ let package = Package(
                 "LockCore",
                 "RedisTransport",
                 .product(name: "DequeModule", package: "swift-collections"),
+                .product(name: "HeapModule", package: "swift-collections"),
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "Metrics", package: "swift-metrics"),
                 .product(name: "NIOCore", package: "swift-nio"),
@@ -510,6 +511,7 @@ let package = Package(
                 "Redlock",
                 "RedlockTesting",
                 "TestSupport",
+                .product(name: "HeapModule", package: "swift-collections"),
                 .product(name: "Logging", package: "swift-log"),
             ],
             swiftSettings: strictSettings

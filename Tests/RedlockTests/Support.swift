@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import HeapModule
 import LockCore
 import Logging
 import RedisTransport
@@ -7,24 +8,50 @@ import Testing
 
 @testable import Redlock
 
-/// Surroundings in which nothing ever happens: no time passes, no node answers.
+/// Surroundings in which nothing happens by itself: no node answers, and time passes only when a test says so.
 final class StandingStill: Surroundings {
-    private final class Timer: LoopTimer {
-        func cancel() {}
+    private final class Timer: LoopTimer, Comparable {
+        let due: Instant
+        var work: (() -> Void)?
+
+        init(due: Instant, work: @escaping () -> Void) { (self.due, self.work) = (due, work) }
+
+        func cancel() { work = nil }
+
+        static func < (left: Timer, right: Timer) -> Bool { left.due < right.due }
+        static func == (left: Timer, right: Timer) -> Bool { left.due == right.due }
     }
+
+    private var timers = Heap<Timer>()
 
     /// Why connections were abandoned.
     private(set) var abandonments: [NodeFailure] = []
     /// What was sent.
     private(set) var commands: [(command: NodeCommand, form: ScriptForm)] = []
 
-    var now: Instant { Instant(nanoseconds: 0) }
+    private(set) var now = Instant(nanoseconds: 0)
+
+    /// Lets time pass, and runs each timer at its instant.
+    func pass(_ duration: Duration) {
+        let end = now.advanced(byNanoseconds: duration.nanoseconds)
+        while let timer = timers.min, timer.due <= end {
+            timers.removeMin()
+            now = max(now, timer.due)
+            timer.work?()
+        }
+        now = end
+    }
+
     func clockInstant(of instant: Instant) -> ContinuousClock.Instant { .now }
     var wallMicroseconds: Int64 { 0 }
     var identity: ClientIdentity? { ClientIdentity(host: "still", process: 7) }
     func randomBits() -> UInt64 { 4 }
     func runOnLoop(_ work: @escaping @Sendable () -> Void) {}
-    func schedule(at instant: Instant, _ work: @escaping () -> Void) -> any LoopTimer { Timer() }
+    func schedule(at instant: Instant, _ work: @escaping () -> Void) -> any LoopTimer {
+        let timer = Timer(due: instant, work: work)
+        timers.insert(timer)
+        return timer
+    }
     func connect() {}
     func disconnect() {}
     func listen(on channel: String) {}
@@ -43,11 +70,12 @@ extension EngineContext {
     static func still(
         _ profile: LockProfile = .compatible,
         nodeNames: [String] = ["a:6379"],
+        configuration: RedlockConfiguration = RedlockConfiguration(),
         in surroundings: StandingStill = StandingStill()
     ) -> EngineContext {
         EngineContext(
             profile: profile,
-            configuration: RedlockConfiguration(),
+            configuration: configuration,
             nodeNames: nodeNames,
             surroundings: surroundings,
             logger: Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() })

@@ -16,6 +16,7 @@ final class LeaseKeeper: LeaseKeeping {
     /// What a shutdown waits for, beside the leases that are kept.
     @exclusivity(unchecked) var unfinished = UnfinishedWork()
     @exclusivity(unchecked) private var leases = LeaseHeap()
+    @exclusivity(unchecked) private var renewals: RenewalQueue
     @exclusivity(unchecked) private var timer: (handle: any LoopTimer, due: Instant)?
     /// Where the grid of the renewals of this client lies.
     private let gridNanoseconds: Int64
@@ -24,6 +25,7 @@ final class LeaseKeeper: LeaseKeeping {
         self.nodes = nodes
         self.releaser = releaser
         context = nodes.context
+        renewals = RenewalQueue(nodeTimeoutNanoseconds: nodes.context.nodeTimeoutNanoseconds)
         gridNanoseconds = Int64(context.surroundings.randomBits() >> 2)
     }
 
@@ -66,7 +68,7 @@ final class LeaseKeeper: LeaseKeeping {
     // MARK: Ticks
 
     private func setTimer(at now: Instant) {
-        guard let due = leases.first?.nextDue else { return }
+        guard let due = renewals.hasRoomForWrite ? now : leases.first?.nextDue else { return }
         let next =
             isPlanted(.sleepOverlooked) ? due : min(due, now.advanced(byNanoseconds: Self.longestTickNanoseconds))
         if let due = timer?.due, due <= next { return }
@@ -93,12 +95,13 @@ final class LeaseKeeper: LeaseKeeping {
             } else if lease.nextRenewal > now {
                 // An extension has moved its deadline.
                 scheduleRenewal(lease, at: lease.nextRenewal)
-            } else if lease.isExtending {
-                scheduleRenewal(lease, at: retryInstant(lease))
             } else {
-                renewNow(lease)
+                // While it waits for its turn, only its loss deadline is watched.
+                scheduleRenewal(lease, at: .never)
+                renewals.add(lease)
             }
         }
+        while let lease = renewals.takeNext() { renew(lease) }
         setTimer(at: context.now)
         notifyShutdownIfIdle()
     }
@@ -130,15 +133,19 @@ final class LeaseKeeper: LeaseKeeping {
         context.now.advanced(byNanoseconds: lease.terms.timing.ttlNanoseconds / 20)
     }
 
-    private func renewNow(_ lease: HeldLease) {
+    private func renew(_ lease: HeldLease) {
+        guard lease.isRenewed else { return }
+        guard !lease.isExtending else { return scheduleRenewal(lease, at: retryInstant(lease)) }
         let start = context.now
-        scheduleRenewal(lease, at: .never)
+        renewals.renewalBegan()
         extend(lease, timing: lease.terms.timing) { [self] decision, _ in
-            guard lease.isRenewed else { return }
-            switch decision {
-            case .extended: scheduleRenewal(lease, at: renewalInstant(lease, from: start))
-            case .inconclusive: scheduleRenewal(lease, at: retryInstant(lease))
-            case .lost, .tooLate: return
+            renewals.renewalEnded()
+            if lease.isRenewed {
+                switch decision {
+                case .extended: scheduleRenewal(lease, at: renewalInstant(lease, from: start))
+                case .inconclusive: scheduleRenewal(lease, at: retryInstant(lease))
+                case .lost, .tooLate: break
+                }
             }
             setTimer(at: context.now)
         }

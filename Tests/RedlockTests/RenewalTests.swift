@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Hiredis
+import LockCore
+import RedisTransport
+import Testing
+
+@testable import Redlock
+
+/// Many leases that are due at the same moment, on a node that needs time for each renewal.
+@Suite
+struct RenewalTests {
+    /// One node with a vote, which answers in the order of the commands; an answer after the node timeout is a failure.
+    private final class BusyNode: CommandSending, Electorate {
+        private let surroundings: StandingStill
+        private var freeAt = Instant(nanoseconds: 0)
+        var nanosecondsPerCommand: Int64 = 50_000
+        private(set) var timeoutCount = 0
+        private(set) var renewedTokens: Set<OwnerToken> = []
+
+        init(in surroundings: StandingStill) { self.surroundings = surroundings }
+
+        func send(_ command: NodeCommand, to nodes: NodeSet, receiver: any ReplyReceiver, form: ScriptForm) {
+            guard case .extend(let extend) = command else { return }
+            renewedTokens.insert(extend.ownerToken)
+            let deadline = surroundings.now.advanced(byNanoseconds: RedlockConfiguration().nodeTimeout.nanoseconds)
+            let answered = max(freeAt, surroundings.now).advanced(byNanoseconds: nanosecondsPerCommand)
+            freeAt = min(answered, deadline)
+            _ = surroundings.schedule(at: freeAt) { [self] in
+                guard answered > deadline else { return receiver.received(.integer(extend.ttlMilliseconds), from: 0) }
+                timeoutCount += 1
+                receiver.failed(NodeFailure(.timedOut, "no answer"), at: 0)
+            }
+        }
+
+        var connectedNodes: NodeSet { [0] }
+        var votingNodes: NodeSet { [0] }
+        var extendingNodes: NodeSet { [0] }
+        var untriedNodes: NodeSet { [] }
+        var recordIDs: [RecordID] { [] }
+        var isQuorumNear: Bool { false }
+        var outlook: WaitingLine.Outlook { .open }
+        var nodeMicroseconds: Int64? { nil }
+        var medianMicroseconds: Int64? { nil }
+        func readClocks(of nodes: NodeSet) {}
+        func countsVote(of node: Int, under record: RecordID) -> Bool { true }
+        func countsExtension(of node: Int) -> Bool { true }
+        func problem(of node: Int) -> String { "none" }
+        func canHaveLocks(_ node: Int) -> Bool { true }
+        func inspect(_ node: Int) {}
+        func clockDeviated(_ deviation: ClockDeviation, at node: Int, reading: ClockSample?) {}
+    }
+
+    private let surroundings = StandingStill()
+    private let node: BusyNode
+    private let keeper: LeaseKeeper
+    private let room: WaitingRoom
+
+    init() { self.init(configuration: RedlockConfiguration()) }
+
+    private init(configuration: RedlockConfiguration) {
+        node = BusyNode(in: surroundings)
+        let context = EngineContext.still(configuration: configuration, in: surroundings)
+        let nodes = NodeAccess(context: context, sender: node, electorate: node)
+        let releaser = Releaser(nodes: nodes)
+        keeper = LeaseKeeper(nodes: nodes, releaser: releaser)
+        room = WaitingRoom(nodes: nodes, releaser: releaser, keeper: keeper)
+    }
+
+    /// Leases that are granted now, and renewed.
+    private func keep(_ count: Int, ttl: Duration = .seconds(10)) throws -> [HeldLease] {
+        let terms = try LeaseTerms(LockOptions(ttl: ttl), renewal: .automatic, configuration: RedlockConfiguration())
+        let (lock, start) = (LockKind.exclusive(ResourceName("a")), surroundings.now)
+        let line = LineDriver(lock, room: room)
+        return (0..<count).map { _ in
+            let token = OwnerToken(highBits: 1, lowBits: UInt64(keeper.count), label: "")
+            let grant = QuorumGrant(
+                footprint: Footprint(lock: lock, ownerToken: token, timing: terms.timing, start: start),
+                validUntil: terms.timing.validUntil(start: start),
+                tokens: nil,
+                counterLifeMilliseconds: 0
+            )
+            let operation = AcquireOperation(lock, terms: terms, wait: .never, looksUpHolder: false)
+            return keeper.makeLease(from: grant, for: operation, observer: line)
+        }
+    }
+
+    /// The node answers 2,000 renewals within the node timeout, and there are 15 tries at most before a loss.
+    @Test
+    func moreLeasesThanANodeRenewsWithinItsTimeoutAreAllKept() throws {
+        _ = try keep(40_000)
+        surroundings.pass(.seconds(11))
+        #expect(keeper.count == 40_000)
+        #expect(node.timeoutCount == 0)
+    }
+
+    /// The control: the keeper counts on a timeout that is far longer than that of the node, and so limits nothing.
+    @Test
+    func withoutTheLimitLeasesAreLost() throws {
+        var configuration = RedlockConfiguration()
+        configuration.nodeTimeout = .seconds(5)
+        let unlimited = Self(configuration: configuration)
+        _ = try unlimited.keep(40_000)
+        unlimited.surroundings.pass(.seconds(11))
+        #expect(unlimited.keeper.count < 35_000)
+    }
+
+    /// Renewing the long leases takes two seconds; the short one lives for one.
+    @Test
+    func shortLeaseDoesNotWaitBehindLongOnes() throws {
+        node.nanosecondsPerCommand = 80_000
+        _ = try keep(25_000)
+        surroundings.pass(.milliseconds(3_300))
+        let short = try #require(try keep(1, ttl: .seconds(1)).first)
+        surroundings.pass(.seconds(3))
+        #expect(short.isKept)
+        #expect(node.timeoutCount == 0)
+    }
+
+    /// The short leases ask for more than the node can do, so that some always wait.
+    @Test
+    func longLeaseDoesNotWaitBehindShortOnesUntilItsEnd() throws {
+        node.nanosecondsPerCommand = 90_000
+        let long = try #require(try keep(1).first)
+        surroundings.pass(.seconds(2))
+        _ = try keep(5_000, ttl: .seconds(1))
+        surroundings.pass(.seconds(2))
+        try #require(!node.renewedTokens.contains(long.ownerToken))
+        surroundings.pass(.seconds(3))
+        #expect(node.renewedTokens.contains(long.ownerToken))
+    }
+
+    @Test
+    func leaseThatEndsWhileItWaitsIsNotRenewed() throws {
+        let leases = try keep(3_000)
+        while node.renewedTokens.isEmpty { surroundings.pass(.milliseconds(1)) }
+        let waiting = leases.filter { !node.renewedTokens.contains($0.ownerToken) }
+        try #require(waiting.count > 1_000)
+        for lease in waiting.prefix(500) { keeper.detach(lease) }
+        for lease in waiting.suffix(500) { keeper.stopRenewing(lease) }
+        surroundings.pass(.seconds(1))
+        #expect(node.renewedTokens.count == 2_000)
+    }
+
+    /// Each renewal takes the whole node timeout and fails, so that most leases never have their turn.
+    @Test
+    func leaseThatWaitsIsLostAtItsDeadline() throws {
+        node.nanosecondsPerCommand = 1_000_000_000
+        let deadline = try #require(try keep(20_000, ttl: .seconds(1)).first).lossDeadline
+        surroundings.pass(.nanoseconds(deadline.nanoseconds - 1))
+        #expect(keeper.count == 20_000)
+        #expect(node.renewedTokens.count < 20_000)
+        surroundings.pass(.nanoseconds(1))
+        #expect(keeper.count == 0)
+    }
+}
