@@ -288,6 +288,7 @@ extension Mutant {
             scenario.sharedPerMille = 300
         },
         script(.batchReleasesForeignKey) { $0.hasTasksInStep() },
+        script(.batchDeletesOneLock) { $0.hasTasksInStep() },
         script(.acquireIgnoresReaders) { $0.isForSharers() },
         script(.sharerIgnoresHeldKey) { $0.isForSharers() },
         script(.oneSharerReleasesAll) { $0.isForSharers() },

@@ -146,12 +146,14 @@ struct RandomSteps {
     }
 
     /// Its names may repeat.
-    private mutating func batch(at microseconds: Int64) -> NodeCommand {
+    mutating func batch(at microseconds: Int64) -> NodeCommand {
         let locks = (0..<one(of: 2, 2, 3)).map { _ in Driven.keys(.exclusive(ResourceName(resource()))) }
         guard chance(50), case .acquire(var first) = acquisition(of: locks[0], at: microseconds) else {
             let turn = turnMilliseconds()
+            let isPlain = locks.first?.lock == locks.last?.lock && locks.count == 3
+            let released = isPlain ? locks.map(Self.plain) : locks
             return .releaseBatch(
-                Batch(locks.map { Release(keys: $0, ownerToken: ownerToken(), turnMilliseconds: turn, heir: nil) })
+                Batch(released.map { Release(keys: $0, ownerToken: ownerToken(), turnMilliseconds: turn, heir: nil) })
             )
         }
         first.turn = nil
@@ -209,7 +211,12 @@ struct RandomSteps {
 
     /// A lock of the compatible profile whose name is the key of a lock of the standard profile.
     private mutating func plainKeys() -> LockKeys {
-        LockProfile.compatible.keys(of: .exclusive(ResourceName(Driven.keys(resource())[.lock])))
+        Self.plain(Driven.keys(resource()))
+    }
+
+    /// What the compatible profile has for the same key.
+    private static func plain(_ keys: LockKeys) -> LockKeys {
+        LockProfile.compatible.keys(of: .exclusive(ResourceName(keys[.lock])))
     }
 
     private mutating func acquisition(of keys: LockKeys, at microseconds: Int64) -> NodeCommand {

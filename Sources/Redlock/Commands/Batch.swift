@@ -32,7 +32,7 @@ protocol BatchedCommand: OwnerCommand {
 }
 
 extension Acquire: BatchedCommand {
-    var fitsBatch: Bool { keys.isOneStandardLock && turn == nil }
+    var fitsBatch: Bool { keys.profile.isStandard && keys.lock.isExclusive && turn == nil }
 
     /// The time that is proposed for a lost counter is that of the first: the others were made microseconds later.
     func canShareBatch(with other: Acquire) -> Bool {
@@ -46,7 +46,7 @@ extension Acquire: BatchedCommand {
 }
 
 extension Release: BatchedCommand {
-    var fitsBatch: Bool { keys.isOneStandardLock && heir == nil }
+    var fitsBatch: Bool { keys.lock.isExclusive && heir == nil }
 
     func canShareBatch(with other: Release) -> Bool { turnMilliseconds == other.turnMilliseconds }
 
@@ -55,9 +55,13 @@ extension Release: BatchedCommand {
     static func together(_ batch: Batch<Release>) -> NodeCommand { .releaseBatch(batch) }
 }
 
-extension LockKeys {
-    fileprivate var isOneStandardLock: Bool {
-        if case .exclusive = lock { profile.isStandard } else { false }
+extension Batch where Command: LockCommand {
+    var isStandard: Bool { commands[0].keys.profile.isStandard }
+}
+
+extension LockKind {
+    fileprivate var isExclusive: Bool {
+        if case .exclusive = self { true } else { false }
     }
 }
 

@@ -70,7 +70,7 @@ package enum NodeCommand {
         case .repair(let command): call(command.keys.lock.scripts.repair, command)
         case .keep(let command): call(command.keys.scripts?.keep ?? .keepPlain, command)
         case .release(let command): call(command.keys.scripts?.release ?? .releasePlain, command)
-        case .releaseBatch(let batch): call(.releaseBatch, batch)
+        case .releaseBatch(let batch): call(batch.isStandard ? .releaseBatch : .releasePlainBatch, batch)
         case .enqueue(let command): call(command.keys.lock.scripts.enqueue, command)
         case .leaveQueue(let command): call(command.keys.lock.scripts.leaveQueue, command)
         case .read(let keys): call(keys.profile.isStandard ? .read : .readPlain, keys)

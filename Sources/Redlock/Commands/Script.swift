@@ -27,7 +27,7 @@ package struct Script: Sendable {
     /// The scripts of the compatible profile.
     package static let compatible: [Script] = [
         CommandScript.extend.script, CommandScript.releasePlain.script, CommandScript.readPlain.script,
-        CommandScript.keepPlain.script, probe,
+        CommandScript.keepPlain.script, CommandScript.releasePlainBatch.script, probe,
     ]
 
     /// Every script there is, once.

@@ -81,7 +81,7 @@ extension ScriptDefect {
         enrolOverwritesForeignRecord, releaseWakesNoWaiter, acquireIgnoresReaders, sharerIgnoresHeldKey,
         oneSharerReleasesAll, acquireSeveralLooksAtFirst, acquireSeveralRaisesHighestOnly, slotIgnoresHeldKey,
         slotIgnoresAgreement, keepIgnoresOwner, onlyFirstOfSeveralExtended, onlyFirstOfSeveralReleased,
-        batchIgnoresHolders, batchIgnoresReaders, batchReleasesForeignKey,
+        batchIgnoresHolders, batchIgnoresReaders, batchReleasesForeignKey, batchDeletesOneLock,
     ]
 
     package static let releaseDeletesForeignKey = ScriptDefect(
@@ -102,7 +102,12 @@ extension ScriptDefect {
 
     package static let batchReleasesForeignKey = ScriptDefect(
         "a batch releases the locks of others",
-        Patch(.releaseBatch, piece: "if redis.call('GET', lock) ~= ownerToken then", by: "if false then")
+        Patch(.releaseBatch, .releasePlainBatch, piece: "if owner == ownerToken then", by: "if owner then")
+    )
+
+    package static let batchDeletesOneLock = ScriptDefect(
+        "a batch deletes only the first of its locks",
+        Patch(.releaseBatch, .releasePlainBatch, piece: "'DEL', unpack(own)", by: "'DEL', own[1]")
     )
 
     package static let extendRecreatesMissingKey = ScriptDefect(

@@ -1,18 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The scripts for batches. Each asks once whether any lock has something in its way, which mostly none has.
+/// The scripts for batches. What can be asked or done once for all locks is one call, as each call costs the node time.
+///
+/// An error of one lock stands in the place of its answer. A batch fails as a whole only before it has changed anything.
 extension Lua {
-    /// Answers a list with what a call of `carryOut` gives for each lock; an error stands in the place of its lock alone.
-    fileprivate static func answerEach(arguments: String) -> String {
+    /// Puts the result of a function, or its error, into `answers` at the place `number`.
+    fileprivate static func answer(calling function: String, with arguments: String) -> String {
         """
-        local answers = {}
-        for each lock do
-            local isDone, answer = pcall(carryOut, \(arguments))
-            answers[number] = (isDone or type(answer) == 'table') and answer or {err = answer}
-        end
-        return answers
+        local isDone, answer = pcall(\(function), \(arguments))
+        answers[number] = (isDone or type(answer) == 'table') and answer or {err = answer}
         """
     }
+
+    /// Deletes each `lock` that has its `ownerToken`; leaves 1 for it in `answers`, and 0 for the others.
+    fileprivate static let deleteEachOwnLock = """
+        local answers, own, isListed = {}, {}, {}
+        for each lock do
+            local owner = not isListed[lock] and redis.pcall('GET', lock)
+            if owner == ownerToken then
+                answers[number], own[#own + 1], isListed[lock] = 1, lock, true
+            else
+                answers[number] = type(owner) == 'table' and owner or 0
+            end
+        end
+        if #own > 0 then redis.call('DEL', unpack(own)) end
+        """
 }
 
 extension CommandScript<Batch<Acquire>> {
@@ -29,17 +41,22 @@ extension CommandScript<Batch<Acquire>> {
                 holding[2 * number - 1], holding[2 * number] = lock, readers
             end
             local areFree = redis.call('EXISTS', unpack(holding)) == 0
+            local count, enrolled = tonumber(tokenCount), tonumber(\(Lua.enrolmentTime))
             local isAsked = {}
-            local function carryOut(lock, fence, readers, ownerToken)
+            local function grant(lock, fence, readers, ownerToken)
                 if not areFree or isAsked[lock] then
                     \(Lua.requireFreeLock())
                 end
                 isAsked[lock] = true
-                \(Lua.takeTokens)
+                \(Lua.takeTokens(countAsNumber: "count", enrolmentTime: "enrolled"))
                 redis.call('SET', lock, ownerToken, 'PX', ttl)
-                return last - tokenCount + 1
+                return last - count + 1
             end
-            \(Lua.answerEach(arguments: "lock, fence, readers, ownerToken"))
+            local answers = {}
+            for each lock do
+                \(Lua.answer(calling: "grant", with: "lock, fence, readers, ownerToken"))
+            end
+            return answers
             """
     )
 }
@@ -50,21 +67,33 @@ extension CommandScript<Batch<Release>> {
         keys: [.eachCommand(.lock, .queue, .turn)],
         arguments: [.shared(.waking), .eachOwnerToken()],
         body: """
+            \(Lua.deleteEachOwnLock)
             local queues = {}
             for each lock do
                 queues[number] = queue
             end
-            local mayHaveWaiters = redis.pcall('EXISTS', unpack(queues)) ~= 0
-            local function carryOut(lock, queue, turn, ownerToken)
-                if redis.call('GET', lock) ~= ownerToken then return 0 end
-                redis.call('DEL', lock)
+            if redis.pcall('EXISTS', unpack(queues)) == 0 then return answers end
+            local function wakeWaiter(lock, queue, turn)
                 local outcome = 1
-                if mayHaveWaiters and redis.pcall('EXISTS', queue) == 1 then
-                    \(Lua.wakeAfterRelease)
-                end
+                \(Lua.wakeAfterRelease)
                 return outcome
             end
-            \(Lua.answerEach(arguments: "lock, queue, turn, ownerToken"))
+            for each lock do
+                if answers[number] == 1 and redis.pcall('EXISTS', queue) == 1 then
+                    \(Lua.answer(calling: "wakeWaiter", with: "lock, queue, turn"))
+                end
+            end
+            return answers
+            """
+    )
+
+    /// Answers as `releasePlain` does for each lock.
+    package static let releasePlainBatch = CommandScript(
+        keys: [.eachCommand(.lock)],
+        arguments: [.eachOwnerToken()],
+        body: """
+            \(Lua.deleteEachOwnLock)
+            return answers
             """
     )
 }

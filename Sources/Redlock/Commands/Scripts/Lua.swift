@@ -47,15 +47,20 @@ enum Lua {
     ///
     /// A counter below the time of the enrolment was lost, expired or restored from an old file. It goes on from the
     /// highest of what it says, that time, and the time that is proposed.
-    static let takeTokens = """
+    static let takeTokens = takeTokens(countAsNumber: "tokenCount", enrolmentTime: enrolmentTime)
+
+    /// The same for a script that has `tokenCount` and that time as numbers, too: Lua reads a text anew each time it counts with it.
+    static func takeTokens(countAsNumber count: String, enrolmentTime: String) -> String {
+        """
         local last = redis.call('INCRBY', fence, tokenCount)
-        if last - tokenCount - \(enrolmentTime) < 0 then
+        if last - \(count) - \(enrolmentTime) < 0 then
             \(proposeSeed)
-            last = math.max(last - tokenCount, proposal, tonumber(\(enrolmentTime))) + tokenCount
+            last = math.max(last - \(count), proposal, tonumber(\(enrolmentTime))) + \(count)
             redis.call('SET', fence, string.format('%.0f', last), 'PX', life)
         end
         \(requireTokensLeft)
         """
+    }
 
     /// Ends with an error if `last` is beyond the highest token.
     static let requireTokensLeft = """

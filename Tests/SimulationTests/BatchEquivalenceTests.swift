@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Hiredis
+import Redlock
+import RedlockSimulation
+import Testing
+
+/// A batch answers, changes and wakes as its commands do one after the other.
+struct BatchEquivalenceTests {
+    /// A server, and what it has published.
+    private final class Node {
+        let server: SimulatedServer
+        private(set) var channels: [String] = []
+
+        init(clock: Driven.Clock) {
+            server = SimulatedServer(seed: 1, interpreter: ScriptInterpreter()) { clock.microseconds }
+            server.publisher = { [unowned self] channel, _ in
+                channels.append(channel)
+                return 1
+            }
+        }
+
+        /// One answer for each part of the command; errors without their words, which name the script.
+        func answers(to command: NodeCommand) -> [RESPValue] {
+            let reply = server.execute(command, wholeScript: true, recordID: RandomSteps.recordIDs[0])
+            return (reply.array ?? command.parts.map { _ in reply }).map { $0.error == nil ? $0 : .error("ERR") }
+        }
+
+        var contents: [String: [RESPValue]] {
+            server.keyNames.reduce(into: [:]) { contents, key in
+                contents[key] = [["GET", key], ["ZRANGE", key, "0", "-1", "WITHSCORES"], ["PTTL", key]].map(
+                    server.execute
+                )
+            }
+        }
+    }
+
+    private static let seeds = 1...UInt64(20)
+
+    @Test
+    func batchDoesWhatItsCommandsDoAlone() throws {
+        var answers: Set<Int64> = []
+        for seed in Self.seeds {
+            if let difference = try Self.difference(seed: seed, answers: &answers) {
+                Issue.record("seed \(seed): \(difference)")
+            }
+        }
+        #expect(answers.isSuperset(of: [0, 1, 2]), "locks were foreign, deleted, and deleted with a wake-up")
+    }
+
+    /// The control.
+    @Test(arguments: [ScriptDefect.batchIgnoresHolders, .batchReleasesForeignKey, .batchDeletesOneLock])
+    func mistakeInABatchShows(_ defect: ScriptDefect) throws {
+        var answers: Set<Int64> = []
+        #expect(try Self.seeds.contains { try Self.difference(seed: $0, defect: defect, answers: &answers) != nil })
+    }
+
+    /// The first batch after which two servers differ, of which one gets its commands alone.
+    private static func difference(
+        seed: UInt64,
+        defect: ScriptDefect? = nil,
+        answers seen: inout Set<Int64>
+    ) throws -> String? {
+        let clock = Driven.Clock()
+        let (together, alone) = (Node(clock: clock), Node(clock: clock))
+        together.server.defect = defect
+        var steps = RandomSteps(seed: seed)
+        for _ in 0..<200 {
+            for _ in 0..<2 {
+                let step = try steps.step(at: clock.microseconds)
+                for node in [together, alone] { _ = step.simulate(node.server) }
+            }
+            let batch = steps.batch(at: clock.microseconds)
+            // Both know the same scripts afterwards, or a later step would run on one of them only.
+            for command in [batch, batch.parts[0]] {
+                let script = try Step.command(command).script
+                let text = try #require(Script.all.first { $0.digest == script }).text
+                for node in [together, alone] { _ = node.server.execute(["SCRIPT", "LOAD", text]) }
+            }
+            let answers = together.answers(to: batch)
+            seen.formUnion(answers.compactMap(\.integer))
+            let single = batch.parts.flatMap(alone.answers)
+            guard answers == single, together.channels == alone.channels, together.contents == alone.contents
+            else { return "\(try Step.command(batch).name) answers \(answers), and alone \(single)" }
+        }
+        return nil
+    }
+}
