@@ -96,6 +96,11 @@ public struct RedlockConfiguration: Sendable {
     /// The simulator turns it off for some clients, which then send what earlier versions send.
     package var sendsBatches = true
 
+    /// For how many tasks one more write to one node is worth its cost; five nodes need five times as many.
+    ///
+    /// The simulator lowers it for some clients, as they have few tasks.
+    package var tasksWorthAWrite = 4
+
     /// The default configuration.
     public init() {}
 

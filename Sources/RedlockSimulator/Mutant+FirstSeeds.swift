@@ -6,7 +6,8 @@ extension Mutant {
     /// The search goes on from there. So a seed whose world has changed since costs time, and hides nothing; `mutants` prints
     /// the new one.
     static let firstSeeds: [String: UInt64] = [
-        "a batch does not look for readers": 592,
+        "a batch deletes only the first of its locks": 9_076,
+        "a batch does not look for readers": 2_004,
         "barrierIgnoresToken": 141,
         "batchAnswersReversed": 689,
         "cleanMarkWithoutToken": 1_241,

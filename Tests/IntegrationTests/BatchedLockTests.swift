@@ -9,7 +9,7 @@ import Testing
 @Suite(.serialized, .timeLimit(.minutes(1)))
 struct BatchedLockTests {
     /// What became of each name; all are asked for in one tick of the loop.
-    private func outcomes(_ names: [String], of client: RedlockClient) async -> [String: String] {
+    private func outcomes(_ names: [String], of client: some LockClient) async -> [String: String] {
         await withTaskExecutorPreference(client.taskExecutor) {
             await withTaskGroup(of: (String, String).self) { group in
                 for name in names {
@@ -54,6 +54,46 @@ struct BatchedLockTests {
             _ = try await redis[0].send("ACL", "SETUSER", "default", "resetkeys", "~redlock:node", "~redlock:*:app/*")
             let expected = ["app/a": "granted", "other/b": "failed", "app/c": "granted"]
             #expect(await outcomes(Array(expected.keys), of: client) == expected)
+        }
+    }
+
+    @Test
+    func plainReleasesShareACallAndDeleteOnlyTheirOwnKeys() async throws {
+        try await withLocalRedis(nodes: 1) { redis in
+            let client = try CompatibleRedlockClient(nodes: redis.urls, configuration: .patient)
+            let names = ["taken over", "list", "gone"] + (0..<40).map { "own \($0)" }
+            let leases = try await names.asyncMap {
+                try await client.acquire($0, options: LockOptions(ttl: .seconds(30)))
+            }
+            _ = try await redis[0].send("SET", "taken over", "another")
+            _ = try await redis[0].send("DEL", "list", "gone")
+            _ = try await redis[0].send("RPUSH", "list", "data")
+            try await redis.resetStatistics()
+            await withTaskExecutorPreference(client.taskExecutor) {
+                await withDiscardingTaskGroup { group in
+                    for lease in leases { group.addTask { await lease.release() } }
+                }
+            }
+            #expect(try await redis[0].commandCalls()["evalsha", default: 0] < names.count / 2)
+            #expect(leases.filter { $0.releaseOutcome != .released }.map(\.resource) == ["list"])
+            #expect(try await redis[0].send("EXISTS", "taken over", "list") == "2")
+            #expect(try await redis[0].send("DBSIZE") == "2")
+            await client.shutdown()
+        }
+    }
+
+    @Test
+    func plainLocksAreReleasedOnANodeOfACluster() async throws {
+        var options = LocalRedisOptions()
+        options.extraConfiguration = ["cluster-enabled yes"]
+        try await withLocalRedis(nodes: 1, options: options) { redis in
+            _ = try await redis[0].send("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+            try await eventually { try await redis[0].send("CLUSTER", "INFO")?.contains("cluster_state:ok") == true }
+            let client = try CompatibleRedlockClient(nodes: redis.urls, configuration: .patient)
+            #expect(Set(await outcomes((0..<20).map { "name \($0)" }, of: client).values) == ["granted"])
+            #expect(try await redis[0].send("INFO", "errorstats")?.contains("CROSSSLOT") == true)
+            #expect(try await redis[0].send("DBSIZE") == "0")
+            await client.shutdown()
         }
     }
 

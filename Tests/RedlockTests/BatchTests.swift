@@ -27,11 +27,17 @@ struct BatchTests {
     }
 
     private let surroundings = StandingStill()
-    private let profile = LockProfile.standard(prefix: "")
+    private let context: EngineContext
     private let sender: NodeSender
+    private var profile: LockProfile { context.profile }
 
     init() {
-        sender = NodeSender(context: .still(profile, in: surroundings))
+        self.init(.standard(prefix: ""))
+    }
+
+    private init(_ profile: LockProfile) {
+        context = .still(profile, in: surroundings)
+        sender = NodeSender(context: context)
     }
 
     private func acquire(_ name: String, ttl: Int64 = 1_000) -> NodeCommand {
@@ -86,6 +92,41 @@ struct BatchTests {
     func commandsForOneLockKeepTheirOrder() {
         sendInOneTick([acquire("a"), acquire("b"), release("a"), acquire("a"), .plain(["PING"]), release("b")])
         #expect(sent == ["+ab", "-a", "+a", "other", "-b"])
+    }
+
+    /// An acquire that overtook the release of its lock would be refused.
+    @Test
+    func plainAcquireEndsOnlyTheBatchThatHasItsLock() {
+        let plain = Self(.compatible)
+        plain.sendInOneTick([
+            plain.release("a"), plain.acquire("b"), plain.release("c"), plain.acquire("d"), plain.acquire("c"),
+            plain.release("d"), plain.acquire("a"),
+        ])
+        #expect(plain.sent == ["+b", "+d", "-ac", "+c", "+a", "-d"])
+    }
+
+    @Test(arguments: [("ERR CROSSSLOT Keys don't hash to the same slot", ["-c", "-d"]), ("NOSCRIPT", ["-cd"])])
+    func plainBatchThatIsRefusedIsTheLastUnlessItsScriptWasMissing(error: String, next: [String]) {
+        let plain = Self(.compatible)
+        plain.sendInOneTick([plain.release("a"), plain.release("b")])
+        plain.sender.received(.error(error), from: 0)
+        plain.sendInOneTick([plain.release("c"), plain.release("d")])
+        #expect(plain.sent == ["-ab", "-a", "-b"] + next)
+    }
+
+    @Test(arguments: [
+        ("abcdefgh", true, ["-abcd", "-efgh"]), ("abcdefg", true, ["-abcdefg"]), ("abcdefgh", false, ["-abcdefgh"]),
+    ])
+    func idleNodeGetsTheFirstHalfOfALongTickEarly(names: String, isIdle: Bool, batches: [String]) {
+        sendInOneTick([.time])
+        if isIdle { sender.received(.null, from: 0) }
+        for name in names {
+            nonisolated(unsafe) let receiver = Receiver(release(String(name)))
+            context.inbox.submit { [sender] in sender.send(receiver.command, to: [0], receiver: receiver, form: .digest)
+            }
+        }
+        context.inbox.drain()
+        #expect(sent == batches)
     }
 
     @Test

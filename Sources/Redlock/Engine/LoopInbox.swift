@@ -18,6 +18,7 @@ final class LoopInbox: @unchecked Sendable {
     private let state = Mutex(State())
     @exclusivity(unchecked) private var workAtHand: [Work] = []
     @exclusivity(unchecked) private var lastWork: Work?
+    @exclusivity(unchecked) private var isLastWorkDueHalfway = false
 
     init(surroundings: any Surroundings) {
         self.surroundings = surroundings
@@ -55,13 +56,24 @@ final class LoopInbox: @unchecked Sendable {
             swap(&state.work, &workAtHand)
             state.isLoopWoken = false
         }
-        for work in workAtHand { work() }
+        let half = workAtHand.count / 2
+        for work in workAtHand[..<half] { work() }
+        if isLastWorkDueHalfway { lastWork.take()?() }
+        for work in workAtHand[half...] { work() }
         workAtHand.removeAll(keepingCapacity: true)
+        isLastWorkDueHalfway = false
         lastWork.take()?()
     }
 
     /// Runs the work when all that is at hand has run; on the loop.
     func runLast(_ work: @escaping Work) {
         if workAtHand.isEmpty || lastWork != nil { surroundings.runOnLoop(work) } else { lastWork = work }
+    }
+
+    /// Has the work of `runLast` run in the middle of what is at hand; on the loop.
+    ///
+    /// - Parameter shortestHalf: nothing changes if the first half has fewer submissions.
+    func runLastWorkHalfway(shortestHalf: Int) {
+        if workAtHand.count / 2 >= max(1, shortestHalf) { isLastWorkDueHalfway = true }
     }
 }

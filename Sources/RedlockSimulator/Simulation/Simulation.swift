@@ -126,6 +126,7 @@ final class Simulation: @unchecked Sendable {
         configuration.handOverTime = .nanoseconds(scenario.handOverTime)
         // Hosts are updated one after another: old and new clients share the nodes.
         configuration.sendsBatches = number.map { $0 % 3 != 1 } ?? true
+        if scenario.areTasksInStep, let number, number % 3 == 2 { configuration.tasksWorthAWrite = 0 }
         return configuration
     }
 

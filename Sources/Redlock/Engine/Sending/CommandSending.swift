@@ -12,7 +12,7 @@ protocol CommandSending: AnyObject {
     /// Sends a command to nodes. The receiver is told one reply or one failure for each of them; a failure may come
     /// before this returns.
     ///
-    /// What is sent in one tick of the loop leaves in one write for each node.
+    /// What is sent in one tick of the loop leaves in one write for each node; in two if it is much, and the nodes are idle.
     func send(_ command: NodeCommand, to nodes: NodeSet, receiver: any ReplyReceiver, form: ScriptForm)
 
     /// Reads the clocks of nodes, with whatever else is sent to them in this tick.

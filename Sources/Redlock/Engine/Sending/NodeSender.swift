@@ -37,7 +37,8 @@ final class NodeSender: CommandSending {
     private let context: EngineContext
     private let surroundings: any Surroundings
     private let verifiesVotes: Bool
-    private let sendsBatches: Bool
+    private let tasksWorthAWrite: Int
+    @exclusivity(unchecked) private var sendsBatches: Bool
     private let backlogs: [Backlog]
     @exclusivity(unchecked) private var nodesToFlush: NodeSet = []
     /// Those of them whose write is to end with TIME.
@@ -53,15 +54,17 @@ final class NodeSender: CommandSending {
         self.context = context
         surroundings = context.surroundings
         verifiesVotes = context.profile.isStandard
+        tasksWorthAWrite = context.configuration.tasksWorthAWrite
         sendsBatches = context.configuration.sendsBatches
         backlogs = context.nodeNames.map { _ in Backlog() }
     }
 
     /// Commands about one lock leave in the order in which they come.
     ///
-    /// Among different locks, releases may overtake acquires.
+    /// Among different locks, acquires and releases may overtake each other. A refused batch is sent again behind the others.
     func send(_ command: NodeCommand, to nodes: NodeSet, receiver: any ReplyReceiver, form: ScriptForm) {
         guard !nodes.isEmpty else { return }
+        if nodesToFlush.isEmpty { planEarlyWrite(nodes) }
         switch command {
         case .acquire(let acquire) where sendsBatches && form == .digest && acquire.fitsBatch:
             while !acquires.takes(acquire, for: nodes) { closeBatches() }
@@ -71,30 +74,38 @@ final class NodeSender: CommandSending {
             while !releases.takes(release, for: nodes) || acquires.has(release.keys.lock) { closeBatches() }
             releases.add(release, for: nodes, receiver: receiver)
             flushSoon(nodes)
+        // A plain SET has no batch, and need not end that of the releases.
+        case .acquire(let acquire) where !acquire.keys.profile.isStandard && !releases.has(acquire.keys.lock):
+            encode(command, form, for: nodes, receivers: CollectionOfOne(receiver))
         default:
             closeBatches()
             encode(command, form, for: nodes, receivers: CollectionOfOne(receiver))
         }
     }
 
+    /// Nodes that have nothing to do get the first half of a long tick early, and work on it while the client works on the second.
+    ///
+    /// Tasks that are answered together ask again together. Without this, the client and the nodes would work only in turn.
+    private func planEarlyWrite(_ nodes: NodeSet) {
+        guard nodes.allSatisfy({ backlogs[$0].awaited.isEmpty }) else { return }
+        context.inbox.runLastWorkHalfway(shortestHalf: tasksWorthAWrite * nodes.count)
+    }
+
     /// Encodes the open batches; a receiver that fails at once may open another one.
     private func closeBatches() {
         closeReleases()
         while !acquires.isEmpty {
-            close(acquires.take())
+            encode(acquires.take())
             closeReleases()
         }
     }
 
     private func closeReleases() {
-        while !releases.isEmpty { close(releases.take()) }
+        while !releases.isEmpty { encode(releases.take()) }
     }
 
-    private func close<Command>(_ batch: OpenBatch<Command>) {
-        guard batch.commands.count > 1 else {
-            return encode(batch.commands[0].alone, .digest, for: batch.nodes, receivers: batch.receivers)
-        }
-        encode(Command.together(Batch(batch.commands)), batch.form, for: batch.nodes, receivers: batch.receivers)
+    private func encode(_ batch: ClosedBatch) {
+        encode(batch.command, batch.form, for: batch.nodes, receivers: batch.receivers)
     }
 
     /// - Parameter receivers: one, or one for each command of a batch.
@@ -199,7 +210,12 @@ extension NodeSender: ReplyReceiver {
             }
             return
         }
-        if reply.isScriptMissing { (releases.form, acquires.form) = (.whole, .whole) }
+        if reply.isScriptMissing {
+            (releases.form, acquires.form) = (.whole, .whole)
+        } else if !context.profile.isStandard {
+            // This profile does not ask what a node is. A cluster would refuse most batches, and each kind in other words.
+            sendsBatches = false
+        }
         // One answer for all is an error, or 0 for another record; any other must not count as a grant.
         let reply = reply.error != nil || reply == .integer(0) ? reply : .null
         for receiver in receivers {

@@ -5,9 +5,12 @@ import RedisTransport
 
 /// The commands of one type that have come in this tick of the loop, and are not encoded yet.
 struct OpenBatch<Command: BatchedCommand> {
-    private(set) var commands: [Command] = []
-    private(set) var receivers: [any ReplyReceiver] = []
-    private(set) var nodes: NodeSet = []
+    private var commands: [Command] = []
+    private var receivers: [any ReplyReceiver] = []
+    private var nodes: NodeSet = []
+    /// The locks of the first `indexedCount` commands: searching all commands for each question takes long in a full batch.
+    private var index: Set<LockKind> = []
+    private var indexedCount = 0
 
     /// How the next batch of this type is sent: whole if a node may lack its script.
     var form: ScriptForm
@@ -19,11 +22,17 @@ struct OpenBatch<Command: BatchedCommand> {
     var isEmpty: Bool { commands.isEmpty }
 
     func takes(_ command: Command, for nodes: NodeSet) -> Bool {
-        guard let first = commands.first else { return true }
-        return nodes == self.nodes && commands.count < Batch<Command>.capacity && first.canShareBatch(with: command)
+        guard !isEmpty else { return true }
+        return nodes == self.nodes && commands.count < Batch<Command>.capacity
+            && commands[0].canShareBatch(with: command)
     }
 
-    func has(_ lock: LockKind) -> Bool { commands.contains { $0.keys.lock == lock } }
+    /// Fills the index only now: most batches are never asked.
+    mutating func has(_ lock: LockKind) -> Bool {
+        for place in indexedCount..<commands.count { index.insert(commands[place].keys.lock) }
+        indexedCount = commands.count
+        return index.contains(lock)
+    }
 
     mutating func add(_ command: Command, for nodes: NodeSet, receiver: any ReplyReceiver) {
         commands.append(command)
@@ -31,10 +40,26 @@ struct OpenBatch<Command: BatchedCommand> {
         self.nodes = nodes
     }
 
-    /// Hands the commands out.
+    /// Hands the commands out, as one.
     ///
     /// A single one leaves with its own script, so that a node may still lack that of the batch.
-    mutating func take() -> Self {
-        exchange(&self, with: Self(form: commands.count > 1 ? .digest : form))
+    mutating func take() -> ClosedBatch {
+        if indexedCount > 0 { index.removeAll(keepingCapacity: true) }
+        indexedCount = 0
+        let commands = exchange(&commands, with: [])
+        return ClosedBatch(
+            command: commands.count > 1 ? Command.together(Batch(commands)) : commands[0].alone,
+            form: commands.count > 1 ? exchange(&form, with: .digest) : .digest,
+            nodes: nodes,
+            receivers: exchange(&receivers, with: [])
+        )
     }
+}
+
+/// What is sent for the commands of a batch, and the receiver of each.
+struct ClosedBatch {
+    let command: NodeCommand
+    let form: ScriptForm
+    let nodes: NodeSet
+    let receivers: [any ReplyReceiver]
 }
