@@ -14,8 +14,8 @@ extension LockClient {
     ///     }
     ///
     /// It is for short work that waits rather than computes: while such a task computes or blocks, the client can neither
-    /// hear the nodes nor renew a lease, and all tasks of one client share one thread. A task on it ends before the event
-    /// loop is shut down, or never.
+    /// hear the nodes nor renew a lease, and all else on that event loop stands still too. Child tasks run there as well.
+    /// Let such tasks end before the event loop is shut down: afterwards they never go on.
     public var taskExecutor: any TaskExecutor { core.taskExecutor }
 }
 
@@ -28,15 +28,16 @@ final class EventLoopTaskExecutor: TaskExecutor {
     private struct State {
         /// Until when jobs may follow each other.
         var stretchEnd = NIODeadline.uptimeNanoseconds(0)
-        var isPausing = false
         var waiting: [UnownedJob] = []
+        /// Jobs that the loop enqueues can follow each other without end; one of them among the waiting jobs allows a pause.
+        var hasJobFromLoop = false
     }
 
-    private enum Step {
-        case run
-        case wait
-        case pause
+    private struct WeakReference {
+        weak var executor: EventLoopTaskExecutor?
     }
+
+    private static let inUse = Mutex<[WeakReference]>([])
 
     /// Longer than what else the loop has to do at once, as a rule; if it is not, the next pause will be.
     private static let pause = TimeAmount.microseconds(50)
@@ -50,33 +51,43 @@ final class EventLoopTaskExecutor: TaskExecutor {
         self.stretch = stretch
     }
 
+    /// All clients on an event loop have one executor: with two, the jobs of each would fill the pauses of the other.
+    static func shared(on eventLoop: any EventLoop) -> EventLoopTaskExecutor {
+        inUse.withLock { inUse in
+            inUse.removeAll { $0.executor == nil }
+            if let executor = inUse.compactMap(\.executor).first(where: { $0.eventLoop === eventLoop }) {
+                return executor
+            }
+            let executor = EventLoopTaskExecutor(eventLoop)
+            inUse.append(WeakReference(executor: executor))
+            return executor
+        }
+    }
+
+    /// While jobs wait, one `runOrPause` or its pause is pending, and takes them all: a call for each job takes longer.
     func enqueue(_ job: consuming ExecutorJob) {
-        let job = UnownedJob(job)
-        switch state.withLock({ step(for: job, &$0) }) {
-        case .run: eventLoop.execute { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
-        case .wait: break
-        case .pause: eventLoop.scheduleTask(in: Self.pause) { self.goOn() }
-        }
-    }
-
-    private func step(for job: UnownedJob, _ state: inout State) -> Step {
-        if !state.isPausing {
-            // A job from outside the event loop follows no other job.
-            guard eventLoop.inEventLoop, NIODeadline.now() >= state.stretchEnd else { return .run }
-            state.isPausing = true
+        let (job, isFromLoop) = (UnownedJob(job), eventLoop.inEventLoop)
+        let isFirst = state.withLock { state in
             state.waiting.append(job)
-            return .pause
+            if isFromLoop { state.hasJobFromLoop = true }
+            return state.waiting.count == 1
         }
-        state.waiting.append(job)
-        return .wait
+        if isFirst { eventLoop.execute { self.runOrPause() } }
     }
 
-    private func goOn() {
+    private func runOrPause() {
+        let mustPause = state.withLock { $0.hasJobFromLoop && NIODeadline.now() >= $0.stretchEnd }
+        guard mustPause else { return runWaitingJobs() }
+        eventLoop.scheduleTask(in: Self.pause) { [self] in
+            state.withLock { $0.stretchEnd = .now() + stretch }
+            runWaitingJobs()
+        }
+    }
+
+    private func runWaitingJobs() {
         let jobs = state.withLock { state in
-            state.isPausing = false
-            state.stretchEnd = .now() + stretch
-            defer { state.waiting = [] }
-            return state.waiting
+            state.hasJobFromLoop = false
+            return exchange(&state.waiting, with: [])
         }
         for job in jobs { job.runSynchronously(on: asUnownedTaskExecutor()) }
     }

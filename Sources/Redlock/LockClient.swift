@@ -128,7 +128,7 @@ public final class LockClientCore: Sendable {
             nodeNames: endpoints.map(\.nodeName),
             configuration: configuration,
             surroundings: surroundings,
-            taskExecutor: EventLoopTaskExecutor(eventLoop),
+            taskExecutor: EventLoopTaskExecutor.shared(on: eventLoop),
             logger: logger
         )
         try surroundings.makeLinks(delegate: linkDelegate, listener: listener)

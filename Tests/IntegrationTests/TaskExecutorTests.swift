@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Dispatch
+import LocalRedis
 import NIOCore
 import NIOPosix
 import TestSupport
@@ -72,9 +74,10 @@ struct TaskExecutorTests {
 
     /// Endless jobs, one after the other, do not keep the loop from its sockets: another task gets a lock meanwhile.
     ///
-    /// The control is an executor that lets them go on for as long as they like.
-    @Test(arguments: [true, false])
-    func jobsLeaveTheSocketsTheirTurn(isPausing: Bool) async throws {
+    /// Also when a job from another thread always comes first. The control is an executor that lets them go on for as long
+    /// as they like.
+    @Test(arguments: [true, false], [false, true])
+    func jobsLeaveTheSocketsTheirTurn(isPausing: Bool, hasJobsFromOutside: Bool) async throws {
         try await Layout.three.withClient { client, _ in
             try await client.waitUntilAllNodesAnswer()
             let loop = try #require(
@@ -84,7 +87,12 @@ struct TaskExecutorTests {
             // The first pause of all lies behind it.
             await Task(executorPreference: executor) { await Task.yield() }.value
             let end = ContinuousClock.now + .seconds(1)
-            let busy = Task(executorPreference: executor) { while ContinuousClock.now < end { await Task.yield() } }
+            let busy = Task(executorPreference: executor) {
+                while ContinuousClock.now < end {
+                    if hasJobsFromOutside { enqueueFromAnotherThread(on: executor) }
+                    await Task.yield()
+                }
+            }
             let began = ContinuousClock.now
             let options = LockOptions(wait: .atMost(.milliseconds(700)))
             let lease = try? await client.acquire("elsewhere", options: options)
@@ -98,5 +106,51 @@ struct TaskExecutorTests {
             await busy.value
             await lease?.release()
         }
+    }
+
+    /// Endless jobs of several clients on one event loop leave it time for its sockets too.
+    ///
+    /// The control gives each of them an executor of its own, with pauses that do not come together by chance.
+    @Test(arguments: [true, false])
+    func clientsOnOneLoopPauseTogether(isShared: Bool) async throws {
+        try await Layout.three.withClient { client, redis in
+            try await client.waitUntilAllNodesAnswer()
+            let loop = try #require(
+                await withTaskExecutorPreference(client.taskExecutor) { MultiThreadedEventLoopGroup.currentEventLoop }
+            )
+            let others = try (0..<3).map { _ in try RedlockClient(nodes: redis.urls, eventLoopGroup: loop) }
+            let end = ContinuousClock.now + .seconds(1)
+            let busy = zip(others, [Int64(230), 430, 830]).map { other, milliseconds in
+                let separate = EventLoopTaskExecutor(loop, stretch: .milliseconds(milliseconds))
+                return Task(executorPreference: isShared ? other.taskExecutor : separate) {
+                    while ContinuousClock.now < end {
+                        // Longer than a pause.
+                        let stepEnd = ContinuousClock.now + .microseconds(200)
+                        while ContinuousClock.now < stepEnd {}
+                        await Task.yield()
+                    }
+                }
+            }
+            // Their first pauses, which may come together, lie behind them.
+            try await Task.sleep(for: .milliseconds(50))
+            let began = ContinuousClock.now
+            let lease = try? await client.acquire("elsewhere", options: LockOptions(wait: .atMost(.milliseconds(700))))
+            let isInTime = lease != nil && ContinuousClock.now - began < .milliseconds(700)
+            #expect(isInTime == isShared)
+            for task in busy { await task.value }
+            await lease?.release()
+            for other in others { await other.shutdown() }
+        }
+    }
+
+    /// Returns when an empty job is enqueued.
+    private func enqueueFromAnotherThread(on executor: any TaskExecutor) {
+        let enqueued = DispatchSemaphore(value: 0)
+        // Not the global queue, whose threads may all be busy with tasks.
+        DispatchQueue(label: "outside").async {
+            Task(executorPreference: executor) {}
+            enqueued.signal()
+        }
+        enqueued.wait()
     }
 }
