@@ -31,6 +31,8 @@ package struct ReleaseRound: Hashable, Sendable {
     package private(set) var deleted: NodeSet = []
     /// The nodes of which it is known that they do not hold the key any more, or as was asked for.
     private var answered: NodeSet
+    /// The nodes that should have had the key and did not.
+    private var missing: NodeSet = []
 
     /// A round that asks the given nodes.
     ///
@@ -47,10 +49,21 @@ package struct ReleaseRound: Hashable, Sendable {
     package mutating func answered(_ answer: Answer, by node: Int) -> Decision? {
         open.remove(node)
         if answer == .deleted { deleted.insert(node) }
+        if answer == .notHeld { missing.insert(node) }
         if answer != .unknown { answered.insert(node) }
         guard decision == nil else { return nil }
         decision = decide()
         return decision
+    }
+
+    /// Whether the replies prove that the lock was lost before its release; nil while open nodes can still prove it.
+    ///
+    /// - Parameter voting: the nodes that can grant locks. A minority that lost the key and is quarantined admits no second holder.
+    package func provesLoss(voting: NodeSet) -> Bool? {
+        let unprotected: NodeSet = answered.subtracting(deleted).subtracting(missing.subtracting(voting))
+        let count: Int = max(missing.count, unprotected.count)
+        if count > quorum.nodesThatMayFail { return true }
+        return count + open.count > quorum.nodesThatMayFail ? nil : false
     }
 
     private func decide() -> Decision? {

@@ -44,6 +44,9 @@ package struct NodeFailure: Error, Hashable, Sendable, CustomStringConvertible {
         }
     }
 
+    /// Whether a server is there and may respond again within moments.
+    package var isTransient: Bool { !isPermanent && kind != .unreachable }
+
     /// What happened.
     package var description: String { message }
 }

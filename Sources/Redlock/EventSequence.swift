@@ -19,6 +19,13 @@ public struct EventSequence<Event: Sendable>: AsyncSequence, Sendable {
         self.hub = hub
     }
 
+    /// Subscribes immediately, and returns a stream that another task can consume.
+    ///
+    /// A `for await` loop in a new task subscribes only when that task starts, and misses the events before.
+    public func subscribe() -> AsyncStream<Event> {
+        hub.listen()
+    }
+
     /// Begins to listen.
     public func makeAsyncIterator() -> AsyncStream<Event>.Iterator {
         hub.listen().makeAsyncIterator()

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import LockCore
-internal import Synchronization
 internal import Tracing
 
 extension LockClient {
@@ -9,7 +8,8 @@ extension LockClient {
     ///
     /// The lease is renewed while the body runs. If no renewal gets through, the body is cancelled a margin before the
     /// validity ends, even if no connection answers any more; see ``LockOptions/cancellationMargin``. If the lock was taken
-    /// away, the body is cancelled when the next renewal finds out. The lock is released only after the body has returned,
+    /// away, the body is cancelled when the next renewal finds out; a loss that only the release detects throws too.
+    /// The lock is released only after the body, and every reentrant body under the same lease, has returned,
     /// and this waits for the body without bound: a body that ignores cancellation goes on without a lock.
     ///
     /// - Parameters:
@@ -37,20 +37,16 @@ extension LockClient {
         isolation: isolated (any Actor)? = #isolation,
         _ body: (Lease<Kind>) async throws -> Result
     ) async throws -> Result {
-        if options.isReentrant, let lease = leaseOfTask(for: lock, Lease<Kind>.self) {
-            let outcome: Swift.Result<Result, any Error>
-            do { outcome = .success(try await body(lease)) } catch { outcome = .failure(error) }
-            if lease.held.isLost { throw lease.held.lossError() }
-            return try outcome.get()
+        if options.isReentrant, let (lease, number) = joinLeaseOfTask(for: lock, Lease<Kind>.self) {
+            return try await runInChild(body, .joined(lease, body: number)).get()
         }
         let operation = try core.operation(lock, options, .automatic)
-        let canceller = BodyCanceller()
-        operation.canceller = canceller
+        operation.canceller = BodyCanceller()
         // Even without a tracer, a span takes a tenth of the time of a lock nearby.
-        if InstrumentationSystem.tracer is NoOpTracer { return try await runInChild(body, operation, canceller).get() }
+        if InstrumentationSystem.tracer is NoOpTracer { return try await runInChild(body, .acquired(operation)).get() }
         return try await withSpan("redlock.withLock") { span in
             span.attributes["redlock.resource"] = lock.resource
-            return try await runInChild(body, operation, canceller).get()
+            return try await runInChild(body, .acquired(operation)).get()
         }
     }
 
@@ -59,14 +55,13 @@ extension LockClient {
     /// The child acquires and releases as well: a hand-over then lets the body of the successor go on at once.
     private func runInChild<Kind, Result>(
         _ body: (Lease<Kind>) async throws -> Result,
-        _ operation: AcquireOperation,
-        _ canceller: BodyCanceller,
+        _ source: LeaseSource<Kind>,
         isolation: isolated (any Actor)? = #isolation
     ) async -> Swift.Result<Result, any Error> {
         await withoutActuallyEscaping(body) { body in
             // Mentioned so that this closure runs where the caller does.
             _ = isolation
-            let scope = BodyScope(body: body, operation: operation, canceller: canceller, core: core)
+            let scope = BodyScope(body: body, source: source, core: core)
             async let outcome = scope.run()
             let value = await outcome.value
             // If the child has handed the lock over, the next one is on its way by now.
@@ -74,6 +69,12 @@ extension LockClient {
             return value
         }
     }
+}
+
+/// How a body gets its lease.
+private enum LeaseSource<Kind: LeaseFencing> {
+    case acquired(AcquireOperation)
+    case joined(Lease<Kind>, body: Int)
 }
 
 /// Carries the body into its child task and the outcome out of it.
@@ -86,79 +87,36 @@ private struct BodyScope<Kind: LeaseFencing, Result>: @unchecked Sendable {
     }
 
     let body: (Lease<Kind>) async throws -> Result
-    let operation: AcquireOperation
-    let canceller: BodyCanceller
+    let source: LeaseSource<Kind>
     let core: LockClientCore
 
     func run() async -> Outcome {
         do {
-            let lease: Lease<Kind> = try await core.acquire(operation)
+            let (lease, number): (Lease<Kind>, Int)
+            switch source {
+            case .acquired(let operation):
+                (lease, number) = (try await core.acquire(operation), BodyCanceller.firstBody)
+            case .joined(let outer, let body): (lease, number) = (outer, body)
+            }
             defer { withExtendedLifetime(lease) {} }
-            let outcome = await outcome(under: lease)
-            // Asked before the release: afterwards, the lease cannot be lost any more.
-            let isLost = lease.held.isLost
-            await lease.held.release(endsBody: true)
-            if isLost { throw lease.held.lossError() }
+            lease.held.canceller?.begin(number)
+            let outcome = await outcome(under: lease, number: number)
+            // Expiry counts only until the release, and the release itself can detect a loss.
+            let wasLost: Bool = lease.held.isLost
+            if lease.held.canceller?.end(number) == true { await lease.held.release(endsBody: true) }
+            if wasLost || lease.releaseOutcome == .lost { throw lease.held.lossError() }
             return outcome
         } catch {
             return Outcome(value: .failure(error))
         }
     }
 
-    private func outcome(under lease: Lease<Kind>) async -> Outcome {
-        canceller.begin()
-        defer { canceller.end() }
+    private func outcome(under lease: Lease<Kind>, number: Int) async -> Outcome {
         do {
-            let leases = TaskLeases.all + [lease]
+            let leases = TaskLeases.all + [(lease, number)]
             return Outcome(value: .success(try await TaskLeases.$all.withValue(leases) { try await body(lease) }))
         } catch {
             return Outcome(value: .failure(error))
-        }
-    }
-}
-
-/// Cancels the task that a body runs in, from the loop that notices the loss.
-final class BodyCanceller: Sendable {
-    private enum State {
-        case waiting
-        case running(UnsafeCurrentTask)
-        case over
-        case cancelled
-    }
-
-    /// The task is used only while it is known to run: it takes itself out before it ends, under the same mutex.
-    private let state = Mutex(SendableState(value: .waiting))
-
-    private struct SendableState: @unchecked Sendable {
-        var value: State
-    }
-
-    /// Called by the task that is to be cancelled, before it runs the body.
-    fileprivate func begin() {
-        withUnsafeCurrentTask { task in
-            state.withLock { state in
-                if case .cancelled = state.value {
-                    task?.cancel()
-                } else if let task {
-                    state.value = .running(task)
-                }
-            }
-        }
-    }
-
-    /// Called by the same task after the body.
-    fileprivate func end() {
-        state.withLock { $0.value = .over }
-    }
-
-    /// Cancels the task, or marks it as cancelled if it has not begun.
-    func cancel() {
-        state.withLock { state in
-            switch state.value {
-            case .running(let task): task.cancel()
-            case .waiting: state.value = .cancelled
-            case .over, .cancelled: break
-            }
         }
     }
 }

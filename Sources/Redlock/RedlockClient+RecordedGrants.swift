@@ -63,7 +63,9 @@ extension RedlockClient {
                 let recorded = lines.compactMap { line -> RecordedGrant? in
                     if case .bulkString(let text) = line { RecordedGrant(line: text) } else { nil }
                 }
-                for grant in recorded where grants[grant.fencingToken]?.ended == nil {
+                // A loss that the release detected follows the line of that release, and replaces it.
+                for grant in recorded
+                where grants[grant.fencingToken]?.ended == nil || grant.ending?.hasPrefix("lost: ") == true {
                     grants[grant.fencingToken] = grant
                 }
             case .failure(let failure): problems[node] = failure.message

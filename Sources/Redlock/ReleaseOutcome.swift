@@ -7,6 +7,10 @@
     case released
     /// The minimum hold is not over: a quorum of nodes keeps the lock for so much longer, under the same owner token.
     case kept(for: Duration)
+    /// The release found that a quorum no longer had the lock, although the lease was still valid.
+    ///
+    /// It was released by force, or the nodes lost it. Another holder may have run at the same time.
+    case lost
     /// No quorum of nodes did, or confirmed, what was asked for.
     indirect case unconfirmed(UnconfirmedRelease)
 }

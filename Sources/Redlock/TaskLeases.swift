@@ -10,19 +10,25 @@ protocol LeaseOfAnyKind: Sendable {
 /// Child tasks run under them as well. So does a `Task { }` that is begun in a body, as long as the body runs: it takes
 /// the task-local values with it. A detached task does not.
 enum TaskLeases {
-    @TaskLocal static var all: [any LeaseOfAnyKind] = []
+    @TaskLocal static var all: [(lease: any LeaseOfAnyKind, body: Int)] = []
 
     /// Those of a client that still are held, the innermost first.
     static func held(of engine: LockEngine) -> [any LeaseOfAnyKind] {
-        all.reversed().filter { $0.held.context === engine.context && $0.held.remaining > .zero }
+        all.reversed().filter { lease, body in
+            lease.held.context === engine.context && lease.held.remaining > .zero
+                && lease.held.canceller?.isRunning(body) == true
+        }.map(\.lease)
     }
 }
 
 extension LockClient {
-    /// The lease of this client that the task runs under and that gives all that is asked for; nil if there is none.
-    func leaseOfTask<Kind>(for lock: LockKind, _ kind: Lease<Kind>.Type) -> Lease<Kind>? {
+    /// Adds a body to a lease of this client that the task runs under and that covers the lock; nil if there is none.
+    func joinLeaseOfTask<Kind>(for lock: LockKind, _ kind: Lease<Kind>.Type) -> (Lease<Kind>, body: Int)? {
         for lease in TaskLeases.held(of: engine) {
-            if let lease = lease as? Lease<Kind>, lease.held.lock.covers(lock) { return lease }
+            if let lease = lease as? Lease<Kind>, lease.held.lock.covers(lock), let body = lease.held.canceller?.join()
+            {
+                return (lease, body)
+            }
         }
         return nil
     }

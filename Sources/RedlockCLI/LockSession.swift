@@ -75,8 +75,8 @@ struct LockSession: Sendable {
     }
 
     /// Tells once that `redlock history` will not show this run, or not on every node.
-    private func tellOfMissingRecords(_ client: some LockClient) async {
-        for await event in client.events {
+    private func tellOfMissingRecords(_ events: AsyncStream<RedlockEvent>) async {
+        for await event in events {
             guard case .grantNotRecorded(_, let node, let reason) = event else { continue }
             return mailbox.post(.warning("--record: \(node) did not write this run down: \(reason)"))
         }
@@ -92,7 +92,9 @@ struct LockSession: Sendable {
             }
         }
         // Unstructured: it ends with the process, or with the events of the client.
-        if options.recordedGrants > 0 { Task { await tellOfMissingRecords(client) } }
+        if options.recordedGrants > 0 {
+            Task { [events = client.events.subscribe()] in await tellOfMissingRecords(events) }
+        }
         do {
             try await OuterLocks().guarding(wish, client) { acquired in
                 try await wish.hold(client, options) { lease in

@@ -15,12 +15,7 @@ struct RepairTests {
             try await client.waitUntilAllNodesAnswer()
             let lease = try await client.acquire("repaired")
             try await spread(lease, to: redis, as: "repaired".lockKey)
-            let events = Task {
-                for await event in client.events {
-                    if case .repaired(let resource, _) = event { return resource }
-                }
-                return ""
-            }
+            let events = client.events.subscribe()
             for server in redis.servers.prefix(2) {
                 _ = try await server.send("DEL", "repaired".lockKey, "repaired".fenceKey)
             }
@@ -30,7 +25,7 @@ struct RepairTests {
                 let counter = Int64(try await server.send("GET", "repaired".fenceKey) ?? "") ?? 0
                 #expect(counter >= lease.fencingToken.rawValue)
             }
-            #expect(await events.value == "repaired")
+            #expect(await events.contains { if case .repaired("repaired", _) = $0 { true } else { false } })
             // What was set again goes with the lease.
             await lease.release()
             try await eventually {

@@ -49,7 +49,7 @@ extension Logger {
 extension LockClient {
     /// Writes the events into the trace of the tests as well, until the client is shut down.
     func tracingEvents() -> Self {
-        let events = self.events
+        let events = self.events.subscribe()
         // Unstructured: it ends with the client.
         Task { for await event in events { TraceLog.write("event \(event)") } }
         return self

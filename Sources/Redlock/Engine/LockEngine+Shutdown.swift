@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import DequeModule
 import LockCore
 import Synchronization
 
@@ -12,13 +13,16 @@ extension LockEngine {
             for lease in keeper.all { keeper.endForShutdown(lease) }
             let answersEnd = context.now.advanced(byNanoseconds: context.nodeTimeoutNanoseconds * 2)
             keeper.whenIdle(until: max(longestLife, answersEnd)) { [self] in
-                // A release has its quorum before the other nodes have read theirs, and a connection that is closed
-                // takes with it what its node has not read: the key would live on there.
-                sender.whenAnswered { [self] in
-                    disconnect()
-                    completion()
-                }
+                keeper.whenRetriesHaveEnded { [self] in disconnectWhenDrained(completion) }
             }
+        }
+    }
+
+    /// A release has its quorum before the other nodes have read it, and closing a connection discards unread commands.
+    private func disconnectWhenDrained(_ completion: @escaping () -> Void) {
+        sender.whenAnswered { [self] in
+            disconnect()
+            completion()
         }
     }
 
@@ -41,6 +45,7 @@ extension LockEngine {
         admission.stop()
         context.surroundings.disconnect()
         context.reporter.events.close()
+        keeper.unfinished.unconfirmed = []
         sender.auditor = nil
         admission.observer = nil
         isDisconnected.store(true, ordering: .releasing)

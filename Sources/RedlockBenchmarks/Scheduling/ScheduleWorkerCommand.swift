@@ -43,7 +43,7 @@
                     }
                 )
             }
-            let events = scheduler.events
+            let events = scheduler.events.subscribe()
             let telling = Task { for await event in events { tell(event) } }
             defer { telling.cancel() }
             let work = Task { try await scheduler.run() }

@@ -292,6 +292,16 @@ final class Supervisor {
         }
         if let startFailure { return fail(startFailure) }
         if let stop { return .stoppedForLoss(failure(of: stop, error), signal: endingSignal) }
+        if let childEnd, grant?.releaseOutcome() == .lost || (error as? RedlockError)?.code == .lost {
+            let reason: String = (error as? RedlockError)?.lossDescription.map { ": \($0)" } ?? ""
+            return fail(
+                CommandFailure(
+                    exitCode: ExitStatus.lost,
+                    "\"\(plan.wish.lock.resource)\": the lock was lost before the command exited with \(childEnd.exitCode), "
+                        + "so another holder may have run at the same time\(reason)"
+                )
+            )
+        }
         if let childEnd {
             if let error, !(error is ElectionError) {
                 reporter.report(.warning("the lock may not have been released: \(CommandFailure(error).description)"))

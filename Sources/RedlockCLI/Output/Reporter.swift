@@ -34,7 +34,7 @@ extension Report {
     /// The report of a release; nil if no quorum confirmed the release, or there was none.
     init?(releasedAs outcome: ReleaseOutcome?, held: Duration) {
         switch outcome {
-        case nil, .unconfirmed: return nil
+        case nil, .unconfirmed, .lost: return nil
         case .released: self = .released(held: held, stays: nil)
         case .kept(let rest): self = .released(held: held, stays: rest)
         }

@@ -175,10 +175,13 @@ extension CommandScript<Keep> {
 
 extension CommandScript<Release> {
     /// Answers 2 if a lock was deleted and a waiter is woken, 1 if one was deleted, 0 if none was held.
+    ///
+    /// Adds 2 if only some of several locks were held.
     package static let release = CommandScript(
         keys: [.eachLock(.lock, .queue, .turn)],
         arguments: [.ownerToken, .waking],
         body: """
+            local missing = 0
             local outcome = 0
             for each lock do
                 if redis.call('GET', lock) == ownerToken then
@@ -187,9 +190,11 @@ extension CommandScript<Release> {
                     if redis.pcall('EXISTS', queue) == 1 then
                         \(Lua.wakeAfterRelease)
                     end
+                else
+                    missing = 2
                 end
             end
-            return outcome
+            return outcome > 0 and outcome + missing or 0
             """
     )
 }

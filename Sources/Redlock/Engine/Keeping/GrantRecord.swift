@@ -57,6 +57,9 @@ extension GrantRecord {
             let delay = max(0, lease.validUntil.nanoseconds(until: surroundings.now)) / 1_000
             let end = surroundings.wallMicroseconds - delay
             record.ended(lease.ending, at: end, keptMicroseconds: rest).append(of: lease, to: nodes)
+            lease.lateLossHandlers.append { [unowned lease] in
+                record.ended(lease.ending, at: end, keptMicroseconds: nil).append(of: lease, to: nodes)
+            }
         }
     }
 

@@ -104,6 +104,8 @@ final class HeldLease: @unchecked Sendable {
     @exclusivity(unchecked) var keptUntil: Instant?
     /// Called once, when the lease is lost or released.
     @exclusivity(unchecked) var endHandlers: [() -> Void] = []
+    /// Called after the end handlers, if the release detects a loss.
+    var lateLossHandlers: [() -> Void] = []
     /// By node: since when it keeps the key for which TTL, at the latest that is certain; nil if it has extended nothing.
     ///
     /// Empty until the first extension, which most leases never have.

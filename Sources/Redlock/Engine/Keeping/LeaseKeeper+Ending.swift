@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import DequeModule
 import LockCore
 import Synchronization
 
@@ -31,6 +32,7 @@ extension LeaseKeeper {
             unfinished.releaseCount -= 1
             let outcome = outcome(of: result, lease, begun: now)
             lease.state.withLock { $0.releaseOutcome = outcome }
+            if case .unconfirmed = outcome, result.isWorthRetrying { noteUnconfirmedRelease(of: lease) }
             lease.observer.releaseAnswered(of: lease, wokeWaiter: result.wokeWaiter)
             caller?.resume()
             notifyShutdownIfIdle()
@@ -39,6 +41,15 @@ extension LeaseKeeper {
 
     /// What came of a release, for its holder; operators are told too if no quorum confirmed it.
     private func outcome(of result: ReleaseResult, _ lease: HeldLease, begun: Instant) -> ReleaseOutcome {
+        // After the end of the validity, a missing key proves nothing: it may have expired while the release was in flight.
+        if result.wasLost, context.now < lease.validUntil, lease.state.withLock({ $0.loss == nil }) {
+            lease.state.withLock { [report = context.report(result.outcomes)] in
+                ($0.loss, $0.problems) = (.takenAway, report)
+            }
+            context.reporter.lost(lease, .takenAway)
+            for handler in exchange(&lease.lateLossHandlers, with: []) { handler() }
+            return .lost
+        }
         let rest = lease.keptUntil.map { Duration.nanoseconds(begun.nanoseconds(until: $0)) }
         switch result.decision {
         case .released(wasHeld: true): return rest.map { .kept(for: $0) } ?? .released
@@ -171,5 +182,7 @@ struct UnfinishedWork {
     var bodyCount = 0
     /// The releases that wait for their quorum.
     var releaseCount = 0
+    /// The leases whose release failed recently, for a transient reason, the oldest first.
+    var unconfirmed: Deque<(lease: HeldLease, retryEnd: Instant)> = []
     var waiters: [Waiter] = []
 }

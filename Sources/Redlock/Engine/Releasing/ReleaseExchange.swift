@@ -11,6 +11,7 @@ final class ReleaseExchange: ScriptReplyReceiver {
     @exclusivity(unchecked) private var round: ReleaseRound
     @exclusivity(unchecked) private var problems: [Int: String] = [:]
     @exclusivity(unchecked) private var wokeWaiter = false
+    private var hasTransientFailure: Bool = false
     @exclusivity(unchecked) private var completion: Releasing.Completion?
 
     init(_ order: ReleaseOrder, round: ReleaseRound, releaser: Releaser, completion: Releasing.Completion?) {
@@ -27,7 +28,10 @@ final class ReleaseExchange: ScriptReplyReceiver {
         order.tokens.split(round.open.subtracting(absent)) { ownerToken, asked in
             nodes.send(command(under: ownerToken), to: asked, receiver: self)
         }
-        for node in absent { doubt(node, nodes.electorate.problem(of: node)) }
+        for node in absent {
+            if nodes.context.surroundings.failure(of: node)?.isTransient == true { hasTransientFailure = true }
+            doubt(node, nodes.electorate.problem(of: node))
+        }
     }
 
     /// The command as it is to be sent now.
@@ -48,16 +52,17 @@ final class ReleaseExchange: ScriptReplyReceiver {
     func commandToResend(to node: Int) -> NodeCommand? { command(under: order.tokens[node]) }
 
     func received(_ reply: RESPValue, from node: Int) {
-        guard let outcome = reply.integer, (0...2).contains(outcome) else { return doubt(node, reply.problem) }
-        if outcome == 2 { wokeWaiter = true }
+        guard let outcome = reply.integer, (0...4).contains(outcome) else { return doubt(node, reply.problem) }
+        if outcome == 2 || outcome == 4 { wokeWaiter = true }
         releaser.confirmed(order.tokens[node], by: node)
         if outcome == 0, order.looksForSpareToken, order.tokens.turnToSpare(on: node) {
             return releaser.nodes.send(command(under: order.tokens[node]), to: [node], receiver: self)
         }
-        count(outcome == 0 ? .notHeld : .deleted, by: node)
+        count((1...2).contains(outcome) ? .deleted : .notHeld, by: node)
     }
 
     func failed(_ failure: NodeFailure, at node: Int) {
+        if failure.isTransient { hasTransientFailure = true }
         doubt(node, failure.message)
     }
 
@@ -68,9 +73,14 @@ final class ReleaseExchange: ScriptReplyReceiver {
     }
 
     private func count(_ answer: ReleaseRound.Answer, by node: Int) {
-        guard let decision = round.answered(answer, by: node), let completion = completion.take() else { return }
-        let outcomes = decision == .released(wasHeld: true) ? [:] : outcomes
-        completion(ReleaseResult(decision: decision, outcomes: outcomes, wokeWaiter: wokeWaiter))
+        _ = round.answered(answer, by: node)
+        guard let decision = round.decision, completion != nil else { return }
+        var result = ReleaseResult(decision: decision, wokeWaiter: wokeWaiter)
+        if decision != .released(wasHeld: true) {
+            guard let wasLost = round.provesLoss(voting: releaser.nodes.electorate.votingNodes) else { return }
+            (result.outcomes, result.wasLost, result.isWorthRetrying) = (outcomes, wasLost, hasTransientFailure)
+        }
+        completion.take()?(result)
     }
 
     /// What is known of each node.

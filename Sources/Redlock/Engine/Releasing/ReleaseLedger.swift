@@ -19,6 +19,8 @@ struct ReleaseLedger {
 
     var isEmpty: Bool { entries.isEmpty }
 
+    func nodes(awaiting ownerToken: OwnerToken) -> NodeSet { entries[ownerToken]?.nodes ?? [] }
+
     /// Notes that a node did not confirm a release; tells whether it is to be asked again.
     mutating func note(_ order: ReleaseOrder, at node: Int, surelyExpired: Instant) -> Bool {
         let (ownerToken, order) = (order.tokens[node], order.forNode(node))

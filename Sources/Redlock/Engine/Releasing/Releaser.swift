@@ -30,6 +30,10 @@ struct ReleaseResult {
     var outcomes: [Int: String] = [:]
     /// Whether a node woke a waiter.
     var wokeWaiter = false
+    /// Whether the nodes proved that no quorum had the lock.
+    var wasLost: Bool = false
+    /// Whether a node failed in a way that a prompt retry can fix.
+    var isWorthRetrying: Bool = false
 }
 
 /// How attempts and leases take their keys out of the nodes.
@@ -45,6 +49,9 @@ protocol Releasing: AnyObject {
 
     /// Leaves the keys to the process that has the owner token now: it must not lose them to a late release.
     func giveAway(_ footprint: Footprint)
+
+    /// The nodes on which the release of a footprint is still being retried.
+    func unconfirmedNodes(of footprint: Footprint) -> NodeSet
 }
 
 extension Releasing {
@@ -96,6 +103,10 @@ final class Releaser: Releasing {
     }
 
     // MARK: Nodes that did not confirm
+
+    func unconfirmedNodes(of footprint: Footprint) -> NodeSet {
+        ledger.nodes(awaiting: footprint.ownerToken).union(ledger.nodes(awaiting: footprint.ownerToken.spare))
+    }
 
     func confirmed(_ ownerToken: OwnerToken, by node: Int) {
         ledger.settle(ownerToken, at: node)
