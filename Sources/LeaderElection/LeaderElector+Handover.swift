@@ -40,7 +40,7 @@ extension LeaderElector {
                 .handoverFailed,
                 "\"\(error.holder?.label ?? "a client")\" is asking the leader of \"\(name)\" to hand over already"
             )
-        } catch let error as RedlockError where [.quorumUnavailable, .lost].contains(error.code) {
+        } catch let error as RedlockError where error.code == .lost || error.code.isOutage {
             throw ElectionError(
                 .outOfTouch,
                 "too few nodes answered to ask for a handover of \"\(name)\": \(error.message)",

@@ -151,7 +151,7 @@ extension LeaderElector {
                 }
                 return .led(try await lead(Term(lease, leader: candidate), body))
             }
-        } catch let error as RedlockError where error.code == .quorumUnavailable && error.resource == name {
+        } catch let error as RedlockError where error.code.isOutage && error.resource == name {
             set(.outOfTouch(reason: "\(error)"))
             throw error
         }

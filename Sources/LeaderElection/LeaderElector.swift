@@ -199,7 +199,7 @@ public final class LeaderElector: Sendable {
     /// term, and an outage of the nodes; not what befell a lock of another name, which what leads wanted.
     package func mayCampaignAgain(after error: any Error) -> Bool {
         switch error {
-        case let error as RedlockError: error.resource == name && [.lost, .quorumUnavailable].contains(error.code)
+        case let error as RedlockError: error.resource == name && (error.code == .lost || error.code.isOutage)
         case let error as ElectionError: [.resigned, .handedOver, .notEligible, .termEnds].contains(error.code)
         default: false
         }
@@ -215,7 +215,7 @@ public final class LeaderElector: Sendable {
         guard case .outOfTouch = status else { return false }
         do {
             guard try await redlock.inspect(name).isQuorumReachable else { return true }
-        } catch let error as RedlockError where error.code == .quorumUnavailable {
+        } catch let error as RedlockError where error.code.isOutage {
             return true
         }
         set(.following)

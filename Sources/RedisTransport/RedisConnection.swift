@@ -29,7 +29,7 @@ final class RedisConnection: ChannelInboundHandler {
     private struct Awaited {
         let receiver: any ReplyReceiver
         let timeout: TimeAmount
-        let deadline: NIODeadline
+        var deadline: NIODeadline
         var replyCount = 1
 
         /// Counts one more reply, if it is one of these.
@@ -39,6 +39,12 @@ final class RedisConnection: ChannelInboundHandler {
             return true
         }
     }
+
+    /// The deadline of a reply until its command is written: time in the buffer is not the server's.
+    private static let unwritten: NIODeadline = .distantFuture - .nanoseconds(1)
+    /// How long the loop must have been free to read an overdue reply before the timeout counts.
+    private static let pollTime: TimeAmount = .milliseconds(1)
+    private static let maximumPollCount: Int = 20
 
     private enum State {
         case open
@@ -62,8 +68,8 @@ final class RedisConnection: ChannelInboundHandler {
     @exclusivity(unchecked) private var outgoing: ByteBuffer
     @exclusivity(unchecked) private var context: ChannelHandlerContext?
     @exclusivity(unchecked) private var deadlineTimer: Scheduled<Void>?
-    /// When the replies to what has not been written yet are due: they leave together, and are due together.
-    @exclusivity(unchecked) private var deadlineOfWrite: NIODeadline?
+    /// How many of the last entries of `awaited` have not been written yet, at most.
+    @exclusivity(unchecked) private var unwrittenCount: Int = 0
     /// When the reply that is being handed out was due.
     @exclusivity(unchecked) private var deadlineAtHand: NIODeadline?
     @exclusivity(unchecked) private var state = State.open
@@ -107,23 +113,26 @@ final class RedisConnection: ChannelInboundHandler {
         awaitedCount += 1
         guard let replyTimeout else { return expect(from: receiver, timeout: .zero, deadline: .distantFuture) }
         let inherited = inheritsDeadline ? deadlineAtHand : nil
-        let deadline = inherited ?? deadlineOfWrite ?? .now() + replyTimeout
-        if inherited == nil { deadlineOfWrite = deadline }
-        expect(from: receiver, timeout: replyTimeout, deadline: deadline)
+        expect(from: receiver, timeout: replyTimeout, deadline: inherited ?? Self.unwritten)
         // It may be due before what stands in front of it.
-        if inherited != nil { deadlineTimer?.cancel() }
-        if deadlineTimer == nil || inherited != nil { scheduleDeadlineTimer() }
+        if inherited != nil { deadlineTimer.take()?.cancel() }
     }
 
     private func expect(from receiver: any ReplyReceiver, timeout: TimeAmount, deadline: NIODeadline) {
         if !awaited.isEmpty, awaited[awaited.count - 1].add(receiver, deadline) { return }
         awaited.append(Awaited(receiver: receiver, timeout: timeout, deadline: deadline))
+        unwrittenCount += 1
     }
 
     /// Writes what was appended, in one write.
     func flush() {
         guard let context, outgoing.readableBytes > 0 else { return }
-        deadlineOfWrite = nil
+        let now: NIODeadline = .now()
+        for index in awaited.indices.suffix(exchange(&unwrittenCount, with: 0))
+        where awaited[index].deadline == Self.unwritten {
+            awaited[index].deadline = now + awaited[index].timeout
+        }
+        if deadlineTimer == nil { scheduleDeadlineTimer() }
         context.writeAndFlush(wrapOutboundOut(outgoing), promise: nil)
         outgoing.clear()
     }
@@ -131,7 +140,7 @@ final class RedisConnection: ChannelInboundHandler {
     // MARK: Deadlines
 
     private func scheduleDeadlineTimer() {
-        guard state == .open, let context, let next = awaited.lazy.map(\.deadline).min() else {
+        guard state == .open, let context, let next = awaited.lazy.map(\.deadline).min(), next < Self.unwritten else {
             deadlineTimer = nil
             return
         }
@@ -144,10 +153,19 @@ final class RedisConnection: ChannelInboundHandler {
     /// one for each command.
     private func deadlineTimerFired() {
         let now = NIODeadline.now()
-        if let late = awaited.first(where: { $0.deadline <= now }) {
+        guard awaited.contains(where: { $0.deadline <= now }) else { return scheduleDeadlineTimer() }
+        confirmTimeout(ofRepliesDue: now, pollsLeft: Self.maximumPollCount)
+    }
+
+    /// An overdue reply may be in the socket already, unread because this loop was busy. A punctual timer shows that it no longer is.
+    private func confirmTimeout(ofRepliesDue due: NIODeadline, pollsLeft: Int) {
+        let pollEnd: NIODeadline = .now() + Self.pollTime
+        deadlineTimer = context?.eventLoop.assumeIsolated().scheduleTask(deadline: pollEnd) { [self] in
+            guard let late = awaited.first(where: { $0.deadline <= due }) else { return scheduleDeadlineTimer() }
+            if pollsLeft > 1, .now() - pollEnd > Self.pollTime {
+                return confirmTimeout(ofRepliesDue: due, pollsLeft: pollsLeft - 1)
+            }
             end(NodeFailure(.timedOut, "no answer within \(late.timeout.nanoseconds / 1_000_000) ms"))
-        } else {
-            scheduleDeadlineTimer()
         }
     }
 

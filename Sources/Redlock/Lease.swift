@@ -146,7 +146,7 @@ public final class Lease<Fencing: LeaseFencing>: LeaseOfAnyKind {
         let held = self.held
         try await withCheckedThrowingContinuation { (continuation: CheckedContinuation<Void, any Error>) in
             held.context.inbox.submit {
-                held.keeper.extend(held, timing: timing) { decision, problems in
+                held.keeper.requestExtension(of: held, timing: timing) { decision, problems in
                     switch decision {
                     case .extended: continuation.resume()
                     case .lost, .tooLate: continuation.resume(throwing: held.lossError())

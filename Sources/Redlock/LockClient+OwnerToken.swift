@@ -19,29 +19,31 @@ extension LockClient {
         try await engine.waitUntilConnected()
         return try await withCheckedThrowingContinuation { continuation in
             engine.submit { engine in
-                ExtendExchange(of: lock, ownerToken: ownerToken, timing: timing, nodes: engine.nodes) {
-                    decision,
-                    outcomes in
-                    switch decision {
-                    case .extended(let validUntil):
-                        let remaining = engine.context.now.nanoseconds(until: validUntil)
-                        continuation.resume(returning: .nanoseconds(remaining))
-                    case .lost:
-                        let message = "\"\(resource)\" is not held under this owner token"
-                        continuation.resume(
-                            throwing: RedlockError(
-                                .notHeld,
-                                resource: resource,
-                                message,
-                                nodes: engine.context.report(outcomes)
+                engine.context.throttle.renew(by: engine.context.now) {
+                    ExtendExchange(of: lock, ownerToken: ownerToken, timing: timing, nodes: engine.nodes) {
+                        decision,
+                        outcomes in
+                        switch decision {
+                        case .extended(let validUntil):
+                            let remaining = engine.context.now.nanoseconds(until: validUntil)
+                            continuation.resume(returning: .nanoseconds(remaining))
+                        case .lost:
+                            let message = "\"\(resource)\" is not held under this owner token"
+                            continuation.resume(
+                                throwing: RedlockError(
+                                    .notHeld,
+                                    resource: resource,
+                                    message,
+                                    nodes: engine.context.report(outcomes)
+                                )
                             )
-                        )
-                    case .inconclusive, .tooLate:
-                        continuation.resume(
-                            throwing: RedlockError.noQuorum(resource, "extend", engine.context.report(outcomes))
-                        )
-                    }
-                }.send()
+                        case .inconclusive, .tooLate:
+                            continuation.resume(
+                                throwing: RedlockError.noQuorum(resource, "extend", engine.context.report(outcomes))
+                            )
+                        }
+                    }.send()
+                }
             }
         }
     }
@@ -63,7 +65,7 @@ extension LockClient {
         )
         try await engine.waitUntilConnected()
         return try await withCheckedThrowingContinuation { continuation in
-            engine.submit { engine in
+            engine.submit(.release) { engine in
                 var order = ReleaseOrder(lock: lock, tokens: NodeTokens(ownerToken), timing: timing)
                 order.looksForSpareToken = engine.context.profile.isStandard
                 engine.releaser.release(order, from: engine.context.allNodes) { result in

@@ -88,6 +88,15 @@ public struct RedlockConfiguration: Sendable {
     /// What stands in the owner token for people to read; host and process by default.
     public var label: String = Self.defaultLabel
 
+    /// How many acquires may be queued in this client for room on its connections; 250,000 by default.
+    ///
+    /// Further calls fail immediately with ``RedlockError/Code/overloaded``. Calls for the same lock count once, and calls that
+    /// wait for a holder do not count.
+    public var maximumQueuedAcquires: Int = 250_000
+
+    /// Replaces the limit on commands in flight that the node timeout implies, for tests and the simulator.
+    package var commandWindow: Int?
+
     /// How often a call that does not wait asks, at most, while votes are split between clients that ask at the same moment.
     package var mostAttemptsWithoutWaiting = 6
 
@@ -135,6 +144,7 @@ extension RedlockConfiguration {
         try require(nodeTimeout <= .seconds(60), "the node timeout must be at most 60 s")
         try require(connectTimeout >= .milliseconds(1), "the connect timeout must be at least 1 ms")
         try require(connectTimeout <= .seconds(600), "the connect timeout must be at most 600 s")
+        try require(maximumQueuedAcquires >= 1, "the maximum of queued acquires must be at least 1")
         try require(handOverTime >= .zero, "the hand-over time must not be negative")
         try require(outageTolerance >= .zero, "the outage tolerance must not be negative")
         try require(

@@ -4,6 +4,14 @@
 extension RedlockError {
     static let shutDown = RedlockError(.clientShutDown, "the client was shut down")
 
+    static func overloaded(_ resource: String, _ cause: String) -> RedlockError {
+        RedlockError(
+            .overloaded,
+            resource: resource,
+            "the client is overloaded and did not request \"\(resource)\": \(cause)"
+        )
+    }
+
     static func timedOut(
         _ resource: String,
         waitedMilliseconds: Int64,

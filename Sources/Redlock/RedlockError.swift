@@ -6,7 +6,7 @@ public struct RedlockError: Error, Sendable {
     public struct Code: Hashable, Sendable, CustomStringConvertible {
         private enum Value: String {
             case timedOut, quorumUnavailable, lost, notHeld, invalidConfiguration, invalidArgument, clientShutDown
-            case enrolmentRefused, heldByTask, slotCountRefused, notALock, leaseEnds
+            case enrolmentRefused, heldByTask, slotCountRefused, notALock, leaseEnds, overloaded
         }
 
         private let value: Value
@@ -15,6 +15,8 @@ public struct RedlockError: Error, Sendable {
         public static let timedOut = Code(value: .timedOut)
         /// Too few nodes answered for any decision; the lock may be held or free.
         public static let quorumUnavailable = Code(value: .quorumUnavailable)
+        /// The call never reached the nodes: the queue of this client was full, or the wait ended while the call was in it.
+        public static let overloaded: Code = Code(value: .overloaded)
         /// The lease ended before the work under it did.
         public static let lost = Code(value: .lost)
         /// What was to be done does not fit into what is left of the lease.
@@ -36,6 +38,9 @@ public struct RedlockError: Error, Sendable {
         public static let enrolmentRefused = Code(value: .enrolmentRefused)
         /// The client was shut down.
         public static let clientShutDown = Code(value: .clientShutDown)
+
+        /// Whether the nodes gave no decision, so that a later retry may succeed.
+        package var isOutage: Bool { self == .quorumUnavailable || self == .overloaded }
 
         /// The name of the code.
         public var description: String { value.rawValue }

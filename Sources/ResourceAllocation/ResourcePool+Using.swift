@@ -186,5 +186,5 @@ extension ResourcePool {
 
 extension RedlockError {
     /// Whether a claim that waits may still get the lock.
-    fileprivate var mayPass: Bool { code == .timedOut || code == .quorumUnavailable }
+    fileprivate var mayPass: Bool { code == .timedOut || code.isOutage }
 }

@@ -158,7 +158,7 @@ extension SessionManager {
     private func refusal(_ error: RedlockError, _ turn: Turn) -> SessionError {
         switch error.code {
         case .timedOut: busy(turn, error.holder, "it waited for \(turn.wait.briefText)")
-        case .quorumUnavailable, .clientShutDown:
+        case .quorumUnavailable, .overloaded, .clientShutDown:
             SessionError(.locksUnavailable, "no session can be had alone now: \(error)")
         default: SessionError(.invalidArgument, "the session cannot be locked: \(error)")
         }

@@ -14,6 +14,7 @@ struct RenewalTests {
     private final class BusyNode: CommandSending, Electorate {
         private let surroundings: StandingStill
         private var freeAt = Instant(nanoseconds: 0)
+        var throttle: CommandThrottle?
         var nanosecondsPerCommand: Int64 = 50_000
         private(set) var timeoutCount = 0
         private(set) var renewedTokens: Set<OwnerToken> = []
@@ -26,7 +27,9 @@ struct RenewalTests {
             let deadline = surroundings.now.advanced(byNanoseconds: RedlockConfiguration().nodeTimeout.nanoseconds)
             let answered = max(freeAt, surroundings.now).advanced(byNanoseconds: nanosecondsPerCommand)
             freeAt = min(answered, deadline)
+            throttle?.sent(cost: 1, to: nodes)
             _ = surroundings.schedule(at: freeAt) { [self] in
+                throttle?.completed(cost: 1, at: 0)
                 guard answered > deadline else { return receiver.received(.integer(extend.ttlMilliseconds), from: 0) }
                 timeoutCount += 1
                 receiver.failed(NodeFailure(.timedOut, "no answer"), at: 0)
@@ -61,6 +64,7 @@ struct RenewalTests {
     private init(configuration: RedlockConfiguration) {
         node = BusyNode(in: surroundings)
         let context = EngineContext.still(configuration: configuration, in: surroundings)
+        node.throttle = context.throttle
         let nodes = NodeAccess(context: context, sender: node, electorate: node)
         let releaser = Releaser(nodes: nodes)
         keeper = LeaseKeeper(nodes: nodes, releaser: releaser)
@@ -94,11 +98,11 @@ struct RenewalTests {
         #expect(node.timeoutCount == 0)
     }
 
-    /// The control: the keeper counts on a timeout that is far longer than that of the node, and so limits nothing.
+    /// The control: the window is too large to limit anything.
     @Test
     func withoutTheLimitLeasesAreLost() throws {
         var configuration = RedlockConfiguration()
-        configuration.nodeTimeout = .seconds(5)
+        configuration.commandWindow = 50_000
         let unlimited = Self(configuration: configuration)
         _ = try unlimited.keep(40_000)
         unlimited.surroundings.pass(.seconds(11))

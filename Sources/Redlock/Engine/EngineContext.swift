@@ -14,6 +14,7 @@ final class EngineContext: @unchecked Sendable {
     let nodeNames: [String]
     let surroundings: any Surroundings
     let inbox: LoopInbox
+    let throttle: CommandThrottle
     let reporter: EngineReporter
     /// What other clients know this client by.
     let identifier: ClientIdentifier
@@ -35,6 +36,7 @@ final class EngineContext: @unchecked Sendable {
         self.surroundings = surroundings
         quorum = configuration.quorum(nodeCount: nodeNames.count)
         inbox = LoopInbox(surroundings: surroundings)
+        throttle = CommandThrottle(nodeCount: nodeNames.count, configuration: configuration, surroundings: surroundings)
         reporter = EngineReporter(nodeNames: nodeNames, logger: logger)
         identifier = ClientIdentifier(bits: surroundings.randomBits())
         nodeTimeoutNanoseconds = configuration.nodeTimeout.nanoseconds

@@ -20,9 +20,11 @@ extension LockEngine {
 
     /// A release has its quorum before the other nodes have read it, and closing a connection discards unread commands.
     private func disconnectWhenDrained(_ completion: @escaping () -> Void) {
-        sender.whenAnswered { [self] in
-            disconnect()
-            completion()
+        context.throttle.run(.acquire) { [self] in
+            sender.whenAnswered { [self] in
+                disconnect()
+                completion()
+            }
         }
     }
 

@@ -55,6 +55,11 @@ final class LockEngine: @unchecked Sendable {
         context.inbox.submit { work(self) }
     }
 
+    /// The same for work that sends commands, when the connections have room for it.
+    func submit(_ priority: CommandThrottle.Priority, _ work: @escaping @Sendable (LockEngine) -> Void) {
+        submit { engine in engine.context.throttle.run(priority) { work(engine) } }
+    }
+
     /// Begins an acquisition; its completion is called exactly once.
     func begin(_ operation: AcquireOperation) {
         if !operation.isCancelled, !context.isShuttingDown { admission.votesAreWanted() }
@@ -111,6 +116,7 @@ extension LockEngine: NodeLinkDelegate {
     }
 
     func linkWentDown(_ node: Int, failure: NodeFailure) {
+        if failure.kind == .timedOut, sender.connectedNodes.contains(node) { context.throttle.nodeTimedOut() }
         admission.nodeWasTried(node)
         waitingRoom.nodeFailed(node, failure)
         if sender.connectedNodes.contains(node) || failure.isPermanent { context.reporter.unusable(node, failure) }

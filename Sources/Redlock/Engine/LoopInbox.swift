@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import DequeModule
+import LockCore
 import Synchronization
 
 /// The way from any thread to the loop that the engine runs on.
@@ -18,6 +20,13 @@ final class LoopInbox: @unchecked Sendable {
     private let state = Mutex(State())
     @exclusivity(unchecked) private var workAtHand: [Work] = []
     @exclusivity(unchecked) private var lastWork: Work?
+    /// The rest of a burst, which runs in slices.
+    @exclusivity(unchecked) private var backlog: Deque<Work> = []
+    private var isSliceScheduled: Bool = false
+
+    private static let sliceCount: Int = 1_024
+    /// Long enough that the loop polls its sockets before the next slice.
+    private static let sliceGapNanoseconds: Int64 = 100_000
     @exclusivity(unchecked) private var isLastWorkDueHalfway = false
 
     init(surroundings: any Surroundings) {
@@ -56,6 +65,25 @@ final class LoopInbox: @unchecked Sendable {
             swap(&state.work, &workAtHand)
             state.isLoopWoken = false
         }
+        if workAtHand.count > Self.sliceCount || !backlog.isEmpty {
+            backlog.append(contentsOf: exchange(&workAtHand, with: []))
+            return scheduleSlice()
+        }
+        runWorkAtHand()
+    }
+
+    /// Replies and renewals must not wait until a whole burst has been taken in.
+    private func scheduleSlice() {
+        guard !backlog.isEmpty, !exchange(&isSliceScheduled, with: true) else { return }
+        _ = surroundings.schedule(at: surroundings.now.advanced(byNanoseconds: Self.sliceGapNanoseconds)) { [self] in
+            isSliceScheduled = false
+            while workAtHand.count < Self.sliceCount, let work = backlog.popFirst() { workAtHand.append(work) }
+            runWorkAtHand()
+            scheduleSlice()
+        }
+    }
+
+    private func runWorkAtHand() {
         let half = workAtHand.count / 2
         for work in workAtHand[..<half] { work() }
         if isLastWorkDueHalfway { lastWork.take()?() }

@@ -33,7 +33,7 @@ enum ExitStatus {
         switch code {
         case .timedOut: conflictExitCode
         case .notHeld, .enrolmentRefused: conflict
-        case .quorumUnavailable, .notALock: unavailable
+        case .quorumUnavailable, .overloaded, .notALock: unavailable
         case .lost: lost
         case .invalidConfiguration, .invalidArgument, .slotCountRefused: usage
         default: internalError

@@ -89,7 +89,7 @@ extension TaskScheduler {
         } catch let error as RedlockError where error.code == .lost {
             view.request(task.name)
             try await runtime.sleep(for: .milliseconds(20))
-        } catch let error as RedlockError where error.code == .quorumUnavailable {
+        } catch let error as RedlockError where error.code.isOutage {
             stand(aside: "the lock nodes cannot be used: \(error)", for: .locks)
             try await lookForLocks()
         } catch let error as RedlockError where error.code == .notALock {
@@ -126,7 +126,7 @@ extension TaskScheduler {
             try await runtime.sleep(for: pause * (0.5 + runtime.chance()))
             do {
                 try await tryLocks()
-            } catch let error as RedlockError where error.code == .quorumUnavailable {
+            } catch let error as RedlockError where error.code.isOutage {
                 pause = min(pause * 2, .seconds(1))
                 continue
             } catch is RedlockError {

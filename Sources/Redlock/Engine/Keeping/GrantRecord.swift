@@ -68,12 +68,14 @@ extension GrantRecord {
         // Each lease has two lines.
         let first = -2 * lease.terms.recordedGrantCount
         let receiver = RecordReceiver(lease.resource, reporter: nodes.context.reporter)
-        for command in [
-            ["RPUSH", key, text],
-            ["LTRIM", key, "\(first)", "-1"],
-            ["PEXPIRE", key, "\(TokenCounter.lifeMilliseconds)"],
-        ] {
-            nodes.send(.plain(command), to: nodes.sender.connectedNodes, receiver: receiver)
+        nodes.context.throttle.run(.release) {
+            for command in [
+                ["RPUSH", key, text],
+                ["LTRIM", key, "\(first)", "-1"],
+                ["PEXPIRE", key, "\(TokenCounter.lifeMilliseconds)"],
+            ] {
+                nodes.send(.plain(command), to: nodes.sender.connectedNodes, receiver: receiver)
+            }
         }
     }
 }

@@ -211,6 +211,11 @@ final class HeldLease: @unchecked Sendable {
     /// Whether the lease ends because it was not meant to be held for longer.
     var isAtHoldEnd: Bool { validUntil >= holdEnd }
 
+    /// The rank of a queued renewal.
+    ///
+    /// Not the loss deadline itself: a long lease would wait behind short ones until it has no time left for an outage.
+    var renewalDeadline: Instant { lossDeadline.advanced(byNanoseconds: -terms.timing.ttlNanoseconds / 3) }
+
     /// When the lease counts as lost unless it is extended: early enough that what runs under it can stop.
     ///
     /// A lease that is not renewed is its holder's own affair until the very end.

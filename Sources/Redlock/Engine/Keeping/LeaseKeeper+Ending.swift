@@ -28,9 +28,20 @@ extension LeaseKeeper {
         lease.keptUntil = lease.restOfMinimumHold(at: now)
         lease.callEndHandlers()
         lease.observer.releaseBegan(of: lease)
+        // Checked first to avoid allocating a closure on the hot path.
+        if context.throttle.hasRoom { return sendRelease(of: lease, heir: heir, begun: now, resuming: caller) }
+        context.throttle.run(.release) { [self] in sendRelease(of: lease, heir: heir, begun: now, resuming: caller) }
+    }
+
+    private func sendRelease(
+        of lease: HeldLease,
+        heir: ClientIdentifier?,
+        begun: Instant,
+        resuming caller: UnsafeContinuation<Void, Never>?
+    ) {
         releaser.release(lease.footprint, heir: heir, keptUntil: lease.keptUntil) { [self] result in
             unfinished.releaseCount -= 1
-            let outcome = outcome(of: result, lease, begun: now)
+            let outcome = outcome(of: result, lease, begun: begun)
             lease.state.withLock { $0.releaseOutcome = outcome }
             if case .unconfirmed = outcome, result.isWorthRetrying { noteUnconfirmedRelease(of: lease) }
             lease.observer.releaseAnswered(of: lease, wokeWaiter: result.wokeWaiter)

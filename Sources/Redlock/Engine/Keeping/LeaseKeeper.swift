@@ -16,7 +16,6 @@ final class LeaseKeeper: LeaseKeeping {
     /// What a shutdown waits for, beside the leases that are kept.
     @exclusivity(unchecked) var unfinished = UnfinishedWork()
     @exclusivity(unchecked) private var leases = LeaseHeap()
-    @exclusivity(unchecked) private var renewals: RenewalQueue
     @exclusivity(unchecked) private var timer: (handle: any LoopTimer, due: Instant)?
     /// Where the grid of the renewals of this client lies.
     private let gridNanoseconds: Int64
@@ -25,7 +24,6 @@ final class LeaseKeeper: LeaseKeeping {
         self.nodes = nodes
         self.releaser = releaser
         context = nodes.context
-        renewals = RenewalQueue(nodeTimeoutNanoseconds: nodes.context.nodeTimeoutNanoseconds)
         gridNanoseconds = Int64(context.surroundings.randomBits() >> 2)
     }
 
@@ -68,7 +66,7 @@ final class LeaseKeeper: LeaseKeeping {
     // MARK: Ticks
 
     private func setTimer(at now: Instant) {
-        guard let due = renewals.hasRoomForWrite ? now : leases.first?.nextDue else { return }
+        guard let due = leases.first?.nextDue else { return }
         let next =
             isPlanted(.sleepOverlooked) ? due : min(due, now.advanced(byNanoseconds: Self.longestTickNanoseconds))
         if let due = timer?.due, due <= next { return }
@@ -98,10 +96,9 @@ final class LeaseKeeper: LeaseKeeping {
             } else {
                 // While it waits for its turn, only its loss deadline is watched.
                 scheduleRenewal(lease, at: .never)
-                renewals.add(lease)
+                context.throttle.renew(by: lease.renewalDeadline) { [self] in renew(lease) }
             }
         }
-        while let lease = renewals.takeNext() { renew(lease) }
         setTimer(at: context.now)
         notifyShutdownIfIdle()
     }
@@ -137,9 +134,7 @@ final class LeaseKeeper: LeaseKeeping {
         guard lease.isRenewed else { return }
         guard !lease.isExtending else { return scheduleRenewal(lease, at: retryInstant(lease)) }
         let start = context.now
-        renewals.renewalBegan()
         extend(lease, timing: lease.terms.timing) { [self] decision, _ in
-            renewals.renewalEnded()
             if lease.isRenewed {
                 switch decision {
                 case .extended: scheduleRenewal(lease, at: renewalInstant(lease, from: start))
@@ -153,8 +148,15 @@ final class LeaseKeeper: LeaseKeeping {
 
     // MARK: Extension
 
+    /// Extends a lease at the request of its holder, with the priority of a renewal.
+    func requestExtension(of lease: HeldLease, timing: LeaseTiming, completion: @escaping ExtendExchange.Completion) {
+        context.throttle.renew(by: lease.renewalDeadline) { [self] in
+            extend(lease, timing: timing, completion: completion)
+        }
+    }
+
     /// Extends a lease in one round; a round that finds it gone loses it.
-    func extend(_ lease: HeldLease, timing: LeaseTiming, completion: @escaping ExtendExchange.Completion) {
+    private func extend(_ lease: HeldLease, timing: LeaseTiming, completion: @escaping ExtendExchange.Completion) {
         guard lease.isKept, context.now < lease.validUntil else { return completion(.tooLate, [:]) }
         // From here on the lease is not handed over; if it was just now, the next one is renewed by itself.
         countExtension(of: lease, 1)

@@ -7,7 +7,9 @@ import LockCore
 extension NodeAccess {
     /// Looks at one lock, or one slot, on every node that can be asked; completes when all have answered or the time is over.
     func read(_ lock: LockKind, within nanoseconds: Int64, completion: @escaping (LockStatus) -> Void) {
-        ReadExchange(lock, nodes: self, completion: completion).send(within: nanoseconds)
+        context.throttle.run(.acquire) {
+            ReadExchange(lock, nodes: self, completion: completion).send(within: nanoseconds)
+        }
     }
 
     /// Looks at the first slots of a name side by side; completes with what is known of each, in their order.

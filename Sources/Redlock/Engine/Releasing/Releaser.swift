@@ -70,6 +70,7 @@ final class Releaser: Releasing {
     let nodes: NodeAccess
     @exclusivity(unchecked) private var ledger = ReleaseLedger()
     private var retryTimer: (any LoopTimer)?
+    private var nodesWithQueuedRetries: NodeSet = []
     private var context: EngineContext { nodes.context }
 
     init(nodes: NodeAccess) {
@@ -120,7 +121,16 @@ final class Releaser: Releasing {
     /// Sends everything that is still to be released on a node.
     func retry(at node: Int) {
         ledger.forgetExpired(at: context.now)
-        for order in ledger.orders(for: node) { release(order, from: [node], completion: nil) }
+        guard !nodesWithQueuedRetries.contains(node) else { return }
+        nodesWithQueuedRetries.insert(node)
+        for order in ledger.orders(for: node) {
+            context.throttle.run(.release) { [self] in
+                if ledger.nodes(awaiting: order.tokens.first).contains(node) {
+                    release(order, from: [node], completion: nil)
+                }
+            }
+        }
+        context.throttle.run(.release) { [self] in nodesWithQueuedRetries.remove(node) }
     }
 
     private func retryLater() {

@@ -19,11 +19,19 @@ final class NodeSender: CommandSending {
 
     private enum Awaited {
         /// `isDigest`: whether it was sent as the digest of a script, which the node may not have.
-        case reply(any ReplyReceiver, isVote: Bool, isDigest: Bool)
+        case reply(any ReplyReceiver, isVote: Bool, isDigest: Bool, cost: Int)
         /// One receiver for each command of a batch.
         case batch([any ReplyReceiver], isVote: Bool)
         /// The TIME at the end of a write.
         case time(sent: Instant)
+
+        var cost: Int {
+            switch self {
+            case .reply(_, _, _, let cost): cost
+            case .batch(let receivers, _): receivers.count
+            case .time: 0
+            }
+        }
     }
 
     private struct Vote {
@@ -65,6 +73,7 @@ final class NodeSender: CommandSending {
     func send(_ command: NodeCommand, to nodes: NodeSet, receiver: any ReplyReceiver, form: ScriptForm) {
         guard !nodes.isEmpty else { return }
         if nodesToFlush.isEmpty { planEarlyWrite(nodes) }
+        context.throttle.sent(cost: command.cost, to: nodes)
         switch command {
         case .acquire(let acquire) where sendsBatches && form == .digest && acquire.fitsBatch:
             while !acquires.takes(acquire, for: nodes) { closeBatches() }
@@ -119,7 +128,8 @@ final class NodeSender: CommandSending {
         let isVote = verifiesVotes && command.isVote && !isPlanted(.votesNotVerified)
         let awaited: Awaited =
             receivers.count == 1
-            ? .reply(first, isVote: isVote, isDigest: form == .digest) : .batch(Array(receivers), isVote: isVote)
+            ? .reply(first, isVote: isVote, isDigest: form == .digest, cost: command.cost)
+            : .batch(Array(receivers), isVote: isVote)
         // No release could follow an acquire on a connection that is ending.
         let spared = command.isAcquire ? failing : nil
         let sent = append(command, form, to: spared.map { nodes.subtracting([$0.node]) } ?? nodes, awaiting: awaited)
@@ -130,6 +140,7 @@ final class NodeSender: CommandSending {
             let failure =
                 surroundings.failure(of: node) ?? spared?.failure
                 ?? NodeFailure(.closed, "the command could not be encoded")
+            context.throttle.completed(cost: awaited.cost, at: node)
             for receiver in receivers { receiver.failed(failure, at: node) }
         }
     }
@@ -195,11 +206,14 @@ extension NodeSender: ReplyReceiver {
         switch backlog.awaited.popFirst() {
         case nil: break
         case .time(let sent): verifyVotes(in: backlog, by: reply, sent: sent, node: node)
-        case .reply(let receiver, let isVote, let isDigest):
+        case .reply(let receiver, let isVote, let isDigest, let cost):
+            context.throttle.completed(cost: cost, at: node)
             // Once: a node that does not know the whole script either gives an answer like any other.
             if isDigest, reply.isScriptMissing, resend(for: receiver, to: node) { return }
             pass(reply, to: receiver, isVote: isVote, from: node)
-        case .batch(let receivers, let isVote): receivedBatch(reply, for: receivers, isVote: isVote, from: node)
+        case .batch(let receivers, let isVote):
+            context.throttle.completed(cost: receivers.count, at: node)
+            receivedBatch(reply, for: receivers, isVote: isVote, from: node)
         }
     }
 
@@ -248,10 +262,11 @@ extension NodeSender: ReplyReceiver {
 
     func failed(_ failure: NodeFailure, at node: Int) {
         let first = backlogs[node].awaited.popFirst()
+        context.throttle.completed(cost: first?.cost ?? 0, at: node)
         // These came before: what they are worth will never be known.
         failUnverifiedVotes(of: node, failure)
         switch first {
-        case .reply(let receiver, _, _): tell(failure, to: receiver, at: node)
+        case .reply(let receiver, _, _, _): tell(failure, to: receiver, at: node)
         case .batch(let receivers, _): for receiver in receivers { tell(failure, to: receiver, at: node) }
         case .time, nil: break
         }

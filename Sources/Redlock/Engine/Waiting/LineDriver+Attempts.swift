@@ -37,6 +37,7 @@ extension LineDriver {
             line.attemptPostponed()
             return room.postponeAttempt(of: self)
         }
+        guard throttling == .starting || context.throttle.hasRoom else { return queueAttempt() }
         // The validity of the lease counts from here, before anything is sent.
         let start = context.now
         let attempt = AcquireAttempt(
@@ -55,6 +56,19 @@ extension LineDriver {
         line.attemptBegan()
         if !electorate.untriedNodes.isEmpty { room.askUntriedNodesLater(for: attempt) }
         attempt.send()
+    }
+
+    private func queueAttempt() {
+        line.attemptPostponed()
+        guard throttling == .notQueued else { return }
+        throttling = .queued
+        room.throttledCount += 1
+        context.throttle.run(.acquire) { [self] in
+            room.throttledCount -= 1
+            throttling = .starting
+            nodesChanged()
+            throttling = .notQueued
+        }
     }
 
     func nodesChanged() {

@@ -70,7 +70,9 @@ extension LineDriver {
                 isEvenIfFree: round.isEvenIfFree
             )
         )
-        room.nodes.send(command, to: round.awaited, receiver: PlaceExchange(command, round: round, driver: self))
+        context.throttle.run(.acquire) { [self] in
+            room.nodes.send(command, to: round.awaited, receiver: PlaceExchange(command, round: round, driver: self))
+        }
     }
 
     func leaveQueue(on nodes: NodeSet) {
@@ -80,13 +82,15 @@ extension LineDriver {
             LeaveQueue(keys: place.keys, member: place.member, turnMilliseconds: context.turnMilliseconds)
         )
         let sender = room.nodes.sender
-        sender.send(
-            command,
-            to: nodes.intersection(sender.connectedNodes),
-            receiver: LeaveExchange(command, place, wakeUps: room.wakeUps),
-            // During a shutdown, this client does not hear any more that a node lacks the script.
-            form: context.isShuttingDown ? .whole : .digest
-        )
+        context.throttle.run(.acquire) { [self] in
+            sender.send(
+                command,
+                to: nodes.intersection(sender.connectedNodes),
+                receiver: LeaveExchange(command, place, wakeUps: room.wakeUps),
+                // During a shutdown, this client does not hear any more that a node lacks the script.
+                form: context.isShuttingDown ? .whole : .digest
+            )
+        }
     }
 
     // MARK: Events

@@ -23,6 +23,10 @@ final class LineDriver {
     @exclusivity(unchecked) private var timer: (any LoopTimer)?
     /// Tells the timer that was set last from earlier ones: a timer whose call is on its way cannot be cancelled.
     private var timerCount = 0
+    /// Where the next attempt is in the queue of the throttle.
+    @exclusivity(unchecked) var throttling: Throttling = .notQueued
+
+    enum Throttling { case notQueued, queued, starting }
 
     init(_ lock: LockKind, room: WaitingRoom) {
         self.lock = lock

@@ -28,8 +28,8 @@ struct RefusalExplainer {
         let lock = operation.lock
         guard obstacle.reason == .contended else { return explainOutage(obstacle, of: lock, completion) }
         let waited = operation.begun.nanoseconds(until: nodes.context.now) / 1_000_000
-        // A lock has an end; what has none is something else.
-        guard operation.looksUpHolder || obstacle.findings.isHeldForEver else {
+        // A lock has an end; what has none is something else. A queued lookup would overrun the caller's deadline.
+        guard operation.looksUpHolder || obstacle.findings.isHeldForEver, nodes.context.throttle.hasRoom else {
             return completion(.timedOut(lock.resource, waitedMilliseconds: waited, holder: nil))
         }
         if let count = lock.slotCount {

@@ -22,6 +22,8 @@ final class WaitingRoom {
     @exclusivity(unchecked) private var turnsOfOthers: [LockKind: Instant] = [:]
     /// Lines whose next attempt waits for the first connections.
     private var postponed: [LineDriver] = []
+    /// The number of lines whose next attempt is queued in the throttle.
+    @exclusivity(unchecked) var throttledCount: Int = 0
     /// Attempts that are to ask nodes which are not connected yet; emptied when every node was tried.
     private var attemptsAwaitingNodes: [AcquireAttempt] = []
 
@@ -40,6 +42,13 @@ final class WaitingRoom {
     func enter(_ operation: AcquireOperation) {
         guard !operation.isCancelled else { return fail(operation, CancellationError()) }
         guard !context.isShuttingDown else { return fail(operation, RedlockError.shutDown) }
+        let limit: Int = context.configuration.maximumQueuedAcquires
+        guard throttledCount + postponed.count < limit || lines[operation.lock] != nil else {
+            return fail(
+                operation,
+                RedlockError.overloaded(operation.lock.resource, "\(limit) acquires are queued (maximumQueuedAcquires)")
+            )
+        }
         operationCount += 1
         operation.number = operationCount
         operation.begun = context.now
@@ -61,6 +70,15 @@ final class WaitingRoom {
 
     /// Ends a waiting operation with the error that the last attempt of its line stands for.
     func giveUp(_ operation: AcquireOperation) {
+        if let line = operation.line, line.throttling == .queued, line.obstacle.reason == nil {
+            return fail(
+                operation,
+                RedlockError.overloaded(
+                    operation.lock.resource,
+                    "the wait ended in a queue of \(throttledCount) acquires"
+                )
+            )
+        }
         guard let obstacle = operation.line?.obstacle, dismiss(operation) else { return }
         explainer.explain(obstacle, to: operation) { [self] error in fail(operation, error) }
     }
