@@ -25,6 +25,13 @@ package protocol NodeLinkDelegate: AnyObject {
 
     /// An attempt to connect failed, or a connection ended. The link goes on trying by itself.
     func linkWentDown(_ node: Int, failure: NodeFailure)
+
+    /// The reply timeout of a link was adapted to its latency.
+    func linkAdaptedTimeout(_ node: Int, nanoseconds: Int64)
+}
+
+extension NodeLinkDelegate {
+    package func linkAdaptedTimeout(_ node: Int, nanoseconds: Int64) {}
 }
 
 /// The way to one node: connects, shakes hands, sends, and connects again, with growing delays, as often as it must.
@@ -44,6 +51,12 @@ package final class NodeLink {
         package var handshakeCommands: [[String]]
         /// How much a reply may hold; a server that exceeds it is not listened to any more.
         package var replyLimits: ReplyLimits
+        /// Whether the reply timeout grows with the measured round trip.
+        package var adaptsToLatency: Bool = false
+        /// Appended to the message of a reply timeout, to name its option.
+        package var replyTimeoutHint: String = ""
+        /// The same for a connect timeout.
+        package var connectTimeoutHint: String = ""
 
         /// A configuration of the given values.
         package init(
@@ -91,7 +104,8 @@ package final class NodeLink {
     /// Who is told the messages of channels that the handshake subscribes to; to be set before the link is started.
     weak var messageReceiver: (any MessageReceiver)?
 
-    private let configuration: Configuration
+    let configuration: Configuration
+    @exclusivity(unchecked) private var latencyAllowance: TimeAmount = .zero
     private let eventLoop: any EventLoop
     private unowned let delegate: any NodeLinkDelegate
     private let handshake: Handshake
@@ -156,7 +170,7 @@ package final class NodeLink {
         connection.append(
             command,
             receiver: receiver,
-            replyTimeout: configuration.replyTimeout,
+            replyTimeout: configuration.replyTimeout + latencyAllowance,
             inheritsDeadline: inheritsDeadline
         )
     }
@@ -246,7 +260,10 @@ package final class NodeLink {
         let doubt =
             attempt.connection != nil && tlsContext != nil
             ? "; if it does not speak TLS on this port, write redis:// for rediss://" : ""
-        attemptFailed(number, NodeFailure(.timedOut, "\(what) within \(milliseconds) ms\(doubt)"))
+        attemptFailed(
+            number,
+            NodeFailure(.timedOut, "\(what) within \(milliseconds) ms\(configuration.connectTimeoutHint)\(doubt)")
+        )
     }
 
     private func attemptFailed(_ number: Int, _ failure: NodeFailure) {
@@ -258,12 +275,19 @@ package final class NodeLink {
 
     // MARK: What the connection tells
 
+    func setLatencyAllowance(_ allowance: TimeAmount) {
+        guard configuration.adaptsToLatency, allowance != latencyAllowance else { return }
+        latencyAllowance = allowance
+        delegate.linkAdaptedTimeout(node, nanoseconds: (configuration.replyTimeout + allowance).nanoseconds)
+    }
+
     func connectionOpened(_ connection: RedisConnection) {
         guard case .connecting(var attempt) = state, attempt.number == connection.attempt, attempt.connection == nil
         else {
             connection.end(NodeFailure(.closed, "another connection to the same server was quicker"))
             return
         }
+        setLatencyAllowance(.zero)
         attempt.connection = connection
         state = .connecting(attempt)
         var encoder = CommandEncoder()

@@ -73,6 +73,7 @@ final class RedisConnection: ChannelInboundHandler {
     /// When the reply that is being handed out was due.
     @exclusivity(unchecked) private var deadlineAtHand: NIODeadline?
     @exclusivity(unchecked) private var state = State.open
+    @exclusivity(unchecked) private var latency: LatencyEstimate = LatencyEstimate()
 
     /// A connection of the link; without a receiver of messages, a message counts as a reply.
     init(
@@ -128,6 +129,7 @@ final class RedisConnection: ChannelInboundHandler {
     func flush() {
         guard let context, outgoing.readableBytes > 0 else { return }
         let now: NIODeadline = .now()
+        if awaited.count == unwrittenCount { latency.wroteWhileIdle(at: now) }
         for index in awaited.indices.suffix(exchange(&unwrittenCount, with: 0))
         where awaited[index].deadline == Self.unwritten {
             awaited[index].deadline = now + awaited[index].timeout
@@ -165,7 +167,12 @@ final class RedisConnection: ChannelInboundHandler {
             if pollsLeft > 1, .now() - pollEnd > Self.pollTime {
                 return confirmTimeout(ofRepliesDue: due, pollsLeft: pollsLeft - 1)
             }
-            end(NodeFailure(.timedOut, "no answer within \(late.timeout.nanoseconds / 1_000_000) ms"))
+            end(
+                NodeFailure(
+                    .timedOut,
+                    "no answer within \(late.timeout.nanoseconds / 1_000_000) ms\(link?.configuration.replyTimeoutHint ?? "")"
+                )
+            )
         }
     }
 
@@ -219,6 +226,7 @@ final class RedisConnection: ChannelInboundHandler {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard state == .open else { return }
+        if latency.read(at: .now()) { link?.setLatencyAllowance(latency.allowance) }
         do {
             let isTLS = try unwrapInboundIn(data).withUnsafeReadableBytes { bytes throws(ReplyError) in
                 if Self.isTLSAlert(bytes) { return true }

@@ -40,14 +40,23 @@ public struct DriftProfile: Hashable, Sendable {
 
 /// What a client needs to know besides the addresses of the nodes; every value has a default.
 public struct RedlockConfiguration: Sendable {
-    /// How long each reply of a node may take; 100 ms by default.
+    /// How long each reply of a node may take; 100 ms by default, plus an allowance for distant nodes.
+    ///
+    /// The allowance is twice the measured round trip, from a round trip of 20 ms, and at most 1 s. A value that you set is exact.
     ///
     /// Raising it tolerates slower nodes and networks, and makes every operation that meets a dead node that much
     /// slower. No TTL may be shorter than ten times this.
-    public var nodeTimeout: Duration = .milliseconds(100)
+    public var nodeTimeout: Duration = .milliseconds(100) {
+        didSet { adaptsToLatency = false }
+    }
 
-    /// How long an attempt to connect may take, from the name to the end of the handshake; 1 s by default.
-    public var connectTimeout: Duration = .seconds(1)
+    private(set) var adaptsToLatency: Bool = true
+
+    /// What error messages call the options; the command has its own names.
+    package var optionNames: (nodeTimeout: String, connectTimeout: String) = ("nodeTimeout", "connectTimeout")
+
+    /// How long an attempt to connect may take, from the name to the end of the handshake; 2 s by default.
+    public var connectTimeout: Duration = .seconds(2)
 
     /// The longest TTL that may be asked for; 30 s by default.
     ///

@@ -52,6 +52,8 @@ extension Settings {
     var configuration: RedlockConfiguration {
         var configuration = RedlockConfiguration()
         if let nodeTimeout = values.nodeTimeout { configuration.nodeTimeout = nodeTimeout }
+        if let connectTimeout = values.connectTimeout { configuration.connectTimeout = connectTimeout }
+        configuration.optionNames = ("--node-timeout", "--connect-timeout")
         if let maximumTTL = values.maximumTTL { configuration.maximumTTL = maximumTTL }
         if let drift = values.drift { configuration.drift = drift }
         if let keyPrefix = values.keyPrefix { configuration.keyPrefix = keyPrefix }

@@ -6,7 +6,7 @@ import RedisTransport
 
 /// What all parts of an engine share: the settings of the client, its surroundings, and the way to its operators.
 ///
-/// It has no part of the engine in it. `@unchecked Sendable`: only `isShuttingDown` changes, on the loop.
+/// It has no part of the engine in it. `@unchecked Sendable`: its variables and the throttle are used on the loop only.
 final class EngineContext: @unchecked Sendable {
     let profile: LockProfile
     let quorum: Quorum
@@ -18,8 +18,10 @@ final class EngineContext: @unchecked Sendable {
     let reporter: EngineReporter
     /// What other clients know this client by.
     let identifier: ClientIdentifier
-    /// Asked for by every acquisition, and longer to work out than to keep.
-    let nodeTimeoutNanoseconds: Int64
+    /// The reply timeout of the most distant node.
+    @exclusivity(unchecked) private(set) var nodeTimeoutNanoseconds: Int64
+    private var adaptedTimeouts: [Int: Int64] = [:]
+
     /// Once it is set, nothing new is begun.
     @exclusivity(unchecked) var isShuttingDown = false
 
@@ -43,6 +45,15 @@ final class EngineContext: @unchecked Sendable {
     }
 
     var now: Instant { surroundings.now }
+
+    /// The part of the node timeout that is due to distance.
+    var latencyAllowanceNanoseconds: Int64 { nodeTimeoutNanoseconds - configuration.nodeTimeout.nanoseconds }
+
+    func adaptTimeout(of node: Int, nanoseconds: Int64) {
+        adaptedTimeouts[node] = nanoseconds
+        nodeTimeoutNanoseconds = adaptedTimeouts.values.reduce(nanoseconds, max)
+        throttle.resize(nodeTimeoutNanoseconds: nodeTimeoutNanoseconds)
+    }
 
     var allNodes: NodeSet { NodeSet(firstNodes: quorum.nodeCount) }
 

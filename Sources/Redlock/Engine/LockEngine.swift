@@ -115,6 +115,10 @@ extension LockEngine: NodeLinkDelegate {
         admission.connected(node, handshakeReplies: handshakeReplies)
     }
 
+    func linkAdaptedTimeout(_ node: Int, nanoseconds: Int64) {
+        context.adaptTimeout(of: node, nanoseconds: nanoseconds)
+    }
+
     func linkWentDown(_ node: Int, failure: NodeFailure) {
         if failure.kind == .timedOut, sender.connectedNodes.contains(node) { context.throttle.nodeTimedOut() }
         admission.nodeWasTried(node)

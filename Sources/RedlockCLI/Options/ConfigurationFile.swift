@@ -21,6 +21,7 @@ struct ConfigurationFile: Sendable {
         [
             "ttl": \.ttl, "wait": \.wait, "kill-after": \.killAfter, "max-hold": \.maximumHold,
             "min-hold": \.minimumHold, "node-timeout": \.nodeTimeout, "max-ttl": \.maximumTTL,
+            "connect-timeout": \.connectTimeout,
         ]
     }
     private static var texts: [String: WritableKeyPath<PartialSettings, String?>] {

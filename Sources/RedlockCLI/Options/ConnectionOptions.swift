@@ -31,10 +31,24 @@ struct ConnectionOptions: ParsableArguments {
     @Option(
         name: .long,
         parsing: .unconditional,
-        help: ArgumentHelp("How long to wait for each reply of a node. (default: 100ms)", valueName: "duration"),
+        help: ArgumentHelp(
+            "How long to wait for each reply of a node. (default: 100ms, more for distant nodes)",
+            valueName: "duration"
+        ),
         transform: DurationArgument.option
     )
     var nodeTimeout: Duration?
+
+    @Option(
+        name: .long,
+        parsing: .unconditional,
+        help: ArgumentHelp(
+            "How long connecting to a node may take, TLS included. (default: 2s)",
+            valueName: "duration"
+        ),
+        transform: DurationArgument.option
+    )
+    var connectTimeout: Duration?
 
     @Option(
         name: .customLong("max-ttl"),
@@ -111,6 +125,7 @@ struct ConnectionOptions: ParsableArguments {
         PartialSettings(
             redis: redis.isEmpty ? nil : redis,
             nodeTimeout: nodeTimeout,
+            connectTimeout: connectTimeout,
             maximumTTL: maximumTTL,
             authorityFile: authorityFile,
             certificateFile: certificateFile,

@@ -18,6 +18,7 @@ struct PartialSettings: Equatable, Sendable {
     var label: String?
     var note: String?
     var nodeTimeout: Duration?
+    var connectTimeout: Duration?
     var maximumTTL: Duration?
     var authorityFile: String?
     var certificateFile: String?
@@ -51,6 +52,7 @@ struct PartialSettings: Equatable, Sendable {
             label: label ?? weaker.label,
             note: note ?? weaker.note,
             nodeTimeout: nodeTimeout ?? weaker.nodeTimeout,
+            connectTimeout: connectTimeout ?? weaker.connectTimeout,
             maximumTTL: maximumTTL ?? weaker.maximumTTL,
             authorityFile: authorityFile ?? weaker.authorityFile,
             certificateFile: certificateFile ?? weaker.certificateFile,

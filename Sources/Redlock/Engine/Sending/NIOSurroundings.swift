@@ -20,7 +20,7 @@ final class NIOSurroundings: Surroundings {
     /// One moment as callers know it, and as the clock shows it that is read for every lease.
     private let origin = ContinuousClock.now
     private let originNanoseconds = NIOSurroundings.continuousNanoseconds()
-    private let linkConfiguration: NodeLink.Configuration
+    private var linkConfiguration: NodeLink.Configuration
     private let endpoints: [RedisEndpoint]
     private let logger: Logger
     @exclusivity(unchecked) private var links: [NodeLink] = []
@@ -47,6 +47,9 @@ final class NIOSurroundings: Surroundings {
             connectionName: "redlock",
             handshakeCommands: profile.handshakeCommands
         )
+        linkConfiguration.adaptsToLatency = configuration.adaptsToLatency
+        linkConfiguration.replyTimeoutHint = " (\(configuration.optionNames.nodeTimeout))"
+        linkConfiguration.connectTimeoutHint = " (\(configuration.optionNames.connectTimeout))"
     }
 
     /// Makes the links, which reads the files of the TLS settings; done before the client is given out.
@@ -136,7 +139,9 @@ final class NIOSurroundings: Surroundings {
         let configuration = SubscriptionLink.Configuration(
             channels: [channel],
             connectTimeout: linkConfiguration.connectTimeout,
-            replyTimeout: linkConfiguration.replyTimeout,
+            // No call waits for a ping, so its timeout need only cover the most distant node.
+            replyTimeout: linkConfiguration.adaptsToLatency
+                ? linkConfiguration.connectTimeout : linkConfiguration.replyTimeout,
             connectionName: linkConfiguration.connectionName
         )
         for (node, endpoint) in endpoints.enumerated() {

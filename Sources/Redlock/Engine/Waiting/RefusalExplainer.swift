@@ -22,7 +22,9 @@ struct RefusalExplainer {
     private var quorum: Quorum { nodes.context.quorum }
 
     /// For how long the holder is looked up.
-    private var lookupNanoseconds: Int64 { min(nodes.context.nodeTimeoutNanoseconds, 40_000_000) }
+    private var lookupNanoseconds: Int64 {
+        min(nodes.context.nodeTimeoutNanoseconds, 40_000_000 + nodes.context.latencyAllowanceNanoseconds)
+    }
 
     func explain(_ obstacle: Obstacle, to operation: AcquireOperation, completion: @escaping Completion) {
         let lock = operation.lock
