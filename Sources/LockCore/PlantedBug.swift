@@ -27,6 +27,27 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     /// A counter that was lost goes on from the client's wall clock, if that is not wildly off.
     case seededByWallClock
 
+    // MARK: Operator actions
+
+    /// A record that says "durable" is trusted although the settings have changed.
+    case staleDurabilityTrusted
+    /// The persistence settings are read at inspections only, not with each write.
+    case durabilityNotProbed
+    /// A copy of a durable record on a replica is trusted like the original.
+    case copiedRecordTrusted
+    /// A new enrolment ignores the rest of a running quarantine.
+    case quarantineShortened
+    /// A server that hides its eviction settings votes.
+    case hiddenEvictionTrusted
+    /// The script marker is trusted on a server that persists scripts.
+    case persistedMarkerTrusted
+    /// An enrolment does not restore fences that are ahead of the clock.
+    case raisedFenceForgotten
+    /// Counters are trusted after a durable restart, although the files may be old.
+    case restoredCountersTrusted
+    /// An update writes the new list before it has retired the old one.
+    case oldListNotRetired
+
     // MARK: Waiting
 
     /// A lock is handed over under the token that its last holder had.

@@ -62,6 +62,37 @@ extension RedlockClient {
         }
     }
 
+    /// The same, if `confirm` accepts the time for which no lock will be granted; it throws to leave the nodes unchanged.
+    package static func updateSet(
+        endpoints: [RedisEndpoint],
+        configuration: RedlockConfiguration,
+        confirm: (Duration) throws -> Void
+    ) async throws -> Duration {
+        try await enrol(endpoints, configuration, MultiThreadedEventLoopGroup.singleton, nil) {
+            try await $0.updateSet(confirm: confirm)
+        }
+    }
+
+    /// The same through a core that was made and connected for that, and shuts it down.
+    package static func updateSet(_ core: LockClientCore) async throws -> Duration {
+        try await enrol(core) { try await $0.updateSet() }
+    }
+
+    /// Enrols the nodes that need it, and waits as long as only their quarantine prevents a quorum.
+    ///
+    /// Call it before an acquire with a short wait that must not fail because a server restarted since the last one.
+    /// It returns immediately if there is a quorum, or if waiting cannot produce one.
+    ///
+    /// - Throws: `CancellationError`; `RedlockError` with `clientShutDown`.
+    public func waitForQuarantine() async throws {
+        engine.submit { $0.admission.votesAreWanted() }
+        while true {
+            try await engine.waitUntilConnected()
+            guard await engine.onLoop({ $0.admission.outlook == .certain }) else { return }
+            try await runtime.sleep(for: .milliseconds(100))
+        }
+    }
+
     private static func enrol<Value>(
         _ endpoints: [RedisEndpoint],
         _ configuration: RedlockConfiguration,
@@ -115,16 +146,20 @@ extension RedlockClient {
         }
         engine.submit { $0.admission.votesAreWanted() }
         try await engine.waitUntilConnected()
-        let (voting, life) = await engine.onLoop { engine in
+        let (voting, quarantined, now) = await engine.onLoop { engine in
             engine.waitingRoom.discardReservedTokens(of: lock)
-            return (engine.admission.votingNodes, engine.nodes.counterLifeMilliseconds(raisedTo: token.rawValue))
+            let admission: NodeAdmission = engine.admission
+            return (
+                admission.votingNodes, admission.extendingNodes.subtracting(admission.votingNodes),
+                admission.medianMicroseconds ?? engine.context.surroundings.wallMicroseconds
+            )
         }
         let engine = self.engine
         let command = NodeCommand.raiseByHand(
-            RaiseByHand(
-                keys: engine.context.profile.keys(of: lock),
-                atLeast: token.rawValue,
-                counterLifeMilliseconds: life
+            engine.context.raise(
+                engine.context.profile.keys(of: lock)[.fence],
+                to: token.rawValue,
+                nowMicroseconds: now
             )
         )
         var problems = await engine.onLoop { $0.nodes.problems(ofNodesOutside: voting) }
@@ -145,6 +180,8 @@ extension RedlockClient {
             let message = "too few nodes raised the fence of \"\(lock.resource)\""
             throw RedlockError(.quorumUnavailable, resource: lock.resource, message, nodes: report)
         }
+        // They do not count, but were enrolled before this fence existed.
+        for node in quarantined { _ = await engine.ask(node, [command]) }
         // Once more, as an attempt may have been under way, which the nodes answered before.
         await engine.onLoop { $0.waitingRoom.discardReservedTokens(of: lock) }
         return FencingToken(rawValue: highest)

@@ -84,6 +84,17 @@ public struct RedlockConfiguration: Sendable {
     /// that fail: N - Q. Clients of one set of nodes may differ in it.
     public var quorum: Int?
 
+    /// Whether the uptime that a restarted server reports counts towards its quarantine; false by default.
+    ///
+    /// Redis derives its uptime from the wall clock. Enable this only if server clocks are never stepped forward while Redis runs,
+    /// and an address never moves to a server that was started from a copy of the data.
+    public var trustsServerUptime: Bool = false
+
+    /// Whether a server that does not show its eviction settings may vote; false by default.
+    ///
+    /// If such a server does evict keys, two clients can hold one lock.
+    public var assumesNoEviction: Bool = false
+
     /// How far clocks may run apart.
     public var drift: DriftProfile = .standard
 

@@ -44,7 +44,7 @@ extension FakeRedisNode {
         case ("INFO", _):
             return .text(information)
         case ("CONFIG", 2) where arguments[0].uppercased() == "GET":
-            guard arguments[1] == "*appendfsync*" else { return .array([]) }
+            guard ["*appendfsync*", "*append*"].contains(arguments[1]) else { return .array([]) }
             return .array(["no-appendfsync-on-rewrite", "no", "appendfsync", "everysec"].map { .text($0) })
         case ("PUBLISH", 2):
             return .integer(0)

@@ -19,6 +19,8 @@ struct NodeSenderTests {
     }
 
     private final class GoodClocks: ClockAuditing {
+        var durableNodes: NodeSet { [] }
+        func persistenceRead(_ reply: RESPValue, at node: Int) {}
         func clockRead(_ sample: ClockSample, at node: Int) -> Bool { true }
         func inspect(_ node: Int) {}
     }

@@ -194,7 +194,16 @@ struct RandomSteps {
             )
         case 73..<84: return .read(anyKeys.part(0))
         case 84..<90:
-            return .raiseByHand(RaiseByHand(keys: keys.part(0), atLeast: counter, counterLifeMilliseconds: life))
+            return .raiseByHand(
+                RaiseByHand(
+                    counterKey: keys.part(0)[.fence],
+                    raisedFencesKey: keys.profile.raisedFencesKey,
+                    atLeast: counter,
+                    counterLifeMilliseconds: life,
+                    nowMicroseconds: counter - life,
+                    minimumLeadMicroseconds: 1_000
+                )
+            )
         default: return .keep(Keep(keys: anyKeys, ownerToken: token, lifeMilliseconds: life))
         }
     }

@@ -10,6 +10,12 @@ package enum Refusal: Hashable, Sendable {
     case sentinel
     /// The server deletes keys to make room; the setting is `maxmemory-policy`.
     case evicting(policy: String)
+    /// The server does not show whether it evicts keys.
+    case evictionUnknown
+    /// The append-only file was disabled, and its last record on disk still claims durability.
+    case appendOnlyDisabled
+    /// An update of the set retired the record, and has not written the new one.
+    case updateIncomplete
     /// The record names other members than the client was given, or another node.
     case otherMembership(node: String, members: [String])
     /// The client may ask for a longer TTL than the nodes were enrolled for.
@@ -40,6 +46,8 @@ package enum EnrolmentReason: String, Hashable, Sendable {
     case evicted
     /// The server's clock jumped, so keys may have expired early.
     case clockJumped = "clock_jumped"
+    /// The server no longer syncs every write, although its record claimed so.
+    case durabilityLost = "durability_lost"
     /// An operator asked for it.
     case requested
 }
@@ -83,8 +91,16 @@ package enum AdmissionJudgement: Hashable, Sendable {
     ///   - facts: what the server tells of itself.
     ///   - place: what lies at the place of the record.
     ///   - membership: what the client expects.
-    package static func judge(_ facts: ServerFacts, _ place: RecordPlace, expecting membership: Membership) -> Self {
-        if let refusal = refusal(of: facts) { return .refuse(refusal) }
+    ///   - assumesNoEviction: whether a server that hides its eviction settings may vote.
+    package static func judge(
+        _ facts: ServerFacts,
+        _ place: RecordPlace,
+        expecting membership: Membership,
+        assumesNoEviction: Bool = false
+    ) -> Self {
+        if let refusal = refusal(of: facts, place.record, assumesNoEviction: assumesNoEviction) {
+            return .refuse(refusal)
+        }
         switch place {
         case .empty: return .enrol(.noRecord)
         case .unreadable: return .refuse(.unreadableRecord)
@@ -93,8 +109,8 @@ package enum AdmissionJudgement: Hashable, Sendable {
     }
 
     private static func judge(_ facts: ServerFacts, _ record: NodeRecord, expecting membership: Membership) -> Self {
-        let isMember = record.members == membership.members && record.node == membership.node
-        guard isMember || isPlanted(.membershipIgnored) else {
+        if record.isRetired { return .refuse(.updateIncomplete) }
+        guard record.belongs(to: membership) || isPlanted(.membershipIgnored) else {
             return .refuse(.otherMembership(node: record.node, members: record.members))
         }
         let isWithinMaximumTTL = membership.maximumTTLMilliseconds <= record.maximumTTLMilliseconds
@@ -102,9 +118,14 @@ package enum AdmissionJudgement: Hashable, Sendable {
             return .refuse(.maximumTTL(enrolledMilliseconds: record.maximumTTLMilliseconds))
         }
         guard let isSameProcess = isSameProcess(facts, as: record) else { return .refuse(.restartsUnknown) }
+        if record.isDurable, facts.isKnownVolatile, !isPlanted(.staleDurabilityTrusted) {
+            return .enrol(.durabilityLost)
+        }
         if !isSameProcess {
+            // A replica or a clone that starts as a primary has the record, but not the files that it speaks of.
+            guard record.hasSameFiles(as: facts) || isPlanted(.copiedRecordTrusted) else { return .enrol(.restarted) }
             // Durable now is not enough: what was lost was lost under the settings of that time.
-            guard facts.isDurable, record.isDurable else { return .enrol(.restarted) }
+            guard facts.isDurable, record.isDurable, !facts.refusesInformation else { return .enrol(.restarted) }
         }
         // It followed another server since, and has that one's keys in place of its own.
         if let former = facts.formerReplicationID, former != record.formerReplicationID,
@@ -112,12 +133,25 @@ package enum AdmissionJudgement: Hashable, Sendable {
         {
             return .enrol(.promoted)
         }
-        // A new process counts from zero.
+        // A new process counts from zero. A lower count was reset, which hides evictions.
         let evictedBefore = isSameProcess ? record.evictedKeys : 0
-        if let evictedKeys = facts.evictedKeys, evictedKeys > evictedBefore, !isPlanted(.evictionOverlooked) {
+        if let evictedKeys = facts.evictedKeys, evictedKeys != evictedBefore, !isPlanted(.evictionOverlooked) {
             return .enrol(.evicted)
         }
         return .recordStands(record)
+    }
+
+    /// Why a server can neither vote nor be enrolled, whichever set its record belongs to.
+    package static func refusal(of facts: ServerFacts, _ record: NodeRecord?, assumesNoEviction: Bool) -> Refusal? {
+        if let refusal = refusal(of: facts) { return refusal }
+        if facts.runID == nil, facts.persistsScripts { return .restartsUnknown }
+        // A user without INFO relies on the client that enrolled the node.
+        let isVouchedFor: Bool = assumesNoEviction || facts.refusesInformation && record != nil
+        if facts.isEvictionUnknown, !isVouchedFor, !isPlanted(.hiddenEvictionTrusted) { return .evictionUnknown }
+        // No write reaches the old file, so nothing can retract its claim before a restart loads it.
+        let hasStaleFile: Bool =
+            record?.isDurable == true && facts.hasAppendOnlyFile == false && record?.hasSameFiles(as: facts) == true
+        return hasStaleFile && !isPlanted(.staleDurabilityTrusted) ? .appendOnlyDisabled : nil
     }
 
     /// Why a server can have no vote, whatever its record says.
@@ -134,7 +168,7 @@ package enum AdmissionJudgement: Hashable, Sendable {
         if isPlanted(.restartOverlooked) { return true }
         if isPlanted(.failoverOverlooked), facts.formerReplicationID != nil { return true }
         if let enrolled = record.runID, let current = facts.runID { return enrolled == current }
-        guard record.marker != nil else { return facts.runID == nil ? nil : false }
+        guard record.marker != nil, !facts.persistsScripts else { return facts.runID == nil ? nil : false }
         return facts.hasMarker
     }
 }

@@ -8,6 +8,18 @@ package struct ServerFacts: Hashable, Sendable {
     /// Whether the server process has the script in its memory whose digest the record names.
     package var hasMarker: Bool?
 
+    /// Whether loaded scripts are known to survive a restart, as before Redis 7.0; then the marker proves nothing.
+    package var persistsScripts: Bool = false
+    /// Whether the server refused INFO altogether.
+    package var refusesInformation: Bool = false
+    /// How long the process has run, by the server's wall clock.
+    package var uptimeSeconds: Int64?
+    /// Whether a replica is attached or was recently, and so has a copy of the record.
+    package var hasReplicas: Bool = false
+    /// A digest of the path of the append-only file.
+    package var filesID: String?
+    /// Whether a rewrite of the append-only file is scheduled, running or has failed; a new file is complete only after one.
+    package var isRewritePending: Bool = false
     /// Whether the server takes writes of its own, and does not copy another one.
     package var isMaster: Bool?
 
@@ -49,6 +61,22 @@ package struct ServerFacts: Hashable, Sendable {
     package var isDurable: Bool {
         isPlanted(.durabilityAssumed)
             || hasAppendOnlyFile == true && fsyncPolicy == "always" && suspendsFsyncDuringRewrite == false
+    }
+
+    /// Whether a setting is known to rule durability out.
+    package var isKnownVolatile: Bool {
+        !isDurable
+            && (hasAppendOnlyFile == false || fsyncPolicy ?? "always" != "always" || suspendsFsyncDuringRewrite == true)
+    }
+
+    /// Whether a record may newly claim durability: any server that starts with such a record is trusted to have every write.
+    package var canClaimDurability: Bool {
+        isDurable && !refusesInformation && !isRewritePending && (!hasReplicas || isPlanted(.copiedRecordTrusted))
+    }
+
+    /// Whether the known settings neither rule eviction out nor show it.
+    package var isEvictionUnknown: Bool {
+        memoryLimitBytes != 0 && evictionPolicy != "noeviction" && (memoryLimitBytes == nil || evictionPolicy == nil)
     }
 
     /// Whether the server may delete keys that have not expired, to make room.

@@ -23,6 +23,9 @@ package enum LockProfile: Hashable, Sendable {
     /// The key of a node's own record, in the standard profile.
     var recordKey: String { keyPrefix + LockKeys.recordInfix }
 
+    /// The key that lists the counters which are ahead of the clock, each with its lead in microseconds.
+    package var raisedFencesKey: String { keyPrefix + "raised-fences" }
+
     /// The channel on which a client is woken, in the standard profile.
     func wakeChannel(of client: ClientIdentifier) -> String { keyPrefix + QueueMember.channelInfix + client.rawValue }
 

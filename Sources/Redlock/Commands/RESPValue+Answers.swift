@@ -27,6 +27,9 @@ extension RESPValue {
     /// Whether a key holds data of another type than the command or script is for.
     var isOfWrongType: Bool { error?.contains("WRONGTYPE") == true }
 
+    /// Whether the error is caused by a value that this package never writes.
+    var isAboutForeignData: Bool { error.flatMap(Self.foreignValue) != nil }
+
     /// What an error says of a key of this package that holds what this package never writes, and what to do about it; nil
     /// for every other error.
     private static func foreignValue(in error: String) -> String? {

@@ -96,7 +96,7 @@ final class LockEngine: @unchecked Sendable {
 
     private func continueWaiting(_ waiter: ConnectionWaiter) {
         let isEnough = waiter.isPatienceOver && sender.connectedNodes.count >= waiter.nodesNeeded
-        guard admission.untriedNodes.isEmpty || isEnough || context.isShuttingDown else {
+        guard (admission.untriedNodes.isEmpty || isEnough) && !admission.isRefreshing || context.isShuttingDown else {
             return connectionWaiters.append(waiter)
         }
         waiter.timer?.cancel()

@@ -203,7 +203,7 @@ extension NodeCommand {
         case .enrol(let command): "enrol \(command.before) \(command.after)"
         case .replaceRecord: "replace the record"
         case .removeForeign(let keys): "remove what is no lock at \(keys.summary)"
-        case .raiseByHand(let command): "raise \(command.keys[.fence]) to \(command.atLeast)"
+        case .raiseByHand(let command): "raise \(command.counterKey) to \(command.atLeast)"
         case .acquireBatch, .releaseBatch: "together: " + parts.map(\.summary).joined(separator: ", ")
         case .time: "time"
         case .plain(let words): words.joined(separator: " ")

@@ -77,22 +77,36 @@ extension CommandScript<LockKeys> {
 }
 
 /// Raise the counter of a lock, even if a client holds the lock.
-package struct RaiseByHand: LockCommand {
-    package var keys: LockKeys
+package struct RaiseByHand: Sendable {
+    package var counterKey: String
+    package var raisedFencesKey: String
     package var atLeast: Int64
     package var counterLifeMilliseconds: Int64
+    /// The time of the nodes, from which the lead of the counter is measured.
+    package var nowMicroseconds: Int64
+    /// A smaller lead is not listed: a quarantine outlasts it.
+    package var minimumLeadMicroseconds: Int64
 }
 
 extension CommandScript<RaiseByHand> {
-    /// Answers where the counter stands.
+    /// Returns the counter, and lists it among the raised fences if it is ahead of the clock.
     package static let raiseByHand = CommandScript(
-        keys: [.key(.fence)],
-        arguments: [.number("atLeast") { $0.atLeast }, .number("counterLife") { $0.counterLifeMilliseconds }],
+        keys: [.text("fence") { $0.counterKey }, .text("raised") { $0.raisedFencesKey }],
+        arguments: [
+            .number("atLeast") { $0.atLeast }, .number("counterLife") { $0.counterLifeMilliseconds },
+            .number("now") { $0.nowMicroseconds }, .number("minimumLead") { $0.minimumLeadMicroseconds },
+        ],
         body: """
             local counter = tonumber(redis.call('GET', fence) or '0')
-            if counter >= tonumber(atLeast) then return counter end
-            redis.call('SET', fence, atLeast, 'PX', counterLife)
-            return tonumber(atLeast)
+            if counter < tonumber(atLeast) then
+                redis.call('SET', fence, atLeast, 'PX', counterLife)
+                counter = tonumber(atLeast)
+            end
+            local listed = tonumber(redis.pcall('ZSCORE', raised, fence) or '0') or 0
+            if counter - now > math.max(listed, tonumber(minimumLead)) then
+                redis.pcall('ZADD', raised, string.format('%.0f', counter - now), fence)
+            end
+            return counter
             """
     )
 }

@@ -171,7 +171,7 @@ extension NodeAdmission {
     }
 
     /// What the clock of a node says by now, in microseconds since 1970; nil while it was not read.
-    private func serverMicroseconds(of node: Int) -> Int64? {
+    func serverMicroseconds(of node: Int) -> Int64? {
         nodes[node].offset.nanoseconds.map { (context.now.nanoseconds + $0) / 1_000 }
     }
 

@@ -10,15 +10,22 @@ extension NodeAdmission {
     ///
     /// A node whose clock is far off is enrolled as well: its vote does not count meanwhile, and when the clock is
     /// right again, every client sees from its record that it is enrolled.
-    func enrolDueNodes() {
-        guard enrolsNodes, untriedNodes.isEmpty, !context.isShuttingDown, stranger == nil else { return }
+    func enrolDueNodes(_ agreement: MembershipAgreement) {
+        guard enrolsNodes, untriedNodes.isEmpty, !context.isShuttingDown, agreement.dissenter == nil else { return }
         for node in nodes.indices {
             let this = nodes[node]
             guard case .enrol(let reason) = this.judgement, this.isConnected, this.mayAskTime, !this.isEnrolling,
-                !this.isToBeHeard, twin(of: node) == nil
+                !this.isBeingAsked, !this.isToBeHeard, twin(of: node) == nil, let facts = this.facts
             else { continue }
-            let (membership, longestTTL) = (membershipAsEnrolled(of: node), longestTTLMilliseconds)
-            enrol(node, reason, at: .quarantine, membership: membership, longestTTL: longestTTL) { _ in }
+            let membership: Membership = membershipAsEnrolled(of: node)
+            let quarantine: Int64 = quarantineMilliseconds(
+                reason,
+                longestTTL: membership.maximumTTLMilliseconds,
+                credit: quarantineCredit(of: node)
+            )
+            var record: NodeRecord = newRecord(reason, facts, membership, quarantineMilliseconds: quarantine)
+            record.isConfirmed = agreement.isConfirmed
+            enrol(node, as: record, replacing: this.recordText) { _ in }
         }
     }
 
@@ -33,120 +40,97 @@ extension NodeAdmission {
         )
     }
 
-    /// The longest TTL that any record names, of nodes that count or do not.
-    var longestTTLMilliseconds: Int64 {
-        nodes.compactMap { $0.writtenRecord?.maximumTTLMilliseconds }.max() ?? 0
-    }
-
-    /// Whether an enrolled node votes at once or after everything that it may have forgotten has ended.
-    enum EnrolmentKind {
-        case quarantine
-        case atOnce
-    }
-
-    /// Replaces the record that was read, unless another client was faster; then the record of that client counts.
-    ///
-    /// - Parameters:
-    ///   - longestTTL: of any lease that the node may have forgotten, in milliseconds.
-    ///   - completion: is told why the node has no new record, or nil.
-    func enrol(
-        _ node: Int,
+    /// A record that `enrol` completes with its times and its marker.
+    func newRecord(
         _ reason: EnrolmentReason,
-        at kind: EnrolmentKind,
-        membership: Membership,
-        longestTTL: Int64,
-        completion: @escaping (String?) -> Void
-    ) {
-        let id = RecordID(bits: context.surroundings.randomBits())
-        let collector = ReplyCollector(replyCount: 1) { [self] result in
-            switch result {
-            case .failure(let failure):
-                nodes[node].isEnrolling = false
-                completion(failure.message)
-            case .success(let replies):
-                // The user may lack the right; then the record has no marker.
-                var record = record(id, of: node, reason, membership, marker: replies[0].string)
-                if kind == .quarantine {
-                    let longest = max(membership.maximumTTLMilliseconds, longestTTL)
-                    record.quarantineMilliseconds = quarantineMilliseconds(reason, longestTTL: longest)
-                }
-                write(record, of: node, completion)
-            }
-        }
-        nodes[node].isEnrolling = true
-        sender.send(.plain(["SCRIPT", "LOAD", "return '\(id)'"]), to: [node], receiver: collector, form: .digest)
-    }
-
-    private func record(
-        _ id: RecordID,
-        of node: Int,
-        _ reason: EnrolmentReason,
+        _ facts: ServerFacts,
         _ membership: Membership,
-        marker: String?
+        quarantineMilliseconds: Int64
     ) -> NodeRecord {
         NodeRecord(
-            id: id,
+            id: RecordID(bits: context.surroundings.randomBits()),
             reason: reason,
             serverMicroseconds: 0,
-            wallMicroseconds: context.surroundings.wallMicroseconds,
-            quarantineMilliseconds: 0,
-            marker: marker,
-            facts: nodes[node].facts ?? ServerFacts(),
+            wallMicroseconds: 0,
+            quarantineMilliseconds: quarantineMilliseconds,
+            marker: nil,
+            facts: facts,
             membership: membership
         )
     }
 
-    func quarantineMilliseconds(_ reason: EnrolmentReason, longestTTL: Int64) -> Int64 {
-        let drift = context.configuration.drift.lockCore
-        let quarantine = NodeRecord.quarantineMilliseconds(maximumTTLMilliseconds: longestTTL, drift: drift)
-        // Clients with another list go on renewing until they see the new records.
-        return reason == .requested ? quarantine + Self.slowestNoticeMilliseconds : quarantine
+    /// Replaces the record that was read, unless another client was faster; then the record of that client counts.
+    ///
+    /// - Parameter completion: receives why the node has no new record, or nil.
+    func enrol(_ node: Int, as record: NodeRecord, replacing expected: String?, completion: @escaping (String?) -> Void)
+    {
+        prepare(node, for: record, fencesFrom: sender.connectedNodes) { [self] result in
+            switch result {
+            case .failure(let failure): completion(failure.message)
+            case .success(var record):
+                record.wallMicroseconds = context.surroundings.wallMicroseconds
+                write(record, of: node, replacing: expected, completion)
+            }
+        }
     }
 
-    // MARK: Durable nodes
-
-    /// Writes into the record of a durable node that it is durable, and which server process it is now: clients that may
-    /// not ask for either know it again.
-    ///
-    /// The id stays, as nothing was lost.
-    func refreshRecordIfOutdated(of node: Int) {
-        guard enrolsNodes, !nodes[node].isEnrolling, let text = nodes[node].recordText, let record = nodes[node].record,
-            let facts = nodes[node].facts, facts.isDurable, facts.runID != record.runID || !record.isDurable
-        else { return }
+    /// Loads a new marker and restores the raised fences; completes with the record that names the marker.
+    func prepare(
+        _ node: Int,
+        for record: NodeRecord,
+        fencesFrom sources: NodeSet,
+        completion: @escaping (Result<NodeRecord, NodeFailure>) -> Void
+    ) {
         nodes[node].isEnrolling = true
+        let connection: Int = nodes[node].disconnectCount
         let loading = ReplyCollector(replyCount: 1) { [self] result in
-            guard case .success(let replies) = result else {
-                nodes[node].isEnrolling = false
-                return
+            var record: NodeRecord = record
+            switch result {
+            case .failure(let failure): return completion(.failure(failure))
+            // The user may lack the right; then the record has no marker.
+            case .success(let replies): record.marker = replies[0].string
             }
-            var renewed = record
-            renewed.runID = nodes[node].facts?.runID
-            renewed.isDurable = true
-            renewed.marker = replies[0].string
-            let command = NodeCommand.replaceRecord(
-                ReplaceRecord(recordKey: context.profile.recordKey, expected: text, new: renewed.text)
-            )
-            let writing = ReplyCollector(replyCount: 1) { [self] result in
-                nodes[node].isEnrolling = false
-                // Where it fails, the next inspection tries again.
-                guard case .success(let replies) = result, replies[0] == .integer(1) else { return }
-                nodes[node].recordText = renewed.text
-                nodes[node].facts?.hasMarker = renewed.marker != nil
-                // Anew: what was found out about the node meanwhile counts as well.
-                judge(node)
-            }
-            sender.send(command, to: [node], receiver: writing, form: .whole)
+            let now: Int64 = medianMicroseconds ?? serverMicroseconds(of: node) ?? 0
+            let firstVote: Int64 = now + record.quarantineMilliseconds * 1_000
+            FenceRestoration(
+                of: node,
+                nowMicroseconds: now,
+                firstVoteMicroseconds: firstVote,
+                context: context,
+                sender: sender
+            ) { [self] problem in
+                // The facts in the record are those of the server behind the earlier connection.
+                guard nodes[node].disconnectCount == connection else {
+                    return completion(.failure(NodeFailure(.closed, "the connection was closed")))
+                }
+                guard let problem else { return completion(.success(record)) }
+                if problem.kind == .notServing { enrolmentFailed(node, problem.message) }
+                completion(.failure(problem))
+            }.start(from: sources)
         }
-        let marker = "return '\(record.id) \(RecordID(bits: context.surroundings.randomBits()))'"
+        let marker: String = "return '\(RecordID(bits: context.surroundings.randomBits()))'"
         sender.send(.plain(["SCRIPT", "LOAD", marker]), to: [node], receiver: loading, form: .digest)
     }
 
-    private func write(_ record: NodeRecord, of node: Int, _ completion: @escaping (String?) -> Void) {
+    func enrolmentFailed(_ node: Int, _ problem: String) {
+        nodes[node].isEnrolling = false
+        nodes[node].enrolmentFailure = problem
+        nodes[node].judgement = nil
+        scheduleInspection(node)
+        reconsider()
+    }
+
+    private func write(
+        _ record: NodeRecord,
+        of node: Int,
+        replacing expected: String?,
+        _ completion: @escaping (String?) -> Void
+    ) {
         let (before, after) = record.textAroundServerTime
         let command = NodeCommand.enrol(
             Enrol(
                 recordKey: context.profile.recordKey,
-                expected: nodes[node].recordText ?? "",
+                expected: expected ?? "",
                 before: before,
                 after: after
             )
@@ -159,10 +143,7 @@ extension NodeAdmission {
             case .success(let replies):
                 guard case .bulkString(let bytes) = replies[0] else {
                     let problem = replies[0].problem.printable()
-                    nodes[node].enrolmentFailure = problem
-                    nodes[node].judgement = nil
-                    scheduleInspection(node)
-                    reconsider()
+                    enrolmentFailed(node, problem)
                     return completion(problem)
                 }
                 let text = String(decoding: bytes, as: UTF8.self)
@@ -172,7 +153,8 @@ extension NodeAdmission {
                     nodes[node].facts?.hasMarker = record.marker != nil
                     judge(node)
                 } else {
-                    lookForMarker(node)
+                    // The other client may have acted on newer facts than these.
+                    reinspect(node)
                 }
                 completion(isOurs ? nil : "another client enrolled it at the same moment")
             }

@@ -15,7 +15,8 @@ extension NodeAdmission {
             return this.enrolmentFailure.map { .enrolmentFailed($0) } ?? .unknown
         }
         if let twin = twin(of: node) { return .refused(.listedTwice(with: twin)) }
-        if let stranger { return .membersDisagree(node: stranger) }
+        // The nodes that have not responded yet may outvote the stranger.
+        if let stranger { return untriedNodes.isEmpty ? .membersDisagree(node: stranger) : .unknown }
         if let milliseconds = clockDistanceMilliseconds(of: node, from: clockMedian), isTooFar(milliseconds) {
             return .refused(.clockApart(milliseconds: milliseconds))
         }
@@ -24,18 +25,17 @@ extension NodeAdmission {
             guard enrolsNodes else { return .notEnrolled(reason) }
             return this.enrolmentFailure.map { .enrolmentFailed($0) } ?? .enrolling(reason)
         case .recordStands(let record):
+            if enrolsNodes, let facts = this.facts, record.mustBeRefreshed(for: facts) { return .refreshing }
             return quarantineRemainingMicroseconds(of: record, on: node) > 0
                 ? .quarantined(record.reason) : .admitted
         case .refuse(let refusal): return .refused(refusal)
         }
     }
 
-    /// A node whose record does not agree with the client's list.
-    var stranger: Int? {
-        nodes.indices.first { node in
-            if case .refuse(.otherMembership) = nodes[node].judgement { true } else { false }
-        }
-    }
+    var agreement: MembershipAgreement { MembershipAgreement(nodes.map(\.judgement)) }
+
+    /// Whether a node is about to vote again, after a few round trips.
+    var isRefreshing: Bool { nodes.contains { $0.standing == .refreshing } }
 
     /// What a node is, if it is a server of a kind that no lock can be on.
     func kindWithoutLocks(of node: Int) -> Refusal? {
@@ -53,6 +53,7 @@ extension NodeAdmission {
     /// A client that ends at once must not leave before it has enrolled the nodes that it met.
     var isQuorumNear: Bool {
         votingNodes.union(untriedNodes).count >= context.quorum.votesNeeded
+            || isRefreshing || !untriedNodes.isEmpty && agreement.dissenter != nil
             || nodes.contains { if case .enrolling = $0.standing { true } else { false } }
     }
 
@@ -104,12 +105,17 @@ extension NodeAdmission {
         switch nodes[node].standing {
         case .admitted: return nil
         case .unknown: return "not asked yet"
+        case .refreshing: return "its record is being refreshed"
         case .quarantined(let reason):
             let remaining = nodes[node].record.map { quarantineRemainingMicroseconds(of: $0, on: node) } ?? 0
             return "in quarantine for another \((remaining + 999_999) / 1_000_000) s: \(reason.text)"
         case .notEnrolled(let reason): return notEnrolledText(reason, node)
         case .enrolling(let reason): return "about to be enrolled: \(reason.text)"
         case .enrolmentFailed(let problem): return "could not be enrolled: \(problem)"
+        case .refused(.otherMembership) where agreement.isConfirmed:
+            return
+                "has no vote: its record names other members than those of the majority; if no other set uses this server, "
+                + "delete \(context.profile.recordKey) on it"
         case .refused(let refusal):
             let (reason, remedy) = refusal.text(nodeNames: context.nodeNames)
             return "has no vote: \(reason); \(remedy)"

@@ -10,74 +10,6 @@ import RedisTransport
 /// connection, so a connection that lives proves that there was no restart. What else may happen meanwhile shows in
 /// band: an acquire names the record that was admitted, and every vote is followed by a look at the clock.
 final class NodeAdmission: Electorate, ClockAuditing {
-    /// One node, as far as it is known.
-    final class Node {
-        var isConnected = false
-        var isBeingAsked = false
-        /// Whether what it answers now comes too early, so that it is asked once more.
-        var isToBeAskedAgain = false
-        var facts: ServerFacts?
-        /// What it refused to tell of itself, and why.
-        var unanswered: [Question: Explanation] = [:]
-        var recordText: String? {
-            didSet { if recordText != oldValue { recordPlace = RecordPlace(text: recordText) } }
-        }
-        var judgement: AdmissionJudgement?
-        /// What the node did that makes its votes worthless, until it has another record than it had then.
-        var distrust: Distrust?
-        var enrolmentFailure: String?
-        var isEnrolling = false
-        var nextInspection = Instant(nanoseconds: .min)
-        @exclusivity(unchecked) var audit: ClockAudit
-        /// How far its clock is ahead of ours, as far as is known.
-        @exclusivity(unchecked) var offset = ClockOffset()
-        var mayAskTime = true
-        var standing = NodeStanding.unknown
-
-        /// What lies at the place of the record.
-        private(set) var recordPlace = RecordPlace.empty
-
-        /// The record that lies there, whether it stands or not; nil if it is none.
-        var writtenRecord: NodeRecord? { recordPlace.record }
-
-        init(audit: ClockAudit) {
-            self.audit = audit
-        }
-
-        /// Whether it must be heard before it is enrolled.
-        var isToBeHeard: Bool { distrust?.isRecordKnown == false }
-
-        /// The record, if it stands.
-        var record: NodeRecord? {
-            if case .recordStands(let record) = judgement { record } else { nil }
-        }
-    }
-
-    /// Why the votes of a node are worth nothing, and under which record it earned that.
-    struct Distrust {
-        let reason: EnrolmentReason
-        /// The record that the node had when it was asked for the first time after the event; what was read before may
-        /// have been replaced meanwhile, by a client that knows nothing of the event.
-        private(set) var record: RecordID?
-        private(set) var isRecordKnown = false
-
-        init(_ reason: EnrolmentReason) {
-            self.reason = reason
-        }
-
-        /// Notes what lies at the place of the record now; only the first time counts.
-        mutating func note(_ record: NodeRecord?) {
-            guard !isRecordKnown else { return }
-            self.record = record?.id
-            isRecordKnown = true
-        }
-
-        /// Whether a record was written by a client that may know nothing of the event.
-        func covers(_ record: NodeRecord) -> Bool {
-            !isRecordKnown || record.id == self.record
-        }
-    }
-
     private static let heartbeatNanoseconds: Int64 = 1_000_000_000
     private static let inspectionNanoseconds: Int64 = 10_000_000_000
     /// After this time, every client has seen what was changed on a node.
@@ -97,6 +29,7 @@ final class NodeAdmission: Electorate, ClockAuditing {
     @exclusivity(unchecked) var incident: ClockIncident?
     private var heartbeat: (any LoopTimer)?
     private var isStopped = false
+    private var untriedAtLastReview: NodeSet = []
 
     @exclusivity(unchecked) private(set) var votingNodes: NodeSet = []
     private(set) var extendingNodes: NodeSet = []
@@ -104,6 +37,9 @@ final class NodeAdmission: Electorate, ClockAuditing {
     @exclusivity(unchecked) private(set) var recordIDs: [RecordID]
     /// Whether there ever were enough votes for a quorum.
     private(set) var hadQuorum = false
+    @exclusivity(unchecked) private(set) var durableNodes: NodeSet = []
+    /// The latest end of any prolonged quarantine that this client has seen in its set; it outlasts the loss of the records.
+    var quarantineEnd: Instant?
 
     init(context: EngineContext, sender: any CommandSending) {
         self.context = context
@@ -128,7 +64,6 @@ final class NodeAdmission: Electorate, ClockAuditing {
     func votesAreWanted() {
         guard isGuarding, !enrolsNodes else { return }
         enrolsNodes = true
-        for node in nodes.indices { refreshRecordIfOutdated(of: node) }
         reconsider()
     }
 
@@ -150,6 +85,8 @@ final class NodeAdmission: Electorate, ClockAuditing {
         nodes[node].isEnrolling = false
         nodes[node].judgement = nil
         nodes[node].offset = ClockOffset()
+        nodes[node].restartSeen = nil
+        nodes[node].disconnectCount += 1
         guard isGuarding else { return settleUnguarded(node) }
         reconsider()
     }
@@ -186,6 +123,12 @@ final class NodeAdmission: Electorate, ClockAuditing {
         for command in commands { sender.send(.plain(command), to: [node], receiver: collector, form: .digest) }
     }
 
+    /// Inspects a node, and discards the replies to an inspection that began earlier.
+    func reinspect(_ node: Int) {
+        nodes[node].isToBeAskedAgain = nodes[node].isBeingAsked
+        inspect(node)
+    }
+
     /// Ends the asking; if what came was asked for too early, the node is asked once more.
     private func isAnswerUseful(from node: Int) -> Bool {
         nodes[node].isBeingAsked = false
@@ -200,7 +143,12 @@ final class NodeAdmission: Electorate, ClockAuditing {
         do {
             // A connection that failed is reported as such.
             guard case .success(let replies) = result else { return }
-            let inspection = try NodeInspection(replies: replies)
+            var inspection = try NodeInspection(replies: replies)
+            // A file that was just enabled replaces the old one only when its first rewrite ends.
+            if inspection.facts.isRewritePending, nodes[node].judgement == .refuse(.appendOnlyDisabled) {
+                inspection.facts.hasAppendOnlyFile = false
+            }
+            nodes[node].mayRefresh = true
             nodes[node].facts = inspection.facts
             nodes[node].unanswered = inspection.unanswered
             nodes[node].recordText = inspection.record
@@ -223,31 +171,51 @@ final class NodeAdmission: Electorate, ClockAuditing {
     /// Where this user or the enroller may not learn which process the server is, the script that only its memory has
     /// tells.
     func lookForMarker(_ node: Int) {
-        guard let record = nodes[node].writtenRecord, let marker = record.marker,
-            nodes[node].facts?.runID == nil || record.runID == nil
-        else { return judge(node) }
+        let record: NodeRecord? = nodes[node].writtenRecord
+        guard nodes[node].facts?.runID == nil || record != nil && record?.runID == nil else { return judge(node) }
         nodes[node].isBeingAsked = true
-        let collector = ReplyCollector(replyCount: 1) { [self] result in
+        var commands: [[String]] = [NodeInspection.versionCommand]
+        if let marker = record?.marker { commands.append(["EVALSHA", marker, "0"]) }
+        let collector = ReplyCollector(replyCount: commands.count) { [self] result in
             guard isAnswerUseful(from: node), case .success(let replies) = result else { return }
-            if replies[0].isScriptMissing {
-                nodes[node].facts?.hasMarker = false
-            } else if replies[0].error == nil {
-                nodes[node].facts?.hasMarker = true
+            nodes[node].facts?.persistsScripts = NodeInspection.persistsScripts(replies[0])
+            if let marker = replies.dropFirst().first {
+                let isConclusive: Bool = marker.error == nil && replies[0].error == nil
+                nodes[node].facts?.hasMarker = marker.isScriptMissing ? false : isConclusive ? true : nil
             }
             judge(node)
         }
-        sender.send(.plain(["EVALSHA", marker, "0"]), to: [node], receiver: collector, form: .digest)
+        for command in commands { sender.send(.plain(command), to: [node], receiver: collector, form: .digest) }
+    }
+
+    func persistenceRead(_ reply: RESPValue, at node: Int) {
+        guard reply.array != nil, var facts = nodes[node].facts else { return }
+        NodeInspection.readPersistence(reply, into: &facts)
+        guard facts.isKnownVolatile, facts != nodes[node].facts else { return }
+        nodes[node].facts = facts
+        // Judged by a new inspection: another client may have marked the record durable since it was read.
+        nodes[node].judgement = nil
+        reinspect(node)
+        reconsider()
     }
 
     func judge(_ node: Int) {
         guard let facts = nodes[node].facts else { return }
         nodes[node].enrolmentFailure = nil
-        let judgement = AdmissionJudgement.judge(facts, nodes[node].recordPlace, expecting: membership(of: node))
+        // A user without INFO can replace a lost record in a set that was enrolled before.
+        let isVouchedFor: Bool = facts.refusesInformation && (hadQuorum || nodes.contains { $0.writtenRecord != nil })
+        let judgement = AdmissionJudgement.judge(
+            facts,
+            nodes[node].recordPlace,
+            expecting: membership(of: node),
+            assumesNoEviction: context.configuration.assumesNoEviction || isVouchedFor
+        )
         nodes[node].judgement = judgement
         if case .recordStands(let record) = judgement {
             distrustAgain(node, under: record)
-            refreshRecordIfOutdated(of: node)
+            if nodes[node].isSuperseded(record) { nodes[node].judgement = .enrol(.restarted) }
         }
+        noteQuarantine(of: node)
         scheduleInspection(node)
         nodeWasTried(node)
         reconsider()
@@ -269,8 +237,7 @@ final class NodeAdmission: Electorate, ClockAuditing {
         if isPlanted(.jumpForgiven) { return }
         nodes[node].distrust = Distrust(reason)
         if nodes[node].record != nil { nodes[node].judgement = .enrol(reason) }
-        nodes[node].isToBeAskedAgain = nodes[node].isBeingAsked
-        inspect(node)
+        reinspect(node)
     }
 
     func scheduleInspection(_ node: Int) {
@@ -288,23 +255,28 @@ final class NodeAdmission: Electorate, ClockAuditing {
         var changed: [(node: Int, standing: NodeStanding)] = []
         votingNodes = []
         extendingNodes = []
+        durableNodes = []
         let median = medianOffset
-        let stranger = stranger
+        let agreement: MembershipAgreement = agreement
         for node in nodes.indices {
-            let standing = standing(of: node, clockMedian: median, stranger: stranger)
+            let standing = standing(of: node, clockMedian: median, stranger: agreement.dissenter)
             if standing != nodes[node].standing { changed.append((node, standing)) }
             nodes[node].standing = standing
             if standing == .admitted, let record = nodes[node].record {
                 votingNodes.insert(node)
                 recordIDs[node] = record.id
             }
-            if standing.countsExtensions { extendingNodes.insert(node) }
+            if standing.countsExtensions, !mayHaveUnsyncedRecord(node) { extendingNodes.insert(node) }
+            if nodes[node].facts?.isDurable == true, !isPlanted(.durabilityNotProbed) { durableNodes.insert(node) }
         }
         for (node, standing) in changed {
             context.reporter.standingChanged(of: node, to: standing, reason: reasonWithoutVote(of: node))
         }
-        enrolDueNodes()
-        if !changed.isEmpty { votesChanged() }
+        enrolDueNodes(agreement)
+        refreshDueRecords(agreement)
+        // Waiters also depend on which nodes were tried.
+        let wasNodeTried: Bool = exchange(&untriedAtLastReview, with: untriedNodes) != untriedNodes
+        if !changed.isEmpty || wasNodeTried { votesChanged() }
     }
 
     // MARK: Heartbeat

@@ -6,36 +6,60 @@ import RedisTransport
 
 /// What a node is asked before its votes count, on every new connection and now and then.
 struct NodeInspection {
-    let facts: ServerFacts
+    var facts: ServerFacts
     /// What the server refused to tell, and why.
     let unanswered: [Question: Explanation]
     /// The text at the place of the record; nil if there is none.
-    let record: String?
+    var record: String?
     /// The server's clock; nil if the user may not ask for it.
     let serverMicroseconds: Int64?
 
     /// The questions, in the order of the answers.
     ///
-    /// Users may lack the right to INFO and CONFIG. One pattern asks for both settings that decide when the server syncs.
+    /// Users may lack the right to INFO and CONFIG. Redis 6.2 accepts one pattern for each CONFIG GET.
     static func commands(recordKey: String) -> [[String]] {
         [
             ["INFO"],
-            ["CONFIG", "GET", "*appendfsync*"],
+            persistenceCommand,
             ["GET", recordKey],
             ["TIME"],
+            ["CONFIG", "GET", "dir"],
+            ["CONFIG", "GET", "maxmemory*"],
         ]
     }
 
     /// How many questions there are.
-    static let commandCount = 4
+    static let commandCount = 6
+
+    /// Reads the settings of the append-only file.
+    static let persistenceCommand: [String] = ["CONFIG", "GET", "*append*"]
+
+    /// Returns null before Redis 7.0, and needs no right to INFO.
+    static let versionCommand: [String] = ["EVAL", "return redis.REDIS_VERSION_NUM", "0"]
+
+    /// Whether the reply to `versionCommand` shows a server that writes scripts to its files and replicas.
+    static func persistsScripts(_ reply: RESPValue) -> Bool { reply == .null && !isPlanted(.persistedMarkerTrusted) }
+
+    /// Takes the reply to `persistenceCommand` into the facts.
+    static func readPersistence(_ reply: RESPValue, into facts: inout ServerFacts) {
+        if let setting = setting("appendonly", in: reply) { facts.hasAppendOnlyFile = setting == "yes" }
+        facts.fsyncPolicy = setting("appendfsync", in: reply)
+        facts.suspendsFsyncDuringRewrite = setting("no-appendfsync-on-rewrite", in: reply).map { $0 == "yes" }
+    }
 
     /// What the answers say.
     ///
     /// - Throws: `NodeFailure` if not even the record can be read, of a server that could have one.
     init(replies: [RESPValue]) throws(NodeFailure) {
         var facts = replies[0].string.map(Self.facts(inInfo:)) ?? ServerFacts()
-        facts.fsyncPolicy = Self.setting("appendfsync", in: replies[1])
-        facts.suspendsFsyncDuringRewrite = Self.setting("no-appendfsync-on-rewrite", in: replies[1]).map { $0 == "yes" }
+        facts.refusesInformation = replies[0].string == nil
+        Self.readPersistence(replies[1], into: &facts)
+        if let folder = Self.setting("dir", in: replies[4]), let file = Self.setting("appendfilename", in: replies[1]) {
+            facts.filesID = String(SHA1.hexDigest(of: "\(folder)/\(file)").prefix(16))
+        }
+        facts.memoryLimitBytes =
+            facts.memoryLimitBytes ?? Self.setting("maxmemory", in: replies[5]).flatMap { Int64($0) }
+        facts.evictionPolicy = facts.evictionPolicy ?? Self.setting("maxmemory-policy", in: replies[5])
         if replies[2].isFromClusterNode { facts.isClusterNode = true }
         self.facts = facts
         var unanswered: [Question: Explanation] = [:]
@@ -89,6 +113,10 @@ struct NodeInspection {
             case "redis_mode": facts.isSentinel = value == "sentinel"
             case "cluster_enabled": facts.isClusterNode = value == "1"
             case "aof_enabled": facts.hasAppendOnlyFile = value == "1"
+            case "aof_rewrite_in_progress", "aof_rewrite_scheduled": if value != "0" { facts.isRewritePending = true }
+            case "aof_last_bgrewrite_status": if value != "ok" { facts.isRewritePending = true }
+            case "connected_slaves", "repl_backlog_active": if value != "0" { facts.hasReplicas = true }
+            case "uptime_in_seconds": facts.uptimeSeconds = Int32(value).map { Int64($0) }
             case "maxmemory": facts.memoryLimitBytes = Int64(value)
             case "maxmemory_policy": facts.evictionPolicy = value
             case "evicted_keys": facts.evictedKeys = Int64(value)

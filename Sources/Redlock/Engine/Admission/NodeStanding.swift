@@ -14,6 +14,8 @@ enum NodeStanding: Hashable, Sendable {
     case notEnrolled(EnrolmentReason)
     /// It is being enrolled, or will be as soon as the other nodes were heard.
     case enrolling(EnrolmentReason)
+    /// It keeps its vote, but its record is being brought up to date first.
+    case refreshing
     /// It could not be enrolled.
     case enrolmentFailed(String)
     /// It has no vote until an operator or user changes something.
@@ -24,7 +26,7 @@ enum NodeStanding: Hashable, Sendable {
     /// Whether an extension counts: in quarantine, the node may have forgotten keys, and those that it has are good.
     var countsExtensions: Bool {
         switch self {
-        case .admitted, .quarantined: true
+        case .admitted, .quarantined, .refreshing: true
         case .unknown, .notEnrolled, .enrolling, .enrolmentFailed, .refused, .membersDisagree: false
         }
     }
@@ -32,7 +34,7 @@ enum NodeStanding: Hashable, Sendable {
     /// Whether the node will have a vote without help from an operator or user.
     var isTemporary: Bool {
         switch self {
-        case .quarantined, .enrolling: true
+        case .quarantined, .enrolling, .refreshing: true
         case .unknown, .admitted, .notEnrolled, .enrolmentFailed, .refused, .membersDisagree: false
         }
     }
@@ -41,7 +43,7 @@ enum NodeStanding: Hashable, Sendable {
     var isFinal: Bool {
         switch self {
         case .refused, .membersDisagree: true
-        case .unknown, .admitted, .quarantined, .notEnrolled, .enrolling, .enrolmentFailed: false
+        case .unknown, .admitted, .quarantined, .notEnrolled, .enrolling, .refreshing, .enrolmentFailed: false
         }
     }
 }
@@ -55,6 +57,7 @@ extension EnrolmentReason {
         case .promoted: "it was a replica and became a master, and may lack the last writes"
         case .evicted: "it evicted keys"
         case .clockJumped: "its clock jumped"
+        case .durabilityLost: "it no longer syncs every write to disk"
         case .requested: "an operator enrolled it"
         }
     }
@@ -81,6 +84,18 @@ extension Refusal {
             )
         case .evicting(let policy):
             return ("it evicts keys (maxmemory-policy \(policy))", "set maxmemory-policy noeviction")
+        case .evictionUnknown:
+            return (
+                "it does not show maxmemory and maxmemory-policy, so it may evict locks",
+                "allow INFO or CONFIG GET (ACL: +info), or, if it never evicts, set --assume-no-eviction (assumesNoEviction)"
+            )
+        case .appendOnlyDisabled:
+            return (
+                "its append-only file was disabled, and a restart from the old file would lose locks undetected",
+                "set appendonly yes, or delete its append-only files and then its record (the key `node` below the prefix)"
+            )
+        case .updateIncomplete:
+            return ("an update of the set is running or was interrupted", "run `redlock init --update` again")
         case .otherMembership(let node, let members):
             // The same for all nodes as far as possible, so that it is told once.
             let isOtherList = members != nodeNames.sorted()
@@ -93,7 +108,8 @@ extension Refusal {
         case .maximumTTL(let enrolled):
             return (
                 "it was enrolled for a maximum TTL of \(enrolled) ms, which is shorter than this client's",
-                "lower the client's, or run `redlock init --update` with the longer one"
+                "lower the client's (`redlock run` and withLock renew, so long jobs need no long TTL), or run "
+                    + "`redlock init --update`, which blocks all new locks for the longer TTL"
             )
         case .unreadableRecord:
             return (
@@ -102,7 +118,7 @@ extension Refusal {
             )
         case .restartsUnknown:
             return (
-                "it answers neither INFO nor SCRIPT LOAD, so a restart could not be told",
+                "a restart could not be detected: that needs INFO, or SCRIPT LOAD on Redis 7.0 or later",
                 "allow INFO to the client's user (ACL: +info), and do not rename it"
             )
         case .listedTwice(let other):
@@ -127,6 +143,9 @@ extension Refusal {
         case .clusterNode: "cluster_node"
         case .sentinel: "sentinel"
         case .evicting: "evicting"
+        case .evictionUnknown: "eviction_unknown"
+        case .appendOnlyDisabled: "append_only_disabled"
+        case .updateIncomplete: "update_incomplete"
         case .otherMembership: "other_membership"
         case .maximumTTL: "maximum_ttl"
         case .unreadableRecord: "unreadable_record"
@@ -146,7 +165,7 @@ extension NodeStanding {
         case .admitted: "admitted"
         case .quarantined: "quarantined"
         case .notEnrolled: "not_enrolled"
-        case .enrolling: "enrolling"
+        case .enrolling, .refreshing: "enrolling"
         case .enrolmentFailed: "enrolment_failed"
         case .refused(let refusal): refusal.code
         case .membersDisagree: "members_disagree"

@@ -14,6 +14,7 @@ struct NodeDiagnoser {
         let record: NodeRecord?
         /// Whether any node has a record: then `redlock init` refuses them all.
         let isSetEnrolled: Bool
+        let isSetConfirmed: Bool
         let standing: NodeStanding
         let problem: String?
         let quarantineMicroseconds: Int64?
@@ -152,6 +153,7 @@ struct NodeDiagnoser {
             facts: state.facts,
             record: record,
             isSetEnrolled: engine.admission.nodes.contains { $0.writtenRecord != nil },
+            isSetConfirmed: engine.admission.agreement.isConfirmed,
             standing: state.standing,
             problem: state.standing == .admitted ? nil : engine.admission.problem(of: node),
             quarantineMicroseconds: quarantineMicroseconds,
@@ -214,8 +216,12 @@ struct NodeDiagnoser {
 
     private func durability(_ snapshot: Snapshot) -> Diagnosis.Finding {
         let quarantine = "a restart costs a quarantine of \(quarantineSeconds(snapshot)) s"
-        guard let facts = snapshot.facts, let hasFile = facts.hasAppendOnlyFile else {
+        guard let facts = snapshot.facts, !facts.refusesInformation, let hasFile = facts.hasAppendOnlyFile else {
             return unknown(.durability, .information, snapshot, consequence: "; \(quarantine)")
+        }
+        if case .refused(.appendOnlyDisabled) = snapshot.standing {
+            let (reason, remedy) = Refusal.appendOnlyDisabled.text(nodeNames: [])
+            return .fail(.durability, reason, remedy)
         }
         guard hasFile else {
             return .fail(
@@ -241,6 +247,13 @@ struct NodeDiagnoser {
                 .durability,
                 "it does not sync every write; \(quarantine)",
                 Self.remedy(setting: "appendfsync always")
+            )
+        }
+        guard !facts.hasReplicas else {
+            return .fail(
+                .durability,
+                "it has or recently had a replica, which could replace it; \(quarantine)",
+                "run it without replicas"
             )
         }
         guard snapshot.record?.isDurable != false else {
@@ -353,7 +366,9 @@ struct NodeDiagnoser {
         switch snapshot.standing {
         case .refused(let refusal):
             switch refusal {
-            case .otherMembership, .maximumTTL, .unreadableRecord:
+            case .otherMembership where snapshot.isSetConfirmed:
+                return .fail(.sameConfiguration, snapshot.problem ?? "its record cannot be used", nil)
+            case .otherMembership, .maximumTTL, .unreadableRecord, .updateIncomplete:
                 let (reason, remedy) = refusal.text(nodeNames: engine.context.nodeNames)
                 return .fail(.sameConfiguration, reason, remedy)
             default: break

@@ -10,7 +10,8 @@ struct SetEnrolment {
 
     private struct Candidate {
         let node: Int
-        let inspection: NodeInspection
+        var inspection: NodeInspection
+
         var record: NodeRecord? { inspection.record.flatMap(NodeRecord.init(text:)) }
     }
 
@@ -29,22 +30,25 @@ struct SetEnrolment {
             }
         }
         try refuse(problems, adviceInsteadOfEnrolment(of: candidates))
-        try await write(candidates, .atOnce)
+        try await write(candidates, quarantineMilliseconds: 0)
     }
 
-    func updateSet() async throws -> Duration {
+    func updateSet(confirm: (Duration) throws -> Void = { _ in }) async throws -> Duration {
         let candidates = try await inspectAll()
         try refuse(problems(of: candidates), "no node was enrolled anew")
         try refuseToLeaveOldQuorum(candidates)
-        try await write(candidates, .quarantine)
-        let remaining = await engine.onLoop { engine in
-            engine.context.allNodes.compactMap { node in
-                engine.admission.nodes[node].record.map {
-                    engine.admission.quarantineRemainingMicroseconds(of: $0, on: node)
-                }
-            }.max()
+        let quarantine: Int64 = await engine.onLoop { engine in
+            var longestTTL: Int64 = engine.context.configuration.maximumTTL.milliseconds
+            for candidate in candidates {
+                guard let record = candidate.record else { continue }
+                longestTTL = max(longestTTL, record.maximumTTLMilliseconds)
+                engine.admission.carryQuarantine(of: record, on: candidate.node)
+            }
+            return engine.admission.quarantineMilliseconds(.requested, longestTTL: longestTTL)
         }
-        return .microseconds(remaining ?? 0)
+        try confirm(.milliseconds(quarantine))
+        try await write(retireOldList(candidates), quarantineMilliseconds: quarantine)
+        return .milliseconds(quarantine)
     }
 
     // MARK: Looking
@@ -61,7 +65,14 @@ struct SetEnrolment {
         for node in engine.context.allNodes {
             do {
                 let replies = try await engine.ask(node, commands).get()
-                candidates.append(Candidate(node: node, inspection: try NodeInspection(replies: replies)))
+                var inspection: NodeInspection = try NodeInspection(replies: replies)
+                if inspection.facts.runID == nil {
+                    let version: RESPValue = try await engine.ask(node, [.plain(NodeInspection.versionCommand)]).get()[
+                        0
+                    ]
+                    inspection.facts.persistsScripts = NodeInspection.persistsScripts(version)
+                }
+                candidates.append(Candidate(node: node, inspection: inspection))
             } catch {
                 problems[node] = "\(error)"
             }
@@ -89,7 +100,13 @@ struct SetEnrolment {
 
     private func refusal(of candidate: Candidate, among candidates: [Candidate]) -> Refusal? {
         let inspection = candidate.inspection
-        if let refusal = AdmissionJudgement.refusal(of: inspection.facts) { return refusal }
+        if let refusal = AdmissionJudgement.refusal(
+            of: inspection.facts,
+            candidate.record,
+            assumesNoEviction: engine.context.configuration.assumesNoEviction
+        ) {
+            return refusal
+        }
         let twin = candidates.first { other in
             other.node != candidate.node && inspection.facts.runID != nil
                 && other.inspection.facts.runID == inspection.facts.runID
@@ -112,12 +129,12 @@ struct SetEnrolment {
     }
 
     private func judgement(of record: NodeRecord, of candidate: Candidate) -> AdmissionJudgement {
-        let membership = Membership(
-            node: engine.context.nodeNames[candidate.node],
-            members: engine.context.nodeNames,
-            maximumTTLMilliseconds: engine.context.configuration.maximumTTL.milliseconds
+        AdmissionJudgement.judge(
+            candidate.inspection.facts,
+            .holds(record),
+            expecting: engine.admission.membership(of: candidate.node),
+            assumesNoEviction: engine.context.configuration.assumesNoEviction
         )
-        return AdmissionJudgement.judge(candidate.inspection.facts, .holds(record), expecting: membership)
     }
 
     /// What to do where nodes are not new.
@@ -127,7 +144,7 @@ struct SetEnrolment {
         }
         let isForOtherClients = judgements.contains { judgement in
             switch judgement {
-            case .refuse(.otherMembership), .refuse(.maximumTTL): true
+            case .refuse(.otherMembership), .refuse(.maximumTTL), .refuse(.updateIncomplete): true
             default: false
             }
         }
@@ -179,7 +196,7 @@ struct SetEnrolment {
     /// Clients that still have an old list must not find a quorum in which no node knows of the new one.
     private func refuseToLeaveOldQuorum(_ candidates: [Candidate]) throws {
         // By the names that they had: a node that gets another name is not left out.
-        let renewed = Set(candidates.compactMap { $0.record?.node })
+        let renewed = Set(candidates.compactMap { $0.record?.memberName })
         for members in Set(candidates.compactMap { $0.record?.members }) {
             let left = members.filter { !renewed.contains($0) }
             guard left.count > members.count / 2 else { continue }
@@ -199,41 +216,59 @@ struct SetEnrolment {
 
     // MARK: Writing
 
-    private func write(_ candidates: [Candidate], _ kind: NodeAdmission.EnrolmentKind) async throws {
-        // All are known before the first is written: the longest TTL that any of them was enrolled for counts for all.
-        let longestTTL = await engine.onLoop { engine in
-            for candidate in candidates {
-                engine.admission.nodes[candidate.node].facts = candidate.inspection.facts
-                engine.admission.nodes[candidate.node].recordText = candidate.inspection.record
+    /// Ends the quorum of the old list before any node gets the new one, so that an interrupted update never leaves two sets.
+    private func retireOldList(_ candidates: [Candidate]) async throws -> [Candidate] {
+        var candidates: [Candidate] = candidates
+        for (index, candidate) in candidates.enumerated() where !isPlanted(.oldListNotRetired) {
+            guard let record = candidate.record, !record.belongs(to: engine.admission.membership(of: candidate.node))
+            else { continue }
+            let retired: String = await engine.onLoop {
+                record.retired(id: RecordID(bits: $0.context.surroundings.randomBits())).text
             }
-            return engine.admission.longestTTLMilliseconds
+            let command: ReplaceRecord = ReplaceRecord(
+                recordKey: engine.context.profile.recordKey,
+                expected: candidate.inspection.record ?? "",
+                new: retired
+            )
+            switch await engine.ask(candidate.node, [.replaceRecord(command)]).map({ $0[0] }) {
+            case .success(.integer(1)): candidates[index].inspection.record = retired
+            case .success(.integer(0)):
+                throw incomplete(candidate.node, "another client changed its record", isUpdate: true)
+            case .success(let reply): throw incomplete(candidate.node, reply.problem, isUpdate: true)
+            case .failure(let failure): throw incomplete(candidate.node, failure.message, isUpdate: true)
+            }
         }
-        var problems: [Int: String] = [:]
+        return candidates
+    }
+
+    private func write(_ candidates: [Candidate], quarantineMilliseconds: Int64) async throws {
         // Those first whose records clients with another list know: the new ones alone must not become a quorum.
         for candidate in candidates.filter({ $0.record != nil }) + candidates.filter({ $0.record == nil }) {
-            let node = candidate.node
             let problem: String? = await withCheckedContinuation { continuation in
                 engine.submit { engine in
-                    let admission = engine.admission
-                    let membership = admission.membership(of: node)
-                    admission.enrol(node, .requested, at: kind, membership: membership, longestTTL: longestTTL) {
+                    let admission: NodeAdmission = engine.admission
+                    let record: NodeRecord = admission.newRecord(
+                        .requested,
+                        candidate.inspection.facts,
+                        admission.membership(of: candidate.node),
+                        quarantineMilliseconds: quarantineMilliseconds
+                    )
+                    admission.enrol(candidate.node, as: record, replacing: candidate.inspection.record) {
                         continuation.resume(returning: $0)
                     }
                 }
             }
-            if let problem {
-                problems[node] = problem
-                break
-            }
+            if let problem { throw incomplete(candidate.node, problem, isUpdate: quarantineMilliseconds > 0) }
         }
-        guard problems.isEmpty else {
-            throw RedlockError(
-                .enrolmentRefused,
-                kind == .atOnce
-                    ? "not every node could be enrolled; the next client that asks for a lock enrols the others"
-                    : "not every node could be enrolled anew; run `redlock init --update` again",
-                nodes: engine.context.report(problems, otherwise: "enrolled, or not tried after that")
-            )
-        }
+    }
+
+    private func incomplete(_ node: Int, _ problem: String, isUpdate: Bool) -> RedlockError {
+        RedlockError(
+            .enrolmentRefused,
+            isUpdate
+                ? "not every node could be enrolled anew; run `redlock init --update` again"
+                : "not every node could be enrolled; the next client that asks for a lock enrols the others",
+            nodes: engine.context.report([node: problem], otherwise: "enrolled, or not tried after that")
+        )
     }
 }

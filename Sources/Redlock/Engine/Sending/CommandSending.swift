@@ -24,6 +24,12 @@ protocol ClockAuditing: AnyObject {
     /// Takes a reading of a node's clock; tells whether the clock is good.
     func clockRead(_ sample: ClockSample, at node: Int) -> Bool
 
+    /// The nodes that keep their vote over a restart, and whose settings must therefore be verified behind every vote.
+    var durableNodes: NodeSet { get }
+
+    /// Takes the persistence settings of such a node, before its votes are counted.
+    func persistenceRead(_ reply: RESPValue, at node: Int)
+
     /// Asks a node again what it is, because of what it answered.
     func inspect(_ node: Int)
 }

@@ -24,12 +24,14 @@ final class NodeSender: CommandSending {
         case batch([any ReplyReceiver], isVote: Bool)
         /// The TIME at the end of a write.
         case time(sent: Instant)
+        /// The settings of a durable node, read just before that TIME.
+        case persistence
 
         var cost: Int {
             switch self {
             case .reply(_, _, _, let cost): cost
             case .batch(let receivers, _): receivers.count
-            case .time: 0
+            case .time, .persistence: 0
             }
         }
     }
@@ -51,6 +53,8 @@ final class NodeSender: CommandSending {
     @exclusivity(unchecked) private var nodesToFlush: NodeSet = []
     /// Those of them whose write is to end with TIME.
     @exclusivity(unchecked) private var nodesToTime: NodeSet = []
+    /// Those of them that are asked for votes.
+    @exclusivity(unchecked) private var nodesVoting: NodeSet = []
     @exclusivity(unchecked) private var votesAtHand: [Vote] = []
     /// Only the script for releases is preloaded.
     @exclusivity(unchecked) private var releases = OpenBatch<Release>(form: .digest)
@@ -133,7 +137,9 @@ final class NodeSender: CommandSending {
         // No release could follow an acquire on a connection that is ending.
         let spared = command.isAcquire ? failing : nil
         let sent = append(command, form, to: spared.map { nodes.subtracting([$0.node]) } ?? nodes, awaiting: awaited)
-        if verifiesVotes, command.isVote { nodesToTime = nodesToTime.union(sent) }
+        if verifiesVotes, command.isVote {
+            (nodesToTime, nodesVoting) = (nodesToTime.union(sent), nodesVoting.union(sent))
+        }
         flushSoon(sent)
         // Told only now: a receiver may send, which needs the encoder.
         for node in nodes.subtracting(sent) {
@@ -178,6 +184,10 @@ final class NodeSender: CommandSending {
         closeBatches()
         let nodes = surroundings.usable(of: exchange(&nodesToFlush, with: []))
         if !nodesToTime.isEmpty {
+            let durable: NodeSet = exchange(&nodesVoting, with: []).intersection(auditor?.durableNodes ?? [])
+            if !durable.isEmpty {
+                _ = append(.plain(NodeInspection.persistenceCommand), .digest, to: durable, awaiting: .persistence)
+            }
             _ = append(.time, .digest, to: exchange(&nodesToTime, with: []), awaiting: .time(sent: surroundings.now))
         }
         surroundings.flush(nodes)
@@ -205,6 +215,7 @@ extension NodeSender: ReplyReceiver {
         let backlog = backlogs[node]
         switch backlog.awaited.popFirst() {
         case nil: break
+        case .persistence: auditor?.persistenceRead(reply, at: node)
         case .time(let sent): verifyVotes(in: backlog, by: reply, sent: sent, node: node)
         case .reply(let receiver, let isVote, let isDigest, let cost):
             context.throttle.completed(cost: cost, at: node)
@@ -268,7 +279,7 @@ extension NodeSender: ReplyReceiver {
         switch first {
         case .reply(let receiver, _, _, _): tell(failure, to: receiver, at: node)
         case .batch(let receivers, _): for receiver in receivers { tell(failure, to: receiver, at: node) }
-        case .time, nil: break
+        case .time, .persistence, nil: break
         }
     }
 

@@ -260,12 +260,35 @@ final class AcquireAttempt: ScriptReplyReceiver {
                 tokens: token.map { $0...$0 + command.tokenCount - 1 },
                 counterLifeMilliseconds: command.seeding.lifeMilliseconds
             )
+            if let blockEnd = grant.tokens?.upperBound { listCountersIfAhead(blockEnd) }
             observer.take()?.attemptSucceeded(self, grant)
         case .end(.failed(let reason)):
             guard let observer = observer.take() else { return }
             releaser.release(footprint)
             findings.mayBeSplit = reason == .contended && !round.granted.isEmpty
             observer.attemptFailed(self, reason)
+        }
+    }
+
+    /// Lists counters that are ahead of the clock on every node; see `FenceRestoration`.
+    ///
+    /// This reaches nodes that missed the raise, and names that inherit a high token by being locked together with a raised one.
+    private func listCountersIfAhead(_ blockEnd: Int64) {
+        let (context, seeding) = (nodes.context, command.seeding)
+        let lead: Int64 = blockEnd - seeding.proposedMicroseconds
+        // Names with a short counter life are many and never return.
+        guard lead > seeding.toleranceMicroseconds, lead > context.minimumFenceLeadMicroseconds,
+            seeding.lifeMilliseconds == TokenCounter.lifeMilliseconds, let now = nodes.electorate.medianMicroseconds
+        else { return }
+        let keys: LockKeys = context.profile.keys(of: footprint.lock)
+        for index in 0..<keys.lockCount {
+            let raise: RaiseByHand = context.raise(keys.part(index)[.fence], to: blockEnd, nowMicroseconds: now)
+            nodes.sender.send(
+                .raiseByHand(raise),
+                to: nodes.electorate.extendingNodes,
+                receiver: ReplyCollector(replyCount: 1) { _ in },
+                form: .whole
+            )
         }
     }
 

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Decides whether a record that names other members shows a wrong client list, or only a stray node.
+package struct MembershipAgreement: Hashable, Sendable {
+    /// A node whose record contradicts the client's list and is not outvoted; then no vote counts.
+    package let dissenter: Int?
+    /// Whether the list is known to be right, so that records written now can outvote a stray node later.
+    ///
+    /// A client that enrols empty servers while the rest of its list is unreachable proves nothing about that list.
+    package let isConfirmed: Bool
+
+    /// The agreement among the nodes of a list; nil stands for a node that was not judged.
+    package init(_ judgements: [AdmissionJudgement?]) {
+        var (confirmedCount, consentingCount): (Int, Int) = (0, 0)
+        var firstDissenter: Int?
+        for (node, judgement) in judgements.enumerated() {
+            switch judgement {
+            case .recordStands(let record):
+                consentingCount += 1
+                if record.isConfirmed { confirmedCount += 1 }
+            case .enrol: consentingCount += 1
+            case .refuse(.otherMembership), .refuse(.updateIncomplete): firstDissenter = firstDissenter ?? node
+            case .refuse, nil: break
+            }
+        }
+        isConfirmed = confirmedCount > judgements.count / 2 || consentingCount == judgements.count
+        dissenter = isConfirmed ? nil : firstDissenter
+    }
+}

@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+
+extension NodeRecord {
+    /// How many digits the server's time has in the text.
+    package static let timeDigitCount = 16
+
+    /// The text without the server's time, which the node fills in: what stands before it and what stands behind it.
+    package var textAroundServerTime: (before: String, after: String) {
+        // Released versions ignore unknown fields, but reject unknown reasons.
+        let isNewReason: Bool = reason == .durabilityLost
+        var values: [(String, String)] = [
+            ("reason", (isNewReason ? .restarted : reason).rawValue),
+            ("wall", "\(wallMicroseconds)"),
+            ("quarantine", "\(quarantineMilliseconds)"),
+            ("maximum-ttl", "\(maximumTTLMilliseconds)"),
+            ("run", runID.map(Self.escaped) ?? "-"),
+            ("marker", marker.map(Self.escaped) ?? "-"),
+            ("former-history", formerReplicationID.map(Self.escaped) ?? "-"),
+            ("durable", isDurable ? "yes" : "no"),
+            ("evicted", "\(evictedKeys)"),
+            ("node", Self.escaped(node)),
+            ("members", members.map(Self.escaped).joined(separator: ",")),
+        ]
+        if isNewReason { values.append(("cause", reason.rawValue)) }
+        if let filesID { values.append(("files", Self.escaped(filesID))) }
+        if hasConfirmation { values.append(("confirmed", "yes")) }
+        return (id.description, values.map { "\($0)=\($1)" }.joined(separator: " "))
+    }
+
+    /// The record as it stands on the node.
+    package var text: String {
+        let digits = String(serverMicroseconds)
+        let padding = String(repeating: "0", count: max(0, Self.timeDigitCount - digits.count))
+        let (before, after) = textAroundServerTime
+        return "\(before) \(padding)\(digits) \(after)"
+    }
+
+    /// The record that a node keeps; nil if the text is none.
+    package init?(text: String) {
+        // By bytes: a name may begin with a mark that would make one character with the separator before it.
+        let words = Self.split(Array(text.utf8)[...], at: UInt8(ascii: " "))
+        guard words.count >= 2, let id = RecordID(words[0]),
+            words[1].count == Self.timeDigitCount, let serverMicroseconds = Self.number(words[1])
+        else { return nil }
+        // There are few of them, so that looking through all is quicker than hashing names.
+        var values: [(name: ArraySlice<UInt8>, value: ArraySlice<UInt8>)] = []
+        for word in words.dropFirst(2) {
+            guard let separator = word.firstIndex(of: UInt8(ascii: "=")) else { return nil }
+            values.append((word[..<separator], word[(separator + 1)...]))
+        }
+        // Of two values with one name, the last counts.
+        func value(_ name: StaticString) -> ArraySlice<UInt8>? {
+            name.withUTF8Buffer { name in values.last { $0.name.elementsEqual(name) }?.value }
+        }
+        func number(_ name: StaticString) -> Int64? { value(name).flatMap(Self.number) }
+        func optional(_ name: StaticString) -> String?? {
+            value(name).map { $0.elementsEqual("-".utf8) ? nil : Self.unescaped($0) }
+        }
+        guard let reason = value("reason").flatMap({ EnrolmentReason(rawValue: String(decoding: $0, as: UTF8.self)) }),
+            let wallMicroseconds = number("wall"), let quarantineMilliseconds = number("quarantine"),
+            let maximumTTLMilliseconds = number("maximum-ttl"), let runID = optional("run"),
+            let marker = optional("marker"), let formerReplicationID = optional("former-history"),
+            let durable = value("durable"), let evictedKeys = number("evicted"), let node = value("node"),
+            let members = value("members")
+        else { return nil }
+        // A record is data from outside: what is computed from its numbers must not overflow, and the quarantine of the
+        // longest TTL must stand in a record again.
+        guard [serverMicroseconds, wallMicroseconds, evictedKeys].allSatisfy({ $0 <= 1 << 53 }),
+            maximumTTLMilliseconds <= 1 << 40, quarantineMilliseconds <= 1 << 42
+        else { return nil }
+        self.id = id
+        self.reason =
+            value("cause").flatMap { EnrolmentReason(rawValue: String(decoding: $0, as: UTF8.self)) } ?? reason
+        self.filesID = value("files").map(Self.unescaped)
+        self.hasConfirmation = value("confirmed")?.elementsEqual("yes".utf8) == true
+        self.serverMicroseconds = serverMicroseconds
+        self.wallMicroseconds = wallMicroseconds
+        self.quarantineMilliseconds = quarantineMilliseconds
+        self.maximumTTLMilliseconds = maximumTTLMilliseconds
+        self.runID = runID
+        self.marker = marker
+        self.formerReplicationID = formerReplicationID
+        self.isDurable = durable.elementsEqual("yes".utf8)
+        self.evictedKeys = evictedKeys
+        self.node = Self.unescaped(node)
+        self.members = Self.split(members, at: UInt8(ascii: ",")).map(Self.unescaped)
+    }
+
+    private static func split(_ text: ArraySlice<UInt8>, at separator: UInt8) -> [ArraySlice<UInt8>] {
+        text.split(separator: separator, omittingEmptySubsequences: false)
+    }
+
+    /// A number of digits only.
+    private static func number(_ text: ArraySlice<UInt8>) -> Int64? {
+        guard !text.isEmpty else { return nil }
+        var number: Int64 = 0
+        for digit in text {
+            guard (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(digit) else { return nil }
+            let (tenfold, overflows) = number.multipliedReportingOverflow(by: 10)
+            let (sum, overflowsToo) = tenfold.addingReportingOverflow(Int64(digit - UInt8(ascii: "0")))
+            guard !overflows, !overflowsToo else { return nil }
+            number = sum
+        }
+        return number
+    }
+
+    /// Names may have characters that separate values in the text; those are written as `%` and two digits.
+    private static func escaped(_ name: String) -> String {
+        var bytes: [UInt8] = []
+        for byte in name.utf8 {
+            if byte > 0x20, byte != UInt8(ascii: "%"), byte != UInt8(ascii: ","), byte != 0x7F {
+                bytes.append(byte)
+            } else {
+                bytes.append(UInt8(ascii: "%"))
+                for digit in [byte >> 4, byte & 0xF] {
+                    bytes.append(digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "A") + digit - 10)
+                }
+            }
+        }
+        return String(decoding: bytes, as: UTF8.self)
+    }
+
+    private static func unescaped(_ text: ArraySlice<UInt8>) -> String {
+        guard text.contains(UInt8(ascii: "%")) else { return String(decoding: text, as: UTF8.self) }
+        var bytes: [UInt8] = []
+        var rest = text
+        while let byte = rest.popFirst() {
+            if byte == UInt8(ascii: "%"), rest.count >= 2,
+                let value = UInt8(String(decoding: rest.prefix(2), as: UTF8.self), radix: 16)
+            {
+                bytes.append(value)
+                rest = rest.dropFirst(2)
+            } else {
+                bytes.append(byte)
+            }
+        }
+        return String(decoding: bytes, as: UTF8.self)
+    }
+}

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Hiredis
+import LockCore
+import RedisTransport
+
+/// Keeps standing records up to date: the server process, its durability, and the confirmation of the set.
+extension NodeAdmission {
+    func refreshDueRecords(_ agreement: MembershipAgreement) {
+        guard enrolsNodes, !context.isShuttingDown else { return }
+        for (node, state) in nodes.enumerated() where state.mayRefresh && !state.isEnrolling && !state.isBeingAsked {
+            guard state.standing.countsExtensions, let text = state.recordText, let record = state.record,
+                let facts = state.facts
+            else { continue }
+            let refreshed: NodeRecord = record.refreshed(
+                for: facts,
+                isSetConfirmed: agreement.isConfirmed,
+                serverMicroseconds: serverMicroseconds(of: node) ?? 0,
+                wallMicroseconds: context.surroundings.wallMicroseconds
+            )
+            guard refreshed != record else { continue }
+            state.mayRefresh = false
+            guard record.runID != refreshed.runID else {
+                replace(text, with: refreshed, on: node)
+                continue
+            }
+            prepare(node, for: refreshed, fencesFrom: [node]) { [self] result in
+                if case .success(let prepared) = result { replace(text, with: prepared, on: node) }
+            }
+        }
+    }
+
+    private func replace(_ text: String, with record: NodeRecord, on node: Int) {
+        nodes[node].isEnrolling = true
+        let writing = ReplyCollector(replyCount: 1) { [self] result in
+            nodes[node].isEnrolling = false
+            guard case .success(let replies) = result else { return }
+            // Whether this client or another one was first, the inspection reads the result.
+            guard replies[0].error != nil else { return reinspect(node) }
+            if nodes[node].standing == .refreshing { enrolmentFailed(node, replies[0].problem.printable()) }
+        }
+        let command: ReplaceRecord = ReplaceRecord(
+            recordKey: context.profile.recordKey,
+            expected: text,
+            new: record.text
+        )
+        sender.send(.replaceRecord(command), to: [node], receiver: writing, form: .whole)
+    }
+}
