@@ -145,3 +145,15 @@ int cprocess_try_threads(int count) {
     free(threads);
     return error;
 }
+
+static char **own_arguments;
+
+#if defined(__GLIBC__)
+// glibc calls constructors with the arguments of main.
+__attribute__((constructor)) static void save_arguments(int count, char **arguments) {
+    (void)count;
+    own_arguments = arguments;
+}
+#endif
+
+char **cprocess_arguments(void) { return own_arguments; }

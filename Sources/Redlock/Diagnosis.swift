@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import LockCore
+
 /// What the promises of this package rest on, for one node or for the client.
 @nonexhaustive public enum Assumption: String, Hashable, Sendable, CaseIterable {
     // Of nodes.
@@ -100,6 +102,9 @@ public struct Diagnosis: Hashable, Sendable {
         public let quarantineRemaining: Duration?
         /// Its assumptions; empty if it cannot be reached.
         public let findings: [Finding]
+        package var quarantineCause: EnrolmentReason?
+        /// Whether the Redis user of this client may only read; the vote then counts for other users.
+        package var isReadOnly: Bool = false
     }
 
     /// Every configured node, in the order of the configuration.

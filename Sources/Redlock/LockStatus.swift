@@ -135,6 +135,9 @@ public struct LockStatus: Hashable, Sendable {
 
     /// Whether enough nodes answered for any statement.
     public let isQuorumReachable: Bool
+
+    /// Why the lock cannot be granted, and what to do, if too many nodes have foreign data in place of its counter.
+    public internal(set) var counterProblem: String?
 }
 
 extension LockStatus.Holder {

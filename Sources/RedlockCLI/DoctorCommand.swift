@@ -64,6 +64,11 @@ struct DoctorCommand: ParsableCommand {
             let diagnosis = try await settings.calling { try await client.diagnose() }
             let text = DiagnosisText(diagnosis: diagnosis, style: .standardOutput, isVerbose: isVerbose)
             try StandardOutput.writeResult(printsJSON ? text.json.text : text.lines.joined(separator: "\n"))
+            if diagnosis.nodes.contains(where: \.isReadOnly) {
+                reporter.report(
+                    .warning("this Redis user is read-only and cannot take locks; the votes count for users that can")
+                )
+            }
             guard let advice = text.advice else { return ExitStatus.success }
             let hint = settings.nodesAreDefault && !diagnosis.hasQuorum ? CommandFailure.hintToStartServers : ""
             throw CommandFailure(exitCode: ExitStatus.unavailable, code: "votesMissing", advice + hint)

@@ -33,7 +33,7 @@ enum EntryPoint {
             try ProcessLimits.requireThreads()
             try CommandArguments.checkText()
             try CommandArguments.checkEnvironment(inherited.environment)
-            var command = try RedlockCommand.parseAsRoot()
+            var command = try RedlockCommand.parseAsRoot(Array(CommandArguments.words.dropFirst()))
             if var lockCommand = command as? any ResourceCommand {
                 if !lockCommand.names.isEmpty { resource = lockCommand.names.joined(separator: ", ") }
                 for name in lockCommand.names { try checkName(name) }
@@ -65,7 +65,7 @@ enum EntryPoint {
 
     /// An error of the parser, which repeats the word that it does not know.
     private static func withoutPasswords(_ message: String) -> String {
-        CommandLine.arguments.filter(isAddressWithPassword).reduce(message) { message, word in
+        CommandArguments.words.filter(isAddressWithPassword).reduce(message) { message, word in
             message.replacing(word, with: RedisURLText(word).redacted)
         }
     }
@@ -86,7 +86,7 @@ enum EntryPoint {
     /// `-dash` is read as `-d -a -s -h`, and help is shown with the exit code of success: a name or an option that was
     /// mistyped must not look like a command that was run.
     private static var unintendedHelp: CommandFailure? {
-        let own = CommandLine.arguments.dropFirst().prefix { $0 != "--" }
+        let own = CommandArguments.words.dropFirst().prefix { $0 != "--" }
         let asked: Set = ["-h", "--help", "--help-hidden", "help", "--version"]
         guard !own.contains(where: asked.contains) else { return nil }
         let cluster = own.first { word in
@@ -111,7 +111,7 @@ enum EntryPoint {
         if let death = error as? DeathBySignal { death.happen() }
         var reporter = Reporter(resource: resource)
         // The options may be what could not be parsed.
-        reporter.usesJSON = CommandLine.arguments.prefix { $0 != "--" }.contains("--json")
+        reporter.usesJSON = CommandArguments.words.prefix { $0 != "--" }.contains("--json")
         let failure: CommandFailure
         switch error {
         case is CommandFailure, is UsageError, is PoolError, is SagaError, is ScheduleError, is SessionError,

@@ -43,6 +43,9 @@ struct InitCommand: ParsableCommand {
     @Flag(name: .long, help: "Enrol the servers anew as this set, with a quarantine.")
     var update = false
 
+    @Flag(name: .shortAndLong, help: "Do not ask on a terminal before an update that blocks locks for over a minute.")
+    var yes: Bool = false
+
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup(visibility: .hidden) var profile: ProfileOptions
     @OptionGroup var output: OutputOptions
@@ -50,23 +53,27 @@ struct InitCommand: ParsableCommand {
     func run() throws {
         let options = connection.partialSettings.or(profile.partialSettings)
         let (path, isUpdate, printsJSON) = (connection.config, update, output.json)
+        let asks: Bool = !yes
         let reporter = output.reporter(resource: nil)
         try InterruptibleOperation.run {
             let settings = try await Settings.resolve(options: options, configurationPath: path)
             try settings.requireStandardProfile(for: "init")
             for warning in settings.warnings { reporter.report(.warning(warning)) }
-            let enrolment = try await Self.enrol(settings, isUpdate: isUpdate)
+            let enrolment = try await Self.enrol(settings, isUpdate: isUpdate, asks: asks)
             try StandardOutput.writeResult(printsJSON ? enrolment.json.text : enrolment.text)
             return ExitStatus.success
         }
     }
 
-    private static func enrol(_ settings: Settings, isUpdate: Bool) async throws -> Enrolment {
+    private static func enrol(_ settings: Settings, isUpdate: Bool, asks: Bool) async throws -> Enrolment {
         do {
             let (endpoints, configuration) = (settings.endpoints, settings.configuration)
             var quarantine: Duration = .zero
             if isUpdate {
-                quarantine = try await RedlockClient.updateSet(endpoints: endpoints, configuration: configuration)
+                quarantine = try await RedlockClient.updateSet(endpoints: endpoints, configuration: configuration) {
+                    outage in
+                    if asks { try confirm(outage) }
+                }
             } else {
                 try await RedlockClient.enrolNewSet(endpoints: endpoints, configuration: configuration)
             }
@@ -76,6 +83,18 @@ struct InitCommand: ParsableCommand {
         } catch {
             throw CommandFailure(error)
         }
+    }
+
+    private static func confirm(_ outage: Duration) throws {
+        let question: String =
+            "this blocks all new locks for \(outage.wholeSecondsRoundedUp)s, which cannot be shortened afterwards. "
+            + "`redlock run` renews its lock, so long jobs need no longer --max-ttl. Continue?"
+        guard outage > .seconds(60), !Confirmation.given(for: question) else { return }
+        throw CommandFailure(
+            exitCode: ExitStatus.conflict,
+            code: "enrolmentRefused",
+            "not confirmed; nothing was changed"
+        )
     }
 
     private struct Enrolment {

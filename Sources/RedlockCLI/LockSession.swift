@@ -60,8 +60,10 @@ struct LockSession: Sendable {
     let client: any LockClient
     let wish: LockWish
     let options: LockOptions
+    var waitsForQuarantine: Bool = false
     /// Nil to wait in silence.
     let notice: WaitingNotice?
+    var shell: ShellAsLockName?
     let mailbox: Mailbox<RunEvent>
 
     /// Waits for the lock and holds it until the command has ended.
@@ -96,6 +98,7 @@ struct LockSession: Sendable {
             Task { [events = client.events.subscribe()] in await tellOfMissingRecords(events) }
         }
         do {
+            if waitsForQuarantine { try await (client as? RedlockClient)?.waitForQuarantine() }
             try await OuterLocks().guarding(wish, client) { acquired in
                 try await wish.hold(client, options) { lease in
                     acquired()
@@ -117,7 +120,7 @@ struct LockSession: Sendable {
             return nil
         } catch {
             noticeTask?.cancel()
-            return error
+            return shell?.clarifying(error) ?? error
         }
     }
 }

@@ -14,7 +14,7 @@ struct RunCommand: ResourceCommand {
             Waits for the lock NAME, or for all of several, runs the command, renews the lock until the command has \
             ended, releases it, and exits as the command did. If the lock cannot be renewed, the command and all of its \
             process group get --signal, and then KILL before another client can hold the lock. If the lock was taken \
-            away (`redlock release --force`), or the servers lost it, redlock finds out at its next renewal: the \
+            away (`redlock release --force`), or the servers lost it, redlock finds out at its next renewal or at the release: the \
             command may run beside the next holder for up to one TTL. In each case the exit code is 75.
 
             The command finds what it would find without redlock: the terminal, standard input, every open descriptor, \
@@ -131,6 +131,9 @@ struct RunCommand: ResourceCommand {
     @Flag(name: .long, help: "Get the lock in the order of the requests, among all clients that use --fair.")
     var fair = false
 
+    @Flag(name: .long, help: "Wait until restarted servers have left their quarantine; --wait counts from then.")
+    var waitQuarantine: Bool = false
+
     @Argument(
         help: ArgumentHelp(
             "What to lock, several together or not at all; then -- and the command.",
@@ -178,6 +181,8 @@ struct RunCommand: ResourceCommand {
         let settings = try settings()
         try wish.requireProfile(settings)
         try requireProfileForRecord(settings)
+        let shell: ShellAsLockName? = ShellAsLockName(names: names, hasShellLine: child.shellLine != nil)
+        if let shell { reporter.report(.warning(shell.explanation)) }
         let client = try settings.makeClient(reporter)
         let timing = try RunTiming(settings.values)
         if let warning = timing.deadlines.warning(killAfter: settings.values.killAfter) {
@@ -187,7 +192,9 @@ struct RunCommand: ResourceCommand {
             client: client,
             wish: wish,
             options: timing.lockOptions(settings.values, wish, priority: priority ?? 0),
+            waitsForQuarantine: waitQuarantine,
             notice: WaitingNotice(output),
+            shell: shell,
             mailbox: mailbox
         )
         let task = Task { await session.run() }
@@ -225,51 +232,5 @@ struct RunCommand: ResourceCommand {
         options.minimumHold = minimumHold
         options.recordedGrants = record
         return try Settings.resolved(options: options, configurationPath: connection.config)
-    }
-}
-
-/// The arguments of the command as bytes.
-enum CommandArguments {
-    /// How many of the positional arguments stand behind the first `--` that is no value of an option.
-    static func countBehindTerminator(of words: [String], all: [[UInt8]] = ownArguments()) -> Int {
-        let terminators = all.indices.filter { all[$0] == Array("--".utf8) }
-        return terminators.map { all.count - $0 - 1 }.first { $0 <= words.count } ?? 0
-    }
-
-    static func bytes(command: [String], shellLine: String?, all: [[UInt8]] = ownArguments()) -> [[UInt8]] {
-        if let shellLine { return ["/bin/sh", "-c", shellLine].map { Array($0.utf8) } }
-        // The parser saw strings, in which bytes that are no UTF-8 are replaced. The command gets what was written: it is
-        // the end of our own arguments.
-        let tail = Array(all.suffix(command.count))
-        return tail.map { String(decoding: $0, as: UTF8.self) } == command ? tail : command.map { Array($0.utf8) }
-    }
-
-    /// The parser replaces bytes that are no UTF-8, so two names could become one.
-    ///
-    /// - Throws: `UsageError` if there are such bytes before the command of `run`, `elect` or `claim`, which alone may have them.
-    static func checkText(all: [[UInt8]] = ownArguments()) throws {
-        let runsCommand = all.count > 1 && ["run", "elect", "claim"].contains { all[1] == Array($0.utf8) }
-        let own = runsCommand ? all.prefix { $0 != Array("--".utf8) } : all[...]
-        for (index, argument) in own.enumerated() where String(validating: argument, as: UTF8.self) == nil {
-            throw UsageError("argument \(index) (\"\(String(decoding: argument, as: UTF8.self))\") is not UTF-8")
-        }
-    }
-
-    /// What is read from the environment is text, and a password that was changed on the way would be refused.
-    ///
-    /// - Throws: `UsageError` if a variable of `redlock` is not UTF-8.
-    static func checkEnvironment(_ environment: [[UInt8]]) throws {
-        for entry in environment where entry.starts(with: Array("REDLOCK_".utf8)) {
-            guard String(validating: entry, as: UTF8.self) == nil else { continue }
-            throw UsageError("the value of \(ChildEnvironment.name(of: entry)) is not UTF-8")
-        }
-    }
-
-    static func ownArguments() -> [[UInt8]] {
-        (0..<Int(CommandLine.argc)).compactMap { index in
-            CommandLine.unsafeArgv[index].map { argument in
-                UnsafeBufferPointer(start: argument, count: strlen(argument)).map(UInt8.init(bitPattern:))
-            }
-        }
     }
 }

@@ -58,6 +58,8 @@ extension Settings {
         if let drift = values.drift { configuration.drift = drift }
         if let keyPrefix = values.keyPrefix { configuration.keyPrefix = keyPrefix }
         configuration.quorum = values.quorum
+        configuration.trustsServerUptime = values.trustsUptime ?? false
+        configuration.assumesNoEviction = values.assumesNoEviction ?? false
         return configuration
     }
 

@@ -19,4 +19,7 @@ bool cprocess_group_runs(pid_t group);
 /// Starts so many threads at the same time and ends them again. Returns 0, or the errno for which one could not be started.
 int cprocess_try_threads(int count);
 
+/// The null-terminated argument vector that the loader passed to this process; null where it passes none.
+char **cprocess_arguments(void);
+
 #endif

@@ -38,8 +38,8 @@ package final class CommandScript<Command>: Sendable {
     }
 
     /// Encodes a call: by the digest, or with the whole text for a node that does not have the script.
-    func encode(_ command: Command, isWhole: Bool, into encoder: inout CommandEncoder) {
-        encoder.append(isWhole ? "EVAL" : "EVALSHA")
+    func encode(_ command: Command, isWhole: Bool, isReadOnly: Bool = false, into encoder: inout CommandEncoder) {
+        encoder.append(isReadOnly ? (isWhole ? "EVAL_RO" : "EVALSHA_RO") : isWhole ? "EVAL" : "EVALSHA")
         encoder.append(isWhole ? script.text : script.digest)
         encoder.append(Int64(keys.count - 1 + (keys.last?.count?(command) ?? 1)))
         for key in keys { key.encode(command, &encoder) }

@@ -19,6 +19,8 @@ package enum NodeCommand {
     case leaveQueue(LeaveQueue)
     /// Read the lock and, where there are such, its counter, its readers and the number of waiters.
     case read(LockKeys)
+    /// The same with EVAL_RO, for a user that may not write; it needs Redis 7.0.
+    case readOnly(LockKeys)
     /// Delete what lies in place of a lock and is none.
     case removeForeign(LockKeys)
     case raiseByHand(RaiseByHand)
@@ -74,6 +76,9 @@ package enum NodeCommand {
         case .enqueue(let command): call(command.keys.lock.scripts.enqueue, command)
         case .leaveQueue(let command): call(command.keys.lock.scripts.leaveQueue, command)
         case .read(let keys): call(keys.profile.isStandard ? .read : .readPlain, keys)
+        case .readOnly(let keys):
+            let script: CommandScript<LockKeys> = keys.profile.isStandard ? .read : .readPlain
+            script.encode(keys, isWhole: wholeScript, isReadOnly: true, into: &encoder)
         case .removeForeign(let keys): call(.removeForeign, keys)
         case .raiseByHand(let command): call(.raiseByHand, command)
         case .enrol(let command): call(.enrol, command)

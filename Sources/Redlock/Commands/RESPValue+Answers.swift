@@ -24,6 +24,9 @@ extension RESPValue {
     /// Whether the node says that it does not have the script; then it has done nothing.
     var isScriptMissing: Bool { error?.hasPrefix("NOSCRIPT") ?? false }
 
+    /// Whether the access control list forbids the command.
+    var isDenied: Bool { error?.hasPrefix("NOPERM") ?? false }
+
     /// Whether a key holds data of another type than the command or script is for.
     var isOfWrongType: Bool { error?.contains("WRONGTYPE") == true }
 

@@ -35,7 +35,10 @@ struct ConfigurationFile: Sendable {
 
     /// Every key that a file may have.
     static let keys =
-        [redis, password, compatible, "quorum", "drift", conflictExitCode, "signal", "record"] + durations.keys.sorted()
+        [
+            redis, password, compatible, "quorum", "drift", conflictExitCode, "signal", "record", "trust-uptime",
+            "assume-no-eviction",
+        ] + durations.keys.sorted()
         + texts.keys.sorted()
 
     /// - Throws: `UsageError` that names the file, and the key where there is one; never a value, which may be secret.
@@ -59,6 +62,8 @@ struct ConfigurationFile: Sendable {
         settings.redis = try reader.urls(redis)
         settings.password = try reader.text(password)
         settings.isCompatible = try reader.boolean(compatible)
+        settings.trustsUptime = try reader.boolean("trust-uptime")
+        settings.assumesNoEviction = try reader.boolean("assume-no-eviction")
         settings.quorum = try reader.value("quorum") { try quorumOption($0) }
         settings.drift = try reader.value("drift") { try DriftArgument.parse($0) }
         settings.conflictExitCode = try reader.value(conflictExitCode) { try exitCodeOption($0) }

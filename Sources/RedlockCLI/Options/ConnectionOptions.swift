@@ -85,6 +85,18 @@ struct ConnectionOptions: ParsableArguments {
     )
     var drift: DriftProfile?
 
+    @Flag(
+        name: .long,
+        help: ArgumentHelp(
+            "Count the uptime of a restarted server towards its quarantine.",
+            discussion: "Safe only if server clocks are never stepped forward."
+        )
+    )
+    var trustUptime: Bool = false
+
+    @Flag(name: .long, help: "Let servers vote that do not show their eviction settings.")
+    var assumeNoEviction: Bool = false
+
     @Option(
         name: .long,
         parsing: .unconditional,
@@ -132,6 +144,8 @@ struct ConnectionOptions: ParsableArguments {
             keyFile: keyFile,
             quorum: quorum,
             drift: drift,
+            trustsUptime: trustUptime ? true : nil,
+            assumesNoEviction: assumeNoEviction ? true : nil,
             keyPrefix: prefix
         )
     }
@@ -160,7 +174,7 @@ struct OutputOptions: ParsableArguments {
 /// How long to wait for a lock, and who says to wait.
 struct WaitingOptions: ParsableArguments {
     @Option(
-        name: [.customShort("w"), .customLong("wait")],
+        name: [.customShort("w", allowingJoined: true), .customLong("wait"), .customLong("timeout")],
         parsing: .unconditional,
         help: ArgumentHelp(
             "Give up after this time; 0 does not wait. (default: wait for ever)",
@@ -170,11 +184,14 @@ struct WaitingOptions: ParsableArguments {
     )
     var wait: Duration?
 
-    @Flag(name: [.customShort("n"), .customLong("no-wait")], help: "Do not wait, as --wait 0.")
+    @Flag(
+        name: [.customShort("n"), .customLong("no-wait"), .customLong("nonblock"), .customLong("nb")],
+        help: "Do not wait, as --wait 0."
+    )
     var noWait = false
 
     @Option(
-        name: [.customShort("E"), .customLong("conflict-exit-code")],
+        name: [.customShort("E", allowingJoined: true), .customLong("conflict-exit-code")],
         parsing: .unconditional,
         help: ArgumentHelp("Exit code when the lock is not obtained. (default: 1)", valueName: "code"),
         transform: exitCodeOption

@@ -8,7 +8,10 @@ struct ModeOptions: ParsableArguments {
     @Flag(name: .shortAndLong, help: "Share the lock with others who do, as readers; not with --compatible.")
     var shared = false
 
-    @Flag(name: [.customShort("x"), .long], help: "Hold the lock alone, as writers do; the default.")
+    @Flag(
+        name: [.customShort("x"), .customShort("e"), .long],
+        help: "Hold the lock alone, as writers do; the default."
+    )
     var exclusive = false
 
     func validate() throws {

@@ -27,6 +27,8 @@ struct PartialSettings: Equatable, Sendable {
     var isCompatible: Bool?
     var quorum: Int?
     var drift: DriftProfile?
+    var trustsUptime: Bool?
+    var assumesNoEviction: Bool?
     var keyPrefix: String?
     var ledger: String?
     var scheduler: String?
@@ -61,6 +63,8 @@ struct PartialSettings: Equatable, Sendable {
             isCompatible: isCompatible ?? weaker.isCompatible,
             quorum: quorum ?? weaker.quorum,
             drift: drift ?? weaker.drift,
+            trustsUptime: trustsUptime ?? weaker.trustsUptime,
+            assumesNoEviction: assumesNoEviction ?? weaker.assumesNoEviction,
             keyPrefix: keyPrefix ?? weaker.keyPrefix,
             ledger: ledger ?? weaker.ledger,
             scheduler: scheduler ?? weaker.scheduler,

@@ -251,6 +251,10 @@ struct CommandFailure: Error, CustomStringConvertible {
         if message.firstRange(of: "minimum hold") != nil {
             return "; see --min-hold, --max-ttl and `redlock init --update`"
         }
+        if message.firstRange(of: "longer than the maximum TTL") != nil {
+            return "; `redlock run` renews its lock for as long as the command runs, so a long job needs no long --ttl "
+                + "(--max-hold limits the run time); see --max-ttl"
+        }
         let isAboutTimes = message.firstRange(of: "TTL") ?? message.firstRange(of: "node timeout") != nil
         return isAboutTimes ? "; see --ttl, --max-ttl and --node-timeout" : ""
     }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import LockCore
 import Redlock
 
 /// The nodes whose votes do not count, and what becomes of a lock because of them.
@@ -20,6 +21,15 @@ struct MissingVotes: Sendable {
     var text: String {
         let counts = "\(nodeCount - nodes.count) of \(nodeCount) votes count, \(quorum) are needed"
         return nodes.isEmpty ? counts : "\(counts) (\(reasons.joined(separator: "; ")))"
+    }
+
+    /// How to avoid the quarantine next time, after a semicolon; empty if nothing does.
+    var prevention: String {
+        if nodes.count == nodeCount, nodes.allSatisfy({ $0.quarantineCause == .noRecord }) {
+            return "; on new servers, `redlock init` before the first lock avoids this wait"
+        }
+        return nodes.contains { $0.quarantineCause == .restarted }
+            ? "; `appendonly yes` with `appendfsync always` avoids this wait, and --trust-uptime shortens it" : ""
     }
 
     /// Every reason once, behind the nodes that it stands for.

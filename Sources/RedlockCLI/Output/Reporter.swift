@@ -138,7 +138,7 @@ struct Reporter: Sendable {
         if let units = obstacle.units { return ": \(units)" }
         if obstacle.isKeptForWriter { return ", held by readers; a waiting writer comes first" }
         if let notALock = obstacle.notALock { return ": \(notALock)" }
-        return obstacle.missingVotes.map { ": only \($0.text)" } ?? ""
+        return obstacle.missingVotes.map { ": only \($0.text)\($0.prevention)" } ?? ""
     }
 
     /// Lines below the first, for people.

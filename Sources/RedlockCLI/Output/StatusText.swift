@@ -87,7 +87,7 @@ struct StatusText {
     private var summary: String {
         switch verdict {
         case .held: status.holder.map { "held by " + HolderText($0, at: time).whole } ?? sharersText
-        case .free: "free"
+        case .free: status.counterProblem.map { "not held, but cannot be granted: \($0)" } ?? "free"
         case .unknown: "unknown, " + (status.isQuorumReachable ? "too few votes count" : "no quorum of nodes answered")
         case .taken where status.isNotALock: Self.notALockText(status)
         case .taken:
@@ -140,6 +140,7 @@ struct StatusText {
 
     /// The fields that the help of `redlock status` names.
     var json: JSONLine {
+        let problem: [(String, JSONLine)] = status.counterProblem.map { [("counterProblem", .string($0))] } ?? []
         let held: JSONLine =
             switch verdict {
             case .held: .boolean(true)
@@ -160,7 +161,7 @@ struct StatusText {
                 ("slots", .integer(Int64(slots.count))),
                 ("heldSlots", .integer(Int64(heldSlotCount))),
                 ("nodes", .array(status.nodes.indices.map(jsonOfNode))),
-            ]
+            ] + problem
         )
     }
 

@@ -199,7 +199,7 @@ extension NodeCommand {
         case .release(let command): "release \(command.keys.summary) as \(command.ownerToken.shortText)"
         case .enqueue(let command): "wait in \(command.keys[.queue]) as \(command.member.text)"
         case .leaveQueue(let command): "wait in \(command.keys[.queue]) no more as \(command.member.text)"
-        case .read(let keys): "read \(keys.summary)"
+        case .read(let keys), .readOnly(let keys): "read \(keys.summary)"
         case .enrol(let command): "enrol \(command.before) \(command.after)"
         case .replaceRecord: "replace the record"
         case .removeForeign(let keys): "remove what is no lock at \(keys.summary)"

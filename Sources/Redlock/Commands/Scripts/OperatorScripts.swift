@@ -6,6 +6,7 @@ extension CommandScript<LockKeys> {
     /// how many clients wait, and the owner tokens of the first readers, each before its life; null for what is not
     /// there or may not be known.
     ///
+    /// A counter of another type is an empty string.
     /// Ends with an error if the key of the lock or of the readers holds something else.
     package static let read = CommandScript(
         keys: [.key(.lock), .key(.fence), .key(.readers), .key(.queue)],
@@ -13,7 +14,7 @@ extension CommandScript<LockKeys> {
             local left = redis.pcall('PTTL', lock)
             if type(left) ~= 'number' then left = -3 end
             local counter = redis.pcall('GET', fence)
-            if type(counter) ~= 'string' then counter = false end
+            if type(counter) == 'table' then counter = string.find(counter.err, 'WRONGTYPE') and '' or false end
             local waiting = redis.pcall('ZCARD', queue)
             if type(waiting) ~= 'number' then waiting = false end
             local shares = {}

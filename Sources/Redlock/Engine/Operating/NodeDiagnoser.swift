@@ -30,6 +30,7 @@ struct NodeDiagnoser {
         var deletions: [String: Int64]?
         /// Why the server did not take a write; nil if it did.
         var refusedWrite: Explanation?
+        var isReadOnly: Bool = false
     }
 
     func diagnosis() async -> Diagnosis {
@@ -55,7 +56,9 @@ struct NodeDiagnoser {
             reason: snapshot.problem ?? snapshot.refusedWrite.map { "takes no writes: \($0.reason)" },
             remedy: snapshot.isConnected ? nil : Self.remedy(for: snapshot.failure),
             quarantineRemaining: snapshot.quarantineMicroseconds.map { .microseconds($0) },
-            findings: snapshot.isConnected ? findings(of: snapshot) : []
+            findings: snapshot.isConnected ? findings(of: snapshot) : [],
+            quarantineCause: snapshot.quarantineMicroseconds == nil ? nil : snapshot.record?.reason,
+            isReadOnly: snapshot.isReadOnly
         )
     }
 
@@ -83,6 +86,10 @@ struct NodeDiagnoser {
             if snapshot.deletions == nil {
                 snapshot.unanswered[.statistics] = Question.statistics.refused(with: replies[0])
             }
+            if replies[1].isDenied, await isMonitoringUser(on: node) {
+                snapshot.isReadOnly = true
+                return
+            }
             if let error = replies[1].error, !error.contains("syntax error") {
                 snapshot.refusedWrite = Self.refusedWrite(replies[1])
             }
@@ -92,6 +99,11 @@ struct NodeDiagnoser {
         }
         // A server that was never locked shows it by never having run a script; see `NodeInspection`.
         if snapshot.record != nil, snapshot.refusedWrite == nil { snapshot.refusedWrite = await rehearse(on: node) }
+    }
+
+    /// A user with no right to EVAL either was not meant to lock; one that lacks only some rights is misconfigured.
+    private func isMonitoringUser(on node: Int) async -> Bool {
+        (try? await engine.ask(node, [.plain(["EVAL", Script.probe.text, "0"])]).get())?[0].isDenied == true
     }
 
     /// The keys of a lock that no client has: its name is 128 random bits.
@@ -138,7 +150,7 @@ struct NodeDiagnoser {
     /// A node that is being enrolled at this moment is in quarantine in the next, and then it can be told for how long.
     private func waitForEnrolments() async {
         for _ in 0..<10 where await engine.onLoop({ $0.admission.nodes.contains(where: \.isEnrolling) }) {
-            try? await Task.sleep(for: engine.context.configuration.nodeTimeout / 10)
+            try? await Task.sleep(for: engine.onLoop { Duration.nanoseconds($0.context.nodeTimeoutNanoseconds / 4) })
         }
     }
 
@@ -395,6 +407,9 @@ struct NodeDiagnoser {
     }
 
     private func takesWrites(_ snapshot: Snapshot) -> Diagnosis.Finding {
+        if snapshot.isReadOnly {
+            return .unknown(.takesWrites, "this Redis user is read-only", "check with the user that takes locks")
+        }
         guard let problem = snapshot.refusedWrite else {
             return .pass(.takesWrites, "it would carry out a write; none was made")
         }

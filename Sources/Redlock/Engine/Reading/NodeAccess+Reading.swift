@@ -19,12 +19,20 @@ extension NodeAccess {
         within nanoseconds: Int64,
         completion: @escaping ([LockStatus]) -> Void
     ) {
-        let count = min(count, LockStatus.mostSlotsLookedAt)
-        var statuses: [LockStatus?] = Array(repeating: nil, count: count)
-        var awaited = count
-        for slot in 0..<count {
-            read(.slot(slot, of: name), within: nanoseconds) { status in
-                statuses[slot] = status
+        read(
+            (0..<min(count, LockStatus.mostSlotsLookedAt)).map { LockKind.slot($0, of: name) },
+            within: nanoseconds,
+            completion: completion
+        )
+    }
+
+    /// Reads one or more locks concurrently; completes with their statuses, in order.
+    func read(_ locks: [LockKind], within nanoseconds: Int64, completion: @escaping ([LockStatus]) -> Void) {
+        var statuses: [LockStatus?] = Array(repeating: nil, count: locks.count)
+        var awaited = locks.count
+        for (index, lock) in locks.enumerated() {
+            read(lock, within: nanoseconds) { status in
+                statuses[index] = status
                 awaited -= 1
                 if awaited == 0 { completion(statuses.compactMap { $0 }) }
             }

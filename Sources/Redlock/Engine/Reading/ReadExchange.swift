@@ -36,6 +36,9 @@ final class ReadExchange: ScriptReplyReceiver {
     /// The nodes that have something else in place of the lock.
     private var foreign: NodeSet = []
     private var open: NodeSet
+    /// Why nodes denied the script, before they were asked in the read-only form.
+    private var denials: [Int: RESPValue] = [:]
+    private var nodesWithBadCounter: NodeSet = []
     private var timer: (any LoopTimer)?
     private var completion: ((LockStatus) -> Void)?
 
@@ -58,15 +61,26 @@ final class ReadExchange: ScriptReplyReceiver {
     func commandToResend(to node: Int) -> NodeCommand? { command }
 
     func received(_ reply: RESPValue, from node: Int) {
+        if reply.isDenied, denials[node] == nil {
+            denials[node] = reply
+            return access.sender.send(
+                .readOnly(context.profile.keys(of: lock)),
+                to: [node],
+                receiver: self,
+                form: .whole
+            )
+        }
         if reply.isOfWrongType {
             foreign.insert(node)
             return settle(node)
         }
         guard case .array(let elements) = reply, elements.count == 5, let milliseconds = elements[1].integer else {
-            return failed(access.problem(reply, of: node), at: node)
+            return failed(access.problem(denials[node] ?? reply, of: node), at: node)
         }
         if let counter = elements[2].string.flatMap({ Int64($0) }) {
             lastTokens[node] = FencingToken(rawValue: counter)
+        } else if elements[2] != .null {
+            nodesWithBadCounter.insert(node)
         }
         if let waiting = elements[3].integer { waitingClients = max(waitingClients ?? 0, Int(waiting)) }
         if case .bulkString(let value) = elements[0] {
@@ -148,8 +162,14 @@ final class ReadExchange: ScriptReplyReceiver {
             ownerTokens: Self.ownerTokens(readings.values),
             sharerTokens: Self.ownerTokens(shares.values.joined()),
             ownerMarks: ownerNumbers.sorted { $0.value < $1.value }.map(\.key.hashValue),
-            isQuorumReachable: nodes.count - problems.count >= context.quorum.votesNeeded
+            isQuorumReachable: nodes.count - problems.count >= context.quorum.votesNeeded,
+            counterProblem: nodesWithBadCounter.count > context.quorum.nodesThatMayFail ? counterProblem : nil
         )
+    }
+
+    private var counterProblem: String {
+        "\(context.profile.keys(of: lock)[.fence]) is not a number on \(nodesWithBadCounter.count) of \(context.quorum.nodeCount) nodes; "
+            + "delete that key, then run `redlock fence` with the highest token that your store has seen"
     }
 
     /// The owners that a quorum shows; one holds as long as a quorum does, so the Q-th longest life counts.

@@ -161,7 +161,7 @@ final class AcquireAttempt: ScriptReplyReceiver {
         case nil where reply.isScriptMissing || isPlanted(.errorCountsAsRefused):
             refuse(node, reply.problem)
         case nil:
-            if reply.isOfWrongType { findings.nodesWithForeignData.insert(node) }
+            if reply.isAboutForeignData { findings.nodesWithForeignData.insert(node) }
             // A script may have failed behind what it set.
             nodes.electorate.inspect(node)
             doubt(node, reply.problem)

@@ -60,12 +60,24 @@ struct RefusalExplainer {
             : "no quorum for \"\(lock.resource)\": \(quorum.votesNeeded) of \(quorum.nodeCount) nodes are needed"
         let reports = nodes.context.report(problems, otherwise: voting.isEmpty ? "no answer" : "usable")
         let error = RedlockError(.quorumUnavailable, resource: lock.resource, message, nodes: reports)
+        guard obstacle.findings.nodesWithForeignData.count > quorum.nodesThatMayFail else { return completion(error) }
         // Foreign data may lie in place of the lock, or of another key of its name; of slots, none was chosen.
-        guard obstacle.findings.nodesWithForeignData.count > quorum.nodesThatMayFail, lock.slotCount == nil else {
-            return completion(error)
+        let parts: [LockKind] =
+            lock.slotCount.map { count in (0..<count).map { LockKind.slot($0, of: lock.firstName) } }
+            ?? (0..<lock.nameCount).map(lock.part)
+        // The code of the error depends on these reads, so they have all the time that a node may take.
+        nodes.read(parts, within: nodes.context.nodeTimeoutNanoseconds) { statuses in
+            if lock.slotCount == nil, let error = statuses.compactMap(notALock).first { return completion(error) }
+            guard let problem = statuses.compactMap(\.counterProblem).first else { return completion(error) }
+            completion(
+                RedlockError(
+                    .quorumUnavailable,
+                    resource: lock.resource,
+                    "\"\(lock.resource)\" cannot be locked: \(problem)",
+                    nodes: reports
+                )
+            )
         }
-        // The code of the error depends on this look, so it has all the time that a node may take.
-        nodes.read(lock.part(0), within: nodes.context.nodeTimeoutNanoseconds) { completion(notALock($0) ?? error) }
     }
 
     private func explainHolder(of lock: LockKind, waitedMilliseconds: Int64, _ completion: @escaping Completion) {
