@@ -81,6 +81,9 @@ extension FakeRedisNode {
         switch (name, arguments.count) {
         case ("GET", 1):
             return keyspace[arguments[0]].map(ScriptedReply.text) ?? .null
+        case ("ZRANGE", 3...):
+            // It stores no sorted sets.
+            return .array([])
         case ("SET", 2...):
             return set(arguments, keyspace: &keyspace)
         case ("DEL", 1...), ("UNLINK", 1...):

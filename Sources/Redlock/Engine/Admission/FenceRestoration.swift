@@ -21,6 +21,7 @@ final class FenceRestoration {
     /// By the bytes of the key: Swift strings compare equal where Redis keys differ.
     private var leads: [[UInt8]: Int64] = [:]
     private var openSources: NodeSet = []
+    private var failuresAllowed: Int = 0
 
     init(
         of node: Int,
@@ -38,16 +39,19 @@ final class FenceRestoration {
         self.completion = completion
     }
 
-    /// Merges the lists of the sources; one that fails is skipped, so that it cannot block the enrolment.
+    /// Merges the lists of the sources; a minority of them may fail.
     func start(from sources: NodeSet) {
         guard !sources.isEmpty, !isPlanted(.raisedFenceForgotten) else { return completion(nil) }
-        openSources = sources
+        (openSources, failuresAllowed) = (sources, (sources.count - 1) / 2)
         for source in sources { read(source, from: 0) }
     }
 
     private func read(_ source: Int, from start: Int) {
         let collector = ReplyCollector(replyCount: 1) { [self] result in
-            let page: [RESPValue] = (try? result.get())?[0].array ?? []
+            let reply: RESPValue? = try? result.get()[0]
+            // A user without the right to sorted sets has no list.
+            if reply?.array == nil, reply?.isDenied != true, reply?.isOfWrongType != true { failuresAllowed -= 1 }
+            let page: [RESPValue] = reply?.array ?? []
             for index in stride(from: 0, to: page.count - 1, by: 2) {
                 guard case .bulkString(let key) = page[index], key.starts(with: context.profile.keyPrefix.utf8),
                     let lead = page[index + 1].string.flatMap({ Double($0) }),
@@ -57,7 +61,11 @@ final class FenceRestoration {
             }
             if page.count == 2 * Self.pageCount { return read(source, from: start + Self.pageCount) }
             openSources.remove(source)
-            if openSources.isEmpty { write(leads.sorted { $0.key.lexicographicallyPrecedes($1.key) }[...]) }
+            guard openSources.isEmpty else { return }
+            guard failuresAllowed >= 0 else {
+                return completion(NodeFailure(.notServing, "too few nodes returned their raised fences"))
+            }
+            write(leads.sorted { $0.key.lexicographicallyPrecedes($1.key) }[...])
         }
         let command: [String] = [
             "ZRANGE", context.profile.raisedFencesKey, "\(start)", "\(start + Self.pageCount - 1)", "WITHSCORES",

@@ -12,6 +12,8 @@ extension NodeAdmission {
     /// right again, every client sees from its record that it is enrolled.
     func enrolDueNodes(_ agreement: MembershipAgreement) {
         guard enrolsNodes, untriedNodes.isEmpty, !context.isShuttingDown, agreement.dissenter == nil else { return }
+        // A minority grants nothing anyway, and may lack the longest TTL, a running quarantine or a raised fence.
+        guard nodes.count(where: { $0.judgement != nil }) > nodes.count / 2 else { return }
         for node in nodes.indices {
             let this = nodes[node]
             guard case .enrol(let reason) = this.judgement, this.isConnected, this.mayAskTime, !this.isEnrolling,
@@ -64,7 +66,7 @@ extension NodeAdmission {
     /// - Parameter completion: receives why the node has no new record, or nil.
     func enrol(_ node: Int, as record: NodeRecord, replacing expected: String?, completion: @escaping (String?) -> Void)
     {
-        prepare(node, for: record, fencesFrom: sender.connectedNodes) { [self] result in
+        prepare(node, for: record, fencesFrom: context.allNodes) { [self] result in
             switch result {
             case .failure(let failure): completion(failure.message)
             case .success(var record):
