@@ -47,7 +47,7 @@ BENCHMARK_FLAGS += --static-swift-stdlib
 endif
 
 SIMULATOR = $(TEST_PROGRAMS)/RedlockSimulator
-# make simulate SEEDS=100000    make simulate SEED=17    make simulate FAULTS=restart,stall
+# make simulate SEEDS=100000    make simulate SEED=17    make simulate FAULTS=restart,stall    make simulate OPERATORS=1
 SEEDS ?= 20000
 # make necessity WORLDS=100
 WORLDS ?= 2000
@@ -178,7 +178,7 @@ simulator: requirements-for-simulator
 	$(TEST_BUILD) --product RedlockSimulator
 
 simulate: simulator ## Runs the client in SEEDS simulated worlds, or tells of the world of one SEED; only with some FAULTS
-	@$(SIMULATOR) simulate --seeds $(SEEDS) $(if $(SEED),--seed $(SEED)) $(if $(FAULTS),--faults $(FAULTS))
+	@$(SIMULATOR) simulate --seeds $(SEEDS) $(if $(SEED),--seed $(SEED)) $(if $(FAULTS),--faults $(FAULTS)) $(if $(OPERATORS),--operators)
 
 mutants: simulator ## Plants mistakes into the client and its scripts, and looks whether the simulation finds them
 	@$(SIMULATOR) mutants

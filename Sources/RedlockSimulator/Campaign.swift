@@ -32,6 +32,7 @@ struct Campaign: Sendable {
         var sagas = 0
         var faults = 0
         var events = 0
+        var fullyJudgedWorlds: Int = 0
         var eventsBesidesHeartbeats = 0
         var refusedWrites = 0
         var updatesLostWithoutTokens = 0
@@ -51,6 +52,7 @@ struct Campaign: Sendable {
             uses += outcome.uses
             sagas += outcome.sagas
             faults += outcome.faults
+            if outcome.isFullyJudged { fullyJudgedWorlds += 1 }
             events += outcome.events
             eventsBesidesHeartbeats += outcome.eventsBesidesHeartbeats
             refusedWrites += outcome.refusedWrites

@@ -79,7 +79,27 @@ extension Mutant {
     /// begins with the time of day. A raise that does not ask whether the lock is held raises a counter too far at
     /// worst. A waiter that is not woken looks for itself. That they differ from the real scripts shows in the
     /// comparison with a real server.
-    static let all: [Mutant] = clients + scripts + elections + schedules + sessions + stock + pool + sagas + bursts
+    static let all: [Mutant] =
+        clients + scripts + elections + schedules + sessions + stock + pool + sagas + bursts + operations
+
+    /// The guards against operator actions, and against servers that hide their state.
+    private static let operations: [Mutant] = [
+        mistake(of: .operations, .staleDurabilityTrusted, [.configSet]),
+        mistake(of: .operations, .durabilityNotProbed, [.configSet]),
+        mistake(of: .operations, .copiedRecordTrusted, [.replicaRestart]),
+        mistake(of: .operations, .quarantineShortened, [.update, .restart]),
+        mistake(of: .operations, .raisedFenceForgotten, [.fence, .update, .replacement]),
+        mistake(of: .operations, .restoredCountersTrusted, [.olderFiles, .reconfiguration]),
+        mistake(of: .operations, .oldListNotRetired, [.update]) { $0.setNodes(5, quorum: 3) },
+        mistake(of: .locks, .hiddenEvictionTrusted, [.eviction]) { scenario in
+            (scenario.setup, scenario.hidesEviction, scenario.longestRest) = (.evicting, true, scenario.maximumTTL)
+            (scenario.claimsExclusionAlways, scenario.judgesLiveness) = (true, false)
+        },
+        mistake(of: .locks, .persistedMarkerTrusted, [.restart]) { scenario in
+            (scenario.setup, scenario.serverVersion) = (.withoutInformation, "6.2.14")
+            (scenario.isDurable, scenario.judgesLiveness) = (false, false)
+        },
+    ]
 
     /// Mistakes that show in elections as well: two terms at a time, numbers out of order, a loss that the leader is
     /// not told of, and an election without a winner.

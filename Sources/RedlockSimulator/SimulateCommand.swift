@@ -38,6 +38,8 @@ struct SimulateCommand: ParsableCommand {
     var sagas = false
     @Flag(help: "Only worlds in which new clients ask for a lock at the same moment.")
     var bursts = false
+    @Flag(help: "Only worlds in which an operator changes the servers and the set.")
+    var operators: Bool = false
     @Option(help: "Plants this mistake into the client, to see it found.")
     var plant: String?
 
@@ -52,7 +54,7 @@ struct SimulateCommand: ParsableCommand {
         }
         let useCases: [(isWanted: Bool, useCase: Scenario.UseCase)] = [
             (tasks, .scheduledTasks), (sessions, .sessions), (stock, .stock), (pool, .pool), (sagas, .sagas),
-            (bursts, .bursts),
+            (bursts, .bursts), (operators, .operations),
         ]
         let useCase = useCases.first(where: \.isWanted)?.useCase
         let makeScenario: @Sendable (UInt64) -> Scenario = {
@@ -95,6 +97,7 @@ struct SimulateCommand: ParsableCommand {
                 "\(String(format: "%.0f", simulated / 3_600)) h, \(Int(simulated / seconds)) times real time"
             ),
             ("grants", "\(result.grants), \(average(result.grants)) in a world, \(result.fewestGrants) at least"),
+            ("worlds without a waived claim", "\(result.fullyJudgedWorlds)"),
             ("terms of elections", "\(result.terms)"),
             ("runs of scheduled tasks", "\(result.runs), of \(result.occurrences) times at which they were due"),
             ("answers in sessions", "\(result.answers)"),

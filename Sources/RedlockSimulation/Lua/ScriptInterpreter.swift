@@ -16,6 +16,8 @@ package final class ScriptInterpreter {
     private var environment: Int32 = 0
     /// What looks at an error before the script ends, as a reference into the registry.
     private var errorHandler: Int32 = 0
+    /// The table `redis`, and whether it has the version, which came with Redis 7.0.
+    private var calls: (table: Int32, hasVersion: Bool) = (0, false)
     private var functions: [ScriptFunction] = []
     /// The scripts of clients that were compiled.
     private var kept: [CompiledScript] = []
@@ -39,6 +41,8 @@ package final class ScriptInterpreter {
             lua_setfield(state, 1, name)
         }
         pushCalls()
+        lua_pushvalue(state, -1)
+        calls.table = luaL_ref(state, LUA_REGISTRYINDEX)
         pushReadOnly()
         lua_setfield(state, 1, "redis")
         refuseUnknownNames()
@@ -152,6 +156,13 @@ package final class ScriptInterpreter {
         on server: SimulatedServer
     ) throws(CommandError) -> RESPValue {
         running = (script, server)
+        if calls.hasVersion == server.settings.isBeforeVersion7 {
+            calls.hasVersion.toggle()
+            lua_rawgeti(state, LUA_REGISTRYINDEX, calls.table)
+            if calls.hasVersion { lua_pushnumber(state, 0x07_00_0F) } else { lua_pushnil(state) }
+            lua_setfield(state, -2, "REDIS_VERSION_NUM")
+            lua_settop(state, 0)
+        }
         defer {
             running = nil
             lua_settop(state, 0)

@@ -16,19 +16,29 @@ extension SimulatedServer {
             "aof_enabled:\(settings.hasAppendOnlyFile ? 1 : 0)",
             "evicted_keys:\(evictedKeys)",
             "role:\(isReplica ? "slave" : "master")",
+            "connected_slaves:\(hasReplicas ? 1 : 0)",
             "master_replid2:\(formerReplicationID)",
             "cluster_enabled:\(settings.isClusterNode ? 1 : 0)",
         ]
-        let new = lines.map { $0 + "\r\n" }.joined()
+        let new = lines.filter { !settings.hidesEviction || !$0.hasPrefix("maxmemory") }.map { $0 + "\r\n" }.joined()
         information = new
         return .text(new)
     }
 
-    /// CONFIG GET with the one question that clients ask.
+    /// CONFIG GET with the patterns that clients use.
     func configuration(_ words: Words) -> Reply {
-        guard words.text(2) == "*appendfsync*" else { return .array([]) }
         let suspends = settings.suspendsFsyncDuringRewrite ? "yes" : "no"
-        let names = ["no-appendfsync-on-rewrite", suspends, "appendfsync", settings.fsyncPolicy]
+        let fsync: [String] = ["no-appendfsync-on-rewrite", suspends, "appendfsync", settings.fsyncPolicy]
+        let names: [String] =
+            switch words.text(2) {
+            case "*appendfsync*": fsync
+            case "*append*":
+                fsync + ["appendonly", settings.hasAppendOnlyFile ? "yes" : "no", "appendfilename", "appendonly.aof"]
+            case "dir": ["dir", settings.directory]
+            case "maxmemory*" where !settings.hidesEviction:
+                ["maxmemory", "\(settings.memoryLimitBytes)", "maxmemory-policy", settings.evictionPolicy]
+            default: []
+            }
         return .array(names.map { .text($0) })
     }
 

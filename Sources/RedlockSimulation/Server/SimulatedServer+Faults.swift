@@ -42,19 +42,36 @@ extension SimulatedServer {
     /// one answer.
     package func restart(keeping memory: Memory) {
         keys.now = clock()
-        switch memory {
+        if let configured = configuredSettings.take() { settings = configured }
+        switch abandonedFile.take().map(Memory.snapshot) ?? memory {
         case .everything: break
         case .nothing: keys.replace(with: SimulatedKeys())
         case .snapshot(let snapshot): keys.replace(with: snapshot.keys)
         case .allButTheLast(let microseconds): keys.takeBack(lastMicroseconds: microseconds)
         }
         keys.clearJournal()
-        scripts = []
+        // Before 7.0, loaded scripts are part of the files.
+        if case .nothing = memory { scripts = [] } else if !settings.isBeforeVersion7 { scripts = [] }
+        hasReplicas = false
         runID = newID()
         formerReplicationID = Self.noReplicationID
         evictedKeys = 0
         flushes = 0
         acceptAgain()
+    }
+
+    /// CONFIG SET without CONFIG REWRITE: a restart returns to the configured settings, and to the file as it was left.
+    package func overrideSettings(_ change: (inout Settings) -> Void) {
+        if settings.isDurable { keys.clearJournal() }
+        configuredSettings = configuredSettings ?? settings
+        change(&settings)
+        if !settings.hasAppendOnlyFile, abandonedFile == nil { abandonedFile = snapshot() }
+    }
+
+    /// CONFIG SET back to the configured settings, which rewrites a file that was disabled.
+    package func restoreSettings() {
+        if let configured = configuredSettings.take() { settings = configured }
+        abandonedFile = nil
     }
 
     /// FLUSHALL.

@@ -8,6 +8,8 @@ extension SimulatedServer {
         return keys.entry(key)?.value.string
     }
 
+    package var record: String? { value(at: "redlock:node") }
+
     /// The owner tokens under which something is locked, alone or together; or one slot of it.
     package func owners(of resource: String, slot: Int? = nil) -> [String] {
         keys.now = clock()

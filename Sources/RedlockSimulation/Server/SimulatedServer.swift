@@ -26,6 +26,13 @@ package final class SimulatedServer {
         /// The setting `maxmemory`; 0 for no bound.
         package var memoryLimitBytes: Int64 = 0
         package var evictionPolicy = "noeviction"
+        /// The setting `dir`.
+        package var directory: String = "/data"
+        /// Whether INFO and CONFIG omit the eviction settings, as some hosted servers do.
+        package var hidesEviction: Bool = false
+
+        package var isDurable: Bool { hasAppendOnlyFile && fsyncPolicy == "always" && !suspendsFsyncDuringRewrite }
+        var isBeforeVersion7: Bool { version.utf8.first == UInt8(ascii: "6") }
 
         package init() {}
     }
@@ -48,6 +55,12 @@ package final class SimulatedServer {
     package internal(set) var evictedKeys: Int64 = 0 { didSet { information = nil } }
     /// How often all keys were deleted since the start.
     package internal(set) var flushes: Int64 = 0
+
+    package var hasReplicas: Bool = false { didSet { information = nil } }
+    /// The settings of the configuration file, while CONFIG SET overrides them.
+    var configuredSettings: Settings?
+    /// The content of the append-only file when it was disabled.
+    var abandonedFile: Snapshot?
 
     var keys = SimulatedKeys()
     /// The scripts that were loaded.

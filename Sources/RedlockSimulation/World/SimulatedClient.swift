@@ -52,6 +52,11 @@ package final class SimulatedClient: @unchecked Sendable {
         try await RedlockClient.enrolNewSet(core)
     }
 
+    /// Enrols the nodes as the set of this client, and shuts the client down.
+    package func updateSet() async throws {
+        _ = try await RedlockClient.updateSet(core)
+    }
+
     /// Ends the process as after SIGKILL: nothing that it does from now on reaches a node.
     ///
     /// Its tasks still run, and end with errors, because a world cannot take them back.

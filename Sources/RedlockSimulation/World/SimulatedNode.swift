@@ -36,6 +36,9 @@ package protocol SimulatedNodeObserver: AnyObject {
     /// The key that a command may change, as it is before; nil for a command that changes none.
     func keyBefore(_ command: NodeCommand, on node: SimulatedNode) -> FormerKey?
 
+    /// The server was restarted; it had that record before.
+    func restarted(_ node: SimulatedNode, formerRecord: String?)
+
     /// The command was carried out, as a part of `call`: of a batch, or of itself alone.
     func carriedOut(
         _ command: NodeCommand,
@@ -135,7 +138,9 @@ package final class SimulatedNode {
     /// Starts the server again.
     package func start(keeping memory: SimulatedServer.Memory) {
         guard !isUp else { return }
+        let record: String? = server.record
         server.restart(keeping: memory)
+        observer?.restarted(self, formerRecord: record)
         isUp = true
         isRunning = true
     }

@@ -52,6 +52,32 @@ enum FaultKind: String, CaseIterable, Sendable {
     case ledgerStop
     /// The clock of that store is set.
     case ledgerClock
+    /// CONFIG SET disables the append-only file or its fsync, until it is set back or the server restarts.
+    case configSet
+    /// Servers restart with another fsync policy.
+    case reconfiguration
+    /// Servers restart from an older copy of their files.
+    case olderFiles
+    /// A lagging replica is restarted as the primary.
+    case replicaRestart
+    /// REPLICAOF, and later REPLICAOF NO ONE.
+    case replicaOf
+    /// A server is replaced by an empty one; sometimes a client enrols it alone.
+    case replacement
+    /// `redlock init` on a set that is enrolled.
+    case repeatedInit
+    /// `redlock init --update`, to another list, a shorter maximum TTL, or the same again.
+    case update
+    /// `redlock fence`, ahead of the clock.
+    case fence
+    /// `redlock release --force`.
+    case forcedRelease
+
+    /// The actions of operators; their commands may be interrupted, or run twice at the same time.
+    static let ofOperators: Set<FaultKind> = [
+        .configSet, .reconfiguration, .olderFiles, .replicaRestart, .replicaOf, .replacement, .repeatedInit, .update,
+        .fence, .forcedRelease,
+    ]
 }
 
 /// One fault that is going to happen.

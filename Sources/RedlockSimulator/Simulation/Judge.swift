@@ -154,10 +154,11 @@ final class Judge: @unchecked Sendable {
     /// Whether two holders at a time would be a mistake of this package, and not of the world.
     private(set) var claimsExclusion = true
     /// Whether tokens must grow.
-    var claimsTokenOrder: Bool { !(clocksWereWrong && countersWereLost) }
+    var claimsTokenOrder: Bool { !(clocksWereWrong && countersWereLost) && !isTokenOrderWaived }
     /// Whether they must grow strictly, so that a store that compares them loses no update.
     var claimsStrictTokenOrder: Bool { claimsTokenOrder && seedDistance == 0 }
     private var isClaimFixed = false
+    private var isTokenOrderWaived: Bool = false
     private var clocksWereWrong = false
     private var countersWereLost = false
     /// By how much tokens may go back, in microseconds.
@@ -198,7 +199,8 @@ final class Judge: @unchecked Sendable {
             clocksWereWrong = true
             if scenario.nodeCount < 3, !isClaimFixed { claimsExclusion = false }
         case .restart: if !scenario.isDurable { countersWereLost = true }
-        case .flush, .promotion: countersWereLost = true
+        case .flush, .promotion, .configSet, .reconfiguration, .olderFiles, .replicaRestart, .replicaOf, .replacement:
+            countersWereLost = true
         case .counterLoss:
             countersWereLost = true
             // No quarantine lies between the loss and the next grant, so tokens may go back by what the times are apart
@@ -211,6 +213,22 @@ final class Judge: @unchecked Sendable {
     /// A majority of clocks was set alike at once: a client cannot tell that from a stop of its own clock.
     func majorityOfClocksWasSetAlike() {
         if !isClaimFixed { claimsExclusion = false }
+    }
+
+    func waiveExclusion(_ reason: String) {
+        world.tell("exclusion is no longer claimed: \(reason)")
+        claimsExclusion = false
+    }
+
+    func waiveTokenOrder(_ reason: String) {
+        world.tell("the order of tokens is no longer claimed: \(reason)")
+        isTokenOrderWaived = true
+    }
+
+    /// Every acquire that begins from now on must get a higher token.
+    func fenceRaised(of resource: String, to token: Int64) {
+        let highest: Int64 = max(token, highestToken(of: resource))
+        resources[resource, default: Resource()].highest = highest
     }
 
     func violated(_ rule: Violation.Rule, _ text: @autoclosure () -> String) {

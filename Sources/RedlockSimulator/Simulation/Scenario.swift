@@ -15,6 +15,8 @@ enum Setup: Sendable {
     case listedTwice
     /// The servers give up keys when they need room.
     case evicting
+    /// The user may run neither INFO nor CONFIG.
+    case withoutInformation
 }
 
 /// The world of one seed: who is in it, how it is set up, and what is going to go wrong.
@@ -29,6 +31,8 @@ struct Scenario: Sendable {
         case sagas
         /// New clients ask for a lock at the same moment, again and again.
         case bursts
+        /// Clients take locks while an operator changes the servers and the set.
+        case operations
     }
 
     let seed: UInt64
@@ -79,6 +83,10 @@ struct Scenario: Sendable {
     var hasOnlyPayments = false
     /// Whether new clients ask for a lock at the same moment, and nothing else happens.
     var hasBursts = false
+    /// Whether an operator changes the servers and the set.
+    var hasOperator: Bool = false
+    var serverVersion: String = "7.0.15"
+    var hidesEviction: Bool = false
     /// Whether clients sell the stock of a shop, and do nothing else.
     var sellsStock = false
     /// Whether clients use the units of a pool, and do nothing else.
@@ -141,7 +149,9 @@ struct Scenario: Sendable {
         slotsPerMille = random.pick([0, 0, 0, 400])
         minimumHoldPerMille = 0
         faultKinds = []
-        let kinds = FaultKind.allCases.filter { allowed.contains($0) && !FaultKind.ofStores.contains($0) }
+        let kinds = FaultKind.allCases.filter {
+            allowed.contains($0) && !FaultKind.ofStores.contains($0) && !FaultKind.ofOperators.contains($0)
+        }
         let count = Int.random(in: 1...6, using: &random)
         for _ in 0..<count where !kinds.isEmpty { faultKinds.insert(random.pick(kinds)) }
         judgesLiveness = Int.random(in: 0..<4, using: &random) == 0
@@ -154,6 +164,7 @@ struct Scenario: Sendable {
             switch seed % 16 {
             case 3: .pool
             case 7: .stock
+            case 9: .operations
             case 11: .sagas
             case 15: .sessions
             default: schedulesTasks ? .scheduledTasks : .locks
@@ -173,6 +184,7 @@ struct Scenario: Sendable {
         case .sagas:
             drivesSagas = true
             beServers(&random, allowed: allowed)
+        case .operations: addOperator(&random, allowed: allowed)
         case .bursts:
             hasBursts = true
             setNodes(3, quorum: 2)

@@ -19,7 +19,7 @@ extension Simulation {
                 begin(client) { [self] in
                     while !isDone {
                         let options = LockOptions(
-                            ttl: .nanoseconds(scenario.maximumTTL),
+                            ttl: .nanoseconds(longestTTL(ofMember: nil)),
                             wait: .forever,
                             label: label(of: client)
                         )
@@ -30,7 +30,7 @@ extension Simulation {
                                     client: member.number,
                                     of: client,
                                     lease: lease,
-                                    ttl: scenario.maximumTTL,
+                                    ttl: longestTTL(ofMember: nil),
                                     isWatched: true
                                 )
                                 judge.granted(holding, after: highest)
@@ -58,7 +58,7 @@ extension Simulation {
             let client = member.client
             begin(client) { [self] in
                 // Long enough that what is left shows.
-                await giveUp(member, client, Wish(names: [world.pick(resources)]), ttl: scenario.maximumTTL)
+                await giveUp(member, client, Wish(names: [world.pick(resources)]), ttl: longestTTL(ofMember: nil))
             }
         }
         runUntil(world.now + 2 * scenario.maximumTTL + 40 * .second) { [unowned self] in openTasks == 0 }

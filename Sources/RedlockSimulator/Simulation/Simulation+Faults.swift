@@ -37,6 +37,9 @@ extension Simulation {
         // Callers give up by themselves.
         case .cancellation: break
         case .ledgerLoss, .ledgerStop, .ledgerClock: strikeStore(fault, &random)
+        case .configSet, .reconfiguration, .olderFiles, .replicaRestart, .replicaOf, .replacement, .repeatedInit,
+            .update, .fence, .forcedRelease:
+            operate(fault, &random)
         }
     }
 
@@ -70,6 +73,7 @@ extension Simulation {
         of node: SimulatedNode,
         _ random: inout SeededRandom
     ) -> SimulatedServer.Memory {
+        if scenario.hasOperator { return syncedData(of: node) }
         guard !scenario.isDurable else { return .everything }
         switch Int.random(in: 0..<4, using: &random) {
         case 0: return .everything
@@ -186,7 +190,7 @@ extension Simulation {
     }
 
     private func breakOff(_ member: Member, _ random: inout SeededRandom) {
-        for node in 0..<scenario.nodeCount where Bool.random(using: &random) {
+        for node in nodes(ofMember: member.number).indices where Bool.random(using: &random) {
             member.client.surroundings.breakOff(node)
         }
     }
@@ -223,7 +227,7 @@ extension Simulation {
     /// From now on, nothing goes wrong any more.
     func calmDown() {
         for node in nodes {
-            if !node.isUp { node.start(keeping: scenario.isDurable ? .everything : .nothing) }
+            if !node.isUp { node.start(keeping: scenario.isDurable || scenario.hasOperator ? .everything : .nothing) }
             node.goOn()
             node.server.acceptAgain()
             if scenario.setup != .evicting { node.server.settings.evictionPolicy = "noeviction" }

@@ -76,7 +76,7 @@ extension Simulation: SimulatedNodeObserver {
 
     /// A key lives no longer than the longest TTL, unless it already did when the clock was set back.
     private func lookAtLife(of lock: String, on node: SimulatedNode, before: Int64?) {
-        let longest = max(longestTTL(ofMember: 1) / .millisecond, before ?? 0)
+        let longest = max(max(scenario.maximumTTL, longestTTL(ofMember: 1)) / .millisecond, before ?? 0)
         guard let life = node.server.lifeMilliseconds(at: lock), life > longest else { return }
         judge.violated(.endlessKey, "node \(node.number) keeps \(lock) for \(life) ms")
     }

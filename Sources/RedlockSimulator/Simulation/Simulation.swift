@@ -29,6 +29,8 @@ final class Simulation: @unchecked Sendable {
         var uses = 0
         var sagas = 0
         var faults = 0
+        /// Whether exclusion and token order were judged to the end.
+        var isFullyJudged: Bool = true
         var refusedWrites = 0
         var updatesLostWithoutTokens = 0
         var simulatedNanoseconds: Int64 = 0
@@ -61,6 +63,8 @@ final class Simulation: @unchecked Sendable {
     let world: SimulatedWorld
     let judge: Judge
     let store: Store
+    /// Nil in worlds without an operator.
+    let operatorState: OperatorState?
     private(set) var nodes: [SimulatedNode] = []
     private(set) var routes: [[SimulatedRoute]] = []
     private(set) var members: [Member] = []
@@ -102,6 +106,7 @@ final class Simulation: @unchecked Sendable {
         log: ((Int64, String) -> Void)? = nil
     ) {
         self.scenario = scenario
+        operatorState = scenario.hasOperator ? OperatorState(scenario) : nil
         world = SimulatedWorld(seed: scenario.seed, interpreter: interpreter)
         world.log = log
         judge = Judge(world: world)
@@ -121,23 +126,28 @@ final class Simulation: @unchecked Sendable {
         configuration.nodeTimeout = .nanoseconds(scenario.nodeTimeout)
         configuration.connectTimeout = .nanoseconds(scenario.nodeTimeout * 10)
         configuration.maximumTTL = .nanoseconds(longestTTL(ofMember: number))
-        configuration.quorum = scenario.quorum
+        configuration.quorum = scenario.hasOperator ? nil : scenario.quorum
         configuration.drift = scenario.drift
         configuration.handOverTime = .nanoseconds(scenario.handOverTime)
         // Hosts are updated one after another: old and new clients share the nodes.
         configuration.sendsBatches = number.map { $0 % 3 != 1 } ?? true
         if scenario.areTasksInStep, let number, number % 3 == 2 { configuration.tasksWorthAWrite = 0 }
+        // Some clients queue nearly every command.
+        if scenario.areTasksInStep, scenario.seed % 16 == 13, number == 0 { configuration.commandWindow = 4 }
+        configuration.assumesNoEviction = scenario.setup == .withoutInformation
         return configuration
     }
 
     /// The longest TTL that a member may ask for.
     func longestTTL(ofMember number: Int?) -> Int64 {
+        if let operatorState { return operatorState.deployment(ofMember: number).maximumTTL }
         let isLonger = scenario.setup == .longerTTL && number.map { $0 % 2 == 1 } ?? false
         return isLonger ? 8 * scenario.maximumTTL : scenario.maximumTTL
     }
 
     /// The nodes that a member knows of.
     func nodes(ofMember number: Int?) -> [SimulatedNode] {
+        if let operatorState { return operatorState.deployment(ofMember: number).nodes.map { nodes[$0] } }
         guard scenario.setup == .otherMembers else { return nodes }
         let isOther = number.map { $0 % 2 == 1 } ?? false
         return Array(isOther ? nodes.suffix(scenario.nodeCount) : nodes.prefix(scenario.nodeCount))
@@ -145,6 +155,7 @@ final class Simulation: @unchecked Sendable {
 
     private func makeNodes() {
         var settings = SimulatedServer.Settings()
+        (settings.version, settings.hidesEviction) = (scenario.serverVersion, scenario.hidesEviction)
         settings.hasAppendOnlyFile = true
         settings.fsyncPolicy = scenario.isDurable ? "always" : "everysec"
         if scenario.setup == .evicting {
@@ -153,7 +164,7 @@ final class Simulation: @unchecked Sendable {
         }
         // Another list begins with the last node of the first.
         let count = scenario.setup == .otherMembers ? 2 * scenario.nodeCount - 1 : scenario.nodeCount
-        for number in 0..<count {
+        for number in 0..<count + (scenario.hasOperator ? OperatorState.spareCount : 0) {
             let node = SimulatedNode(
                 world: world,
                 number: number,
@@ -162,7 +173,8 @@ final class Simulation: @unchecked Sendable {
                 wander: someWander()
             )
             node.server.defect = scenario.scriptDefect
-            if !scenario.isDurable { node.server.journalMicroseconds = 2_000_000 }
+            if scenario.setup == .withoutInformation { node.server.deniedCommands = [.information, .getConfiguration] }
+            if !scenario.isDurable || scenario.hasOperator { node.server.journalMicroseconds = 2_000_000 }
             node.observer = self
             nodes.append(node)
         }
@@ -192,17 +204,20 @@ final class Simulation: @unchecked Sendable {
     func makeClient(
         of number: Int?,
         in process: SimulatedProcess,
-        purpose: LockClientCore.Purpose = .locking
+        purpose: LockClientCore.Purpose = .locking,
+        deployment: Deployment? = nil
     ) -> SimulatedClient {
         let routes = nodes.map { _ in SimulatedRoute(world: world, delays: scenario.delays) }
         while self.routes.count <= process.number { self.routes.append([]) }
         self.routes[process.number] = routes
-        let known = nodes(ofMember: number)
+        let known = deployment?.nodes.map { nodes[$0] } ?? nodes(ofMember: number)
+        var configuration: RedlockConfiguration = configuration(ofMember: number)
+        if let deployment { configuration.maximumTTL = .nanoseconds(deployment.maximumTTL) }
         let client = SimulatedClient(
             process: process,
             nodeNames: known.map { "n\($0.number)" },
             nodes: known.map { ($0, routes[$0.number]) },
-            configuration: configuration(ofMember: number)
+            configuration: configuration
         )
         client.surroundings.observer = { [judge] node, command in
             for part in command.parts { judge.sends(part, to: node, by: process.number) }
@@ -212,6 +227,7 @@ final class Simulation: @unchecked Sendable {
     }
 
     private func enrolNodes() {
+        if let operatorState { return enrolAsOperator(operatorState) }
         let operatorClient = makeClient(of: nil, in: makeProcess(), purpose: .enrolment)
         let finished = AtomicFlag()
         let judge = self.judge
@@ -232,7 +248,7 @@ final class Simulation: @unchecked Sendable {
     func run() -> Outcome {
         makeNodes()
         // Where an operator would be refused, the clients enrol the nodes.
-        if scenario.setup != .listedTwice, scenario.setup != .evicting { enrolNodes() }
+        if ![.listedTwice, .evicting, .withoutInformation].contains(scenario.setup) { enrolNodes() }
         members = (0..<scenario.clientCount).map { Member(number: $0, client: makeClient(of: $0, in: makeProcess())) }
         if scenario.hasBursts { makeBursts() }
         workBegan = world.now
@@ -263,6 +279,7 @@ final class Simulation: @unchecked Sendable {
         if judge.violation == nil { expectEndedSagas() }
         isOpen = false
         if judge.violation == nil { calmDown() }
+        if judge.violation == nil, let operatorState { repairSet(operatorState) }
         if judge.violation == nil, scenario.judgesLiveness { expectEveryLockForEveryClient() }
         if judge.violation == nil { lookForWhatIsLeftBehind() }
         finish()
@@ -326,6 +343,7 @@ final class Simulation: @unchecked Sendable {
             uses: pool?.judge.useCount ?? 0,
             sagas: sagas?.started.count ?? 0,
             faults: faultCount,
+            isFullyJudged: judge.claimsExclusion && judge.claimsTokenOrder,
             refusedWrites: store.refusals,
             updatesLostWithoutTokens: store.updatesLostWithoutTokens,
             simulatedNanoseconds: world.now
@@ -363,7 +381,8 @@ final class Simulation: @unchecked Sendable {
                     OwnerToken(secretText: owner)?.label == lease.ownerLabel
                 }
             }
-            guard count < scenario.quorum else { continue }
+            let quorum: Int = operatorState?.deployed.values.map { $0.nodes.count / 2 + 1 }.min() ?? scenario.quorum
+            guard count < quorum else { continue }
             judge.violated(.emptyExtension, "\(count) nodes have \(name) when its extension is told")
         }
     }
