@@ -57,7 +57,7 @@ export SWIFT_FLAGS
 export SWIFT_DETERMINISTIC_HASHING = 1
 
 .NOTPARALLEL:
-.PHONY: help build release install uninstall deb test test-full lint check format docs examples demo shop report benchmarks bench instructions timetables schedule-bench session-bench stock-bench pool-bench saga-bench trials election-trial schedule-trial session-trial stock-trial pool-trial saga-trial simulator simulate mutants necessity model soak clean
+.PHONY: help build release install uninstall deb test test-full lint check format docs examples demo shop report benchmarks bench burst-bench instructions timetables schedule-bench session-bench stock-bench pool-bench saga-bench trials election-trial schedule-trial session-trial stock-trial pool-trial saga-trial simulator simulate mutants necessity model soak clean
 .PHONY: requirements requirements-for-simulator requirements-for-tests
 
 help: ## Lists these targets (the default)
@@ -116,6 +116,9 @@ benchmarks: requirements
 
 bench: benchmarks ## Measures the client against the limit of the servers (a quarter of an hour; a minute with SHORT=1)
 	@$(BENCHMARKS) --json $(BENCH_FOLDER)/bench.json --html $(BENCH_FOLDER)/bench.html $(if $(SHORT),--short) $(if $(CHECK),--check) $(BENCH_OPTIONS)
+
+burst-bench: benchmarks ## Measures bursts of 10,000 and 100,000 acquires beside held leases (two minutes)
+	@$(BENCHMARKS) bursts $(if $(CHECK),--check) $(BENCH_OPTIONS)
 
 instructions: benchmarks ## Counts the instructions of one cycle, which a busy machine does not change
 	@$(BENCHMARKS) instructions $(if $(CHECK),--check)

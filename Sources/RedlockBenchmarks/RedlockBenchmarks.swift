@@ -8,7 +8,8 @@ struct RedlockBenchmarks: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "redlock-benchmarks",
         abstract: "Measures the client against the limit of the servers, on private servers of its own.",
-        subcommands: [RunCommand.self, InstructionsCommand.self, WorkerCommand.self] + scheduleCommands
+        subcommands: [RunCommand.self, InstructionsCommand.self, BurstCommand.self, WorkerCommand.self]
+            + scheduleCommands
             + sessionCommands + databaseCommands,
         defaultSubcommand: RunCommand.self
     )
