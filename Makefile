@@ -87,6 +87,7 @@ test-full: requirements-for-tests lint check ## Runs all of it as often as it ev
 
 lint: ## Checks the formatting and the style of the sources
 	swift format lint --strict --recursive $(SOURCES)
+	@.scripts/lint-scripts
 
 check: ## Checks the imports between the layers, the public declarations, docker-compose.yml, the Dockerfile and the scripts
 	@.scripts/check
