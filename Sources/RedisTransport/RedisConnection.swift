@@ -159,7 +159,9 @@ final class RedisConnection: ChannelInboundHandler {
         confirmTimeout(ofRepliesDue: now, pollsLeft: Self.maximumPollCount)
     }
 
-    /// An overdue reply may be in the socket already, unread because this loop was busy. A punctual timer shows that it no longer is.
+    /// An overdue reply may be in the socket already, unread because this loop was busy.
+    ///
+    /// A punctual timer shows that it no longer is.
     private func confirmTimeout(ofRepliesDue due: NIODeadline, pollsLeft: Int) {
         let pollEnd: NIODeadline = .now() + Self.pollTime
         deadlineTimer = context?.eventLoop.assumeIsolated().scheduleTask(deadline: pollEnd) { [self] in

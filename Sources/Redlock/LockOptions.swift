@@ -68,7 +68,7 @@ public struct LockOptions: Sendable {
     /// Whether `withLock` may be called again, with the same lock, by the task that already runs under it; false by default.
     ///
     /// The inner body then runs under the lease of the outer one, with its fencing token, TTL, label and note; the lock is
-    /// released after the outer body. Without it, the inner call throws `heldByTask`.
+    /// released after the last body. Without it, the inner call throws `heldByTask`.
     public var isReentrant: Bool
 
     /// Whether the lock is granted in the order in which it was asked for, over all processes; false by default.

@@ -29,7 +29,7 @@ extension RedlockClient {
             if try await release(status.lock, ownerToken: ownerToken) { wasHeld = true }
         }
         // A picture tells of some of many who share, so that a full one is followed by another.
-        var sharers = Set(status.sharerTokens)
+        var sharers: [OwnerToken] = status.sharerTokens
         var released: Set<OwnerToken> = []
         while !sharers.isEmpty {
             for ownerToken in sharers {
@@ -37,7 +37,7 @@ extension RedlockClient {
             }
             released.formUnion(sharers)
             guard status.sharerTokens.count >= LockStatus.mostSharers else { break }
-            sharers = Set(try await inspect(status.lock).sharerTokens).subtracting(released)
+            sharers = try await inspect(status.lock).sharerTokens.filter { !released.contains($0) }
         }
         return wasHeld
     }

@@ -62,6 +62,8 @@ struct RedlockCommand: AsyncParsableCommand {
                "tls-key": "client.key", "tls-key-passphrase": "…",
                "node-timeout": "100ms", "max-ttl": "30s", "quorum": 2,
                "drift": "standard", "prefix": "redlock:", "compatible": false,
+               "connect-timeout": "2s", "trust-uptime": false,
+               "assume-no-eviction": false,
                "ttl": "10s", "wait": "1m", "conflict-exit-code": 1, "label": "…",
                "note": "…", "signal": "TERM", "kill-after": "5s", "max-hold": "1h",
                "min-hold": "30s", "record": 32,

@@ -38,8 +38,8 @@
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for number in 0..<count {
                     let elector = try elector("\(arguments[1])-\(number)", nodes, leaseDuration: .seconds(seconds))
-                    group.addTask {
-                        for await event in elector.events {
+                    group.addTask { [events = elector.events.subscribe()] in
+                        for await event in events {
                             tell("event \(elector.candidate.identity) \("\(event)".replacing(" ", with: "_"))")
                         }
                     }

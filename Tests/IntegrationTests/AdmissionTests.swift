@@ -334,6 +334,8 @@ struct AdmissionTests {
         ]
         try await withLocalRedis(nodes: 3, options: options) { redis in
             let nodes = redis.servers.map { "redis://locker:open-sesame@127.0.0.1:\($0.port)" }
+            // This user cannot see the eviction settings, and relies on the user that enrols the set.
+            try await RedlockClient.enrolNewSet(nodes: redis.urls, configuration: .briefQuarantine)
             let client = try RedlockClient(nodes: nodes, configuration: .briefQuarantine, logger: .tracing)
             let wait = LockOptions(ttl: .seconds(1), wait: .atMost(.seconds(10)))
             let lease = try await client.acquire("report", options: wait)

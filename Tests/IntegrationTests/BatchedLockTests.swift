@@ -75,7 +75,8 @@ struct BatchedLockTests {
                 }
             }
             #expect(try await redis[0].commandCalls()["evalsha", default: 0] < names.count / 2)
-            #expect(leases.filter { $0.releaseOutcome != .released }.map(\.resource) == ["list"])
+            #expect(leases.filter { $0.releaseOutcome != .released }.map(\.resource) == ["taken over", "list", "gone"])
+            #expect(leases.filter { $0.releaseOutcome == .lost }.map(\.resource) == ["taken over", "gone"])
             #expect(try await redis[0].send("EXISTS", "taken over", "list") == "2")
             #expect(try await redis[0].send("DBSIZE") == "2")
             await client.shutdown()

@@ -56,8 +56,8 @@
                 try await RedlockClient.enrolNewSet(nodes: redis.urls, configuration: .patient)
                 let holder = try Client(nodes: redis.urls, configuration: .patient, logger: .tracing)
                 let rival = try Client(nodes: redis.urls, configuration: .patient, logger: .tracing)
-                let detection = Task {
-                    for await event in rival.events {
+                let detection = Task { [events = rival.events.subscribe()] in
+                    for await event in events {
                         if case .clockJumped = event { return true }
                     }
                     return false

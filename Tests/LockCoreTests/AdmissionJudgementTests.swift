@@ -89,16 +89,18 @@ struct AdmissionJudgementTests {
 
     @Test
     func nodeThatMayEvictHasNoVote() {
-        let cases: [(limit: Int64?, policy: String?, isRefused: Bool)] = [
-            (100, "allkeys-lru", true), (100, "volatile-ttl", true), (100, "noeviction", false), (100, nil, false),
-            (0, "allkeys-lru", false), (nil, "allkeys-lru", false), (nil, nil, false),
+        let cases: [(limit: Int64?, policy: String?, refusal: Refusal?)] = [
+            (100, "allkeys-lru", .evicting(policy: "allkeys-lru")),
+            (100, "volatile-ttl", .evicting(policy: "volatile-ttl")),
+            (100, "noeviction", nil), (nil, "noeviction", nil), (0, "allkeys-lru", nil), (0, nil, nil),
+            (100, nil, .evictionUnknown), (nil, "allkeys-lru", .evictionUnknown), (nil, nil, .evictionUnknown),
         ]
-        for (limit, policy, isRefused) in cases {
+        for (limit, policy, refusal) in cases {
             let objection = objection { facts, _ in
                 facts.memoryLimitBytes = limit
                 facts.evictionPolicy = policy
             }
-            #expect(objection == (isRefused ? .refuse(.evicting(policy: policy ?? "")) : nil))
+            #expect(objection == refusal.map(AdmissionJudgement.refuse))
         }
     }
 
@@ -107,7 +109,7 @@ struct AdmissionJudgementTests {
     @Test
     func nodeWithoutARecordIsEnrolled() {
         for facts in [Self.facts, ServerFacts()] {
-            let judgement = AdmissionJudgement.judge(facts, .empty, expecting: Self.membership)
+            let judgement = AdmissionJudgement.judge(facts, .empty, expecting: Self.membership, assumesNoEviction: true)
             #expect(judgement == .enrol(.noRecord))
         }
     }
@@ -135,7 +137,7 @@ struct AdmissionJudgementTests {
     func otherMembershipIsNotOverwritten() {
         let objection = objection { facts, record in
             facts.runID = "77aa"
-            facts.hasAppendOnlyFile = false
+            facts.fsyncPolicy = "everysec"
             record.members = ["b"]
         }
         #expect(objection == .refuse(.otherMembership(node: "b", members: ["b"])))
@@ -165,18 +167,21 @@ struct AdmissionJudgementTests {
 
     @Test
     func restartOfAServerThatMayLoseWritesForgets() {
-        let changes: [@Sendable (inout ServerFacts) -> Void] = [
-            { $0.hasAppendOnlyFile = false }, { $0.hasAppendOnlyFile = nil }, { $0.fsyncPolicy = "everysec" },
-            { $0.fsyncPolicy = nil }, { $0.suspendsFsyncDuringRewrite = true }, { $0.suspendsFsyncDuringRewrite = nil },
+        let cases: [(change: (inout ServerFacts) -> Void, AdmissionJudgement?)] = [
+            ({ $0.hasAppendOnlyFile = false }, .refuse(.appendOnlyDisabled)),
+            ({ $0.fsyncPolicy = "everysec" }, .enrol(.durabilityLost)),
+            ({ $0.suspendsFsyncDuringRewrite = true }, .enrol(.durabilityLost)),
+            // An unknown setting matters only after a restart.
+            ({ $0.hasAppendOnlyFile = nil }, nil), ({ $0.fsyncPolicy = nil }, nil),
+            ({ $0.suspendsFsyncDuringRewrite = nil }, nil),
         ]
-        for change in changes {
+        for (change, expected) in cases {
             let objection = objection { facts, _ in
                 facts.runID = "77aa"
                 change(&facts)
             }
-            #expect(objection == .enrol(.restarted))
-            // In the same process nothing was lost.
-            #expect(self.objection { facts, _ in change(&facts) } == nil)
+            #expect(objection == expected ?? .enrol(.restarted))
+            #expect(self.objection { facts, _ in change(&facts) } == expected)
         }
     }
 
@@ -243,22 +248,24 @@ struct AdmissionJudgementTests {
     /// A user who may ask for nothing but the marker: unknown facts are no objection, except to durability.
     @Test
     func userWithoutRights() {
+        var hidden = ServerFacts()
+        hidden.refusesInformation = true
         for (hasMarker, expected) in [(true, nil), (false, AdmissionJudgement.enrol(.restarted))] {
             let objection = objection { facts, record in
-                facts = ServerFacts()
+                facts = hidden
                 facts.hasMarker = hasMarker
                 record.marker = "m"
             }
             #expect(objection == expected)
         }
-        #expect(objection { facts, _ in facts = ServerFacts() } == .refuse(.restartsUnknown))
+        #expect(objection { facts, _ in facts = hidden } == .refuse(.restartsUnknown))
     }
 
     // MARK: Evictions
 
     @Test(arguments: [
         Evictions(enrolled: 3, current: 3, isLoss: false), Evictions(enrolled: 3, current: 4, isLoss: true),
-        Evictions(enrolled: 3, current: 2, isLoss: false), Evictions(enrolled: 3, current: nil, isLoss: false),
+        Evictions(enrolled: 3, current: 2, isLoss: true), Evictions(enrolled: 3, current: nil, isLoss: false),
         // The count begins anew with the process.
         Evictions(enrolled: 3, runID: "77aa", current: 0, isLoss: false),
         Evictions(enrolled: 3, runID: "77aa", current: 1, isLoss: true),

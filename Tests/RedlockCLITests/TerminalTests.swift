@@ -70,6 +70,17 @@ struct TerminalTests {
     }
 
     @Test
+    func longOutageNeedsConfirmation() async throws {
+        let (command, question) = ("\(Executable.path) init --update --max-ttl 10m; echo code $?\n", "Continue. .y/N. ")
+        try await Self.play([
+            [command, question], ["n\n", "nothing was changed[^$]*code 1"],
+            [Self.run("-- true; echo code $?\n"), "code 0"],
+            [command, question], ["y\n", "code 0"],
+            ["\(Executable.path) init --update --yes; echo code $?\n", "code 0"],
+        ])
+    }
+
+    @Test
     func forceAsksFirst() async throws {
         let (command, question) = ("\(Executable.path) release --force b; echo code $?\n", "Take it away. .y/N. ")
         try await Self.play([

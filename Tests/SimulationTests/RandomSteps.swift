@@ -200,7 +200,7 @@ struct RandomSteps {
                     raisedFencesKey: keys.profile.raisedFencesKey,
                     atLeast: counter,
                     counterLifeMilliseconds: life,
-                    nowMicroseconds: counter - life,
+                    nowMicroseconds: 1_767_225_600_000_000,
                     minimumLeadMicroseconds: 1_000
                 )
             )

@@ -89,7 +89,7 @@ struct WorldTests {
     @Test
     func everyKindOfFaultStrikes() {
         var kinds: Set<FaultKind> = []
-        for seed in UInt64(0)..<300 { kinds.formUnion(Scenario(seed: seed).faults.map(\.kind)) }
+        for seed in UInt64(0)..<1_000 { kinds.formUnion(Scenario(seed: seed).faults.map(\.kind)) }
         #expect(kinds == Set(FaultKind.allCases))
     }
 

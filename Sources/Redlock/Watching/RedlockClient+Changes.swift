@@ -149,7 +149,7 @@ extension LockEngine {
             return .unreachable(reason: failure.message.printable(limit: 300))
         }
         switch admission.nodes[node].standing {
-        case .unknown: return nil
+        case .unknown, .refreshing: return nil
         case .admitted: return .voting
         case .quarantined, .notEnrolled, .enrolling, .enrolmentFailed, .refused, .membersDisagree:
             return .withoutVote(reason: admission.problem(of: node).printable(limit: 300))

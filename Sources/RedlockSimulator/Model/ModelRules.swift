@@ -126,6 +126,7 @@ enum ModelRecords {
         var facts = ServerFacts()
         facts.runID = isNewProcess ? "second" : "first"
         facts.isMaster = true
+        facts.memoryLimitBytes = 0
         return facts
     }
 

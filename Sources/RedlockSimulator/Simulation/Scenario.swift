@@ -228,7 +228,9 @@ struct Scenario: Sendable {
     var nearby: Int64 { min(20 * .millisecond, maximumTTL / 40) }
 
     /// How far it wanders from there, at most.
-    var furthestWander: Int64 { maximumTTL / 40 }
+    ///
+    /// An operator may lower the maximum TTL to a second, and with it the tolerated distance between clocks.
+    var furthestWander: Int64 { (hasOperator ? .second : maximumTTL) / 40 }
 
     /// How far what two clients make of the nodes' clocks may be apart, at most, in microseconds: the clocks themselves, and
     /// what a node puts up with on either side.

@@ -26,7 +26,7 @@ extension NodeAdmission {
                 if superseded.count > 16 { superseded.removeFirst() }
             }
         }
-        /// Recent records that this client saw replaced; one that returns was loaded from an old file.
+        /// Recent records that this client saw replaced; a record that returns was loaded from an old file.
         private var superseded: [(id: RecordID, runID: String?)] = []
         /// Since when this connection has led to a restarted server that no client has enrolled.
         var restartSeen: Instant?

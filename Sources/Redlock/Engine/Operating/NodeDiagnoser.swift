@@ -101,7 +101,7 @@ struct NodeDiagnoser {
         if snapshot.record != nil, snapshot.refusedWrite == nil { snapshot.refusedWrite = await rehearse(on: node) }
     }
 
-    /// A user with no right to EVAL either was not meant to lock; one that lacks only some rights is misconfigured.
+    /// A user with no right to EVAL either was not meant to lock; a user that lacks only some rights is misconfigured.
     private func isMonitoringUser(on node: Int) async -> Bool {
         (try? await engine.ask(node, [.plain(["EVAL", Script.probe.text, "0"])]).get())?[0].isDenied == true
     }

@@ -67,10 +67,8 @@ struct SetEnrolment {
                 let replies = try await engine.ask(node, commands).get()
                 var inspection: NodeInspection = try NodeInspection(replies: replies)
                 if inspection.facts.runID == nil {
-                    let version: RESPValue = try await engine.ask(node, [.plain(NodeInspection.versionCommand)]).get()[
-                        0
-                    ]
-                    inspection.facts.persistsScripts = NodeInspection.persistsScripts(version)
+                    let version: [RESPValue] = try await engine.ask(node, [.plain(NodeInspection.versionCommand)]).get()
+                    inspection.facts.persistsScripts = NodeInspection.persistsScripts(version[0])
                 }
                 candidates.append(Candidate(node: node, inspection: inspection))
             } catch {

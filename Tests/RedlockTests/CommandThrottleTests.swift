@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import LockCore
+import Testing
+
+@testable import Redlock
+
+@Suite
+struct CommandThrottleTests {
+    private let surroundings = StandingStill()
+    private let throttle: CommandThrottle
+
+    init() {
+        var configuration = RedlockConfiguration()
+        configuration.commandWindow = 8
+        throttle = CommandThrottle(nodeCount: 1, configuration: configuration, surroundings: surroundings)
+    }
+
+    @Test
+    func renewalsGoFirstThenReleasesThenAcquires() {
+        var started: [String] = []
+        throttle.sent(cost: 8, to: [0])
+        throttle.run(.acquire) { started.append("acquire") }
+        throttle.run(.release) { started.append("release") }
+        throttle.renew(by: Instant(nanoseconds: 2)) { started.append("renewal") }
+        throttle.renew(by: Instant(nanoseconds: 1)) { started.append("urgent renewal") }
+        surroundings.pass(.seconds(60))
+        #expect(started.isEmpty)
+        throttle.completed(cost: 8, at: 0)
+        surroundings.pass(.zero)
+        #expect(started == ["urgent renewal", "renewal", "release", "acquire"])
+    }
+
+    @Test
+    func acquiresLeaveRoomForRenewals() {
+        var (acquireCount, isRenewed) = (0, false)
+        for _ in 0..<100 {
+            throttle.run(.acquire) {
+                acquireCount += 1
+                throttle.sent(cost: 1, to: [0])
+            }
+        }
+        throttle.renew(by: surroundings.now) { isRenewed = true }
+        #expect(acquireCount == 4)
+        #expect(isRenewed)
+    }
+}
