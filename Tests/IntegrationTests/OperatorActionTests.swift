@@ -114,6 +114,17 @@ struct OperatorActionTests {
         }
     }
 
+    @Test
+    func interruptedGrowthCanBeRepeated() async throws {
+        try await withLocalRedis(nodes: 3) { redis in
+            try await enrol([redis[0].url])
+            _ = try await update(redis.urls)
+            for server in redis.servers.dropFirst() { try await server.send("DEL", "redlock:node") }
+            _ = try await update(redis.urls)
+            for server in redis.servers { #expect(try await record(of: server).members.count == 3) }
+        }
+    }
+
     /// The control deletes the list of raised fences.
     @Test(arguments: [true, false])
     func raisedFenceSurvivesTheReplacementOfEveryServer(isListed: Bool) async throws {

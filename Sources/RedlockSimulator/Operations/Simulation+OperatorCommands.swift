@@ -137,12 +137,15 @@ extension Simulation {
             node.server.restoreSettings()
             if node.server.isReplica { node.server.promote() }
         }
-        let target: Deployment = state.pending ?? state.current
-        for member in members { redeploy(member, with: target, state) }
-        for _ in 0..<5 where state.pending != nil || !hasRecords(of: target) {
+        var target: Deployment = state.pending ?? state.current
+        for attempt in 0..<6 where state.pending != nil || !hasRecords(of: target) {
+            // Old files can bring back a list of which the target omits a majority. That update is refused, so omit nothing.
+            if attempt == 3 { target.nodes = Array(nodes.indices) }
+            state.pending = target
             _ = start(updateCommand(to: target, rolloutTime: 0, state), target, state)
             runUntil(world.now + 3 * .second)
         }
+        for member in members { redeploy(member, with: target, state) }
     }
 
     private func hasRecords(of deployment: Deployment) -> Bool {

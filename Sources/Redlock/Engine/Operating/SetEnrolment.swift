@@ -195,7 +195,9 @@ struct SetEnrolment {
     private func refuseToLeaveOldQuorum(_ candidates: [Candidate]) throws {
         // By the names that they had: a node that gets another name is not left out.
         let renewed = Set(candidates.compactMap { $0.record?.memberName })
-        for members in Set(candidates.compactMap { $0.record?.members }) {
+        // An interrupted update may have written the new list to some nodes.
+        let newList: [String] = engine.admission.membership(of: 0).members
+        for members in Set(candidates.compactMap { $0.record?.members }) where members != newList {
             let left = members.filter { !renewed.contains($0) }
             guard left.count > members.count / 2 else { continue }
             throw RedlockError(
