@@ -87,7 +87,19 @@ extension Mutant {
         mistake(of: .operations, .staleDurabilityTrusted, [.configSet]),
         mistake(of: .operations, .durabilityNotProbed, [.configSet]),
         mistake(of: .operations, .copiedRecordTrusted, [.replicaRestart]),
-        mistake(of: .operations, .quarantineShortened, [.update, .restart]),
+        mistake(of: .operations, .quarantineShortened, [.update]) { scenario in
+            // Long leases on one server, and updates in quick succession whose rollout is slow.
+            scenario.setNodes(1, quorum: 1)
+            (scenario.maximumTTL, scenario.faultsEnd) = (120 * .second, 150 * .second)
+            scenario.faults = scenario.faults.enumerated().map { index, fault in
+                PlannedFault(
+                    kind: .update,
+                    time: Int64(60 + index) * .second,
+                    duration: 100 * .second,
+                    chance: fault.chance
+                )
+            }
+        },
         mistake(of: .operations, .raisedFenceForgotten, [.fence, .update, .replacement]),
         mistake(of: .operations, .restoredCountersTrusted, [.olderFiles, .reconfiguration]),
         mistake(of: .operations, .oldListNotRetired, [.update]) { $0.setNodes(5, quorum: 3) },
