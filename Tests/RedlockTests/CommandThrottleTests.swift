@@ -31,6 +31,21 @@ struct CommandThrottleTests {
         #expect(started == ["urgent renewal", "renewal", "release", "acquire"])
     }
 
+    @Test(arguments: [true, false])
+    func burstWaitsForAQuorumUntilTheConnectTimeout(quorumReturns: Bool) {
+        var startedCount = 0
+        throttle.quorumChanged(isPresent: true)
+        throttle.sent(cost: 4, to: [0])
+        for _ in 0..<100 { throttle.run(.acquire) { startedCount += 1 } }
+        throttle.completed(cost: 4, at: 0)
+        throttle.quorumChanged(isPresent: false)
+        surroundings.pass(.seconds(1))
+        #expect(startedCount == 0)
+        throttle.quorumChanged(isPresent: quorumReturns)
+        surroundings.pass(quorumReturns ? .zero : .seconds(1))
+        #expect(startedCount == 100)
+    }
+
     @Test
     func acquiresLeaveRoomForRenewals() {
         var (acquireCount, isRenewed) = (0, false)

@@ -37,8 +37,8 @@ final class EngineContext: @unchecked Sendable {
         self.nodeNames = nodeNames
         self.surroundings = surroundings
         quorum = configuration.quorum(nodeCount: nodeNames.count)
-        inbox = LoopInbox(surroundings: surroundings)
         throttle = CommandThrottle(nodeCount: nodeNames.count, configuration: configuration, surroundings: surroundings)
+        inbox = LoopInbox(surroundings: surroundings, throttle: throttle)
         reporter = EngineReporter(nodeNames: nodeNames, logger: logger)
         identifier = ClientIdentifier(bits: surroundings.randomBits())
         nodeTimeoutNanoseconds = configuration.nodeTimeout.nanoseconds

@@ -134,6 +134,7 @@ extension LockEngine: AdmissionObserver {
     var holdsLeases: Bool { keeper.count > 0 }
 
     func votesChanged() {
+        context.throttle.quorumChanged(isPresent: admission.votingNodes.count >= context.quorum.votesNeeded)
         waitingRoom.votesChanged()
         resumeWaitersForNodes()
     }

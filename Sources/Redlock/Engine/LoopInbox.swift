@@ -17,19 +17,22 @@ final class LoopInbox: @unchecked Sendable {
     }
 
     private let surroundings: any Surroundings
+    private let throttle: CommandThrottle
     private let state = Mutex(State())
     @exclusivity(unchecked) private var workAtHand: [Work] = []
     @exclusivity(unchecked) private var lastWork: Work?
     /// The rest of a burst, which runs in slices.
     @exclusivity(unchecked) private var backlog: Deque<Work> = []
     private var isSliceScheduled: Bool = false
+    private var lastSliceNanoseconds: Int64 = 0
 
-    private static let sliceCount: Int = 1_024
-    /// Long enough that the loop polls its sockets before the next slice.
+    private static let sliceCount: Int = 256
+    /// SwiftNIO polls sockets only when no task is due, so a slice follows a gap as long as the last slice, from this to 100 times this.
     private static let sliceGapNanoseconds: Int64 = 100_000
     @exclusivity(unchecked) private var isLastWorkDueHalfway = false
 
-    init(surroundings: any Surroundings) {
+    init(surroundings: any Surroundings, throttle: CommandThrottle) {
+        self.throttle = throttle
         self.surroundings = surroundings
     }
 
@@ -61,11 +64,13 @@ final class LoopInbox: @unchecked Sendable {
 
     /// Does what was handed in; on the loop.
     func drain() {
-        state.withLock { state in
+        let isSliced: Bool = state.withLock { state in
             swap(&state.work, &workAtHand)
-            state.isLoopWoken = false
+            // The next slice collects new work. A wake-up for each call of a burst would keep the loop from polling.
+            state.isLoopWoken = !backlog.isEmpty || workAtHand.count > (throttle.hasBurst ? 0 : Self.sliceCount)
+            return state.isLoopWoken
         }
-        if workAtHand.count > Self.sliceCount || !backlog.isEmpty {
+        if isSliced {
             backlog.append(contentsOf: exchange(&workAtHand, with: []))
             return scheduleSlice()
         }
@@ -75,11 +80,14 @@ final class LoopInbox: @unchecked Sendable {
     /// Replies and renewals must not wait until a whole burst has been taken in.
     private func scheduleSlice() {
         guard !backlog.isEmpty, !exchange(&isSliceScheduled, with: true) else { return }
-        _ = surroundings.schedule(at: surroundings.now.advanced(byNanoseconds: Self.sliceGapNanoseconds)) { [self] in
+        let gap: Int64 = min(max(Self.sliceGapNanoseconds, lastSliceNanoseconds), 100 * Self.sliceGapNanoseconds)
+        _ = surroundings.schedule(at: surroundings.now.advanced(byNanoseconds: gap)) { [self] in
+            let begin: Instant = surroundings.now
             isSliceScheduled = false
             while workAtHand.count < Self.sliceCount, let work = backlog.popFirst() { workAtHand.append(work) }
             runWorkAtHand()
-            scheduleSlice()
+            lastSliceNanoseconds = begin.nanoseconds(until: surroundings.now)
+            drain()
         }
     }
 

@@ -29,7 +29,11 @@ final class CommandThrottle {
     private static let nanosecondsPerCommand: Int64 = 100_000
     private static let windows: ClosedRange<Int> = 32...4_096
 
+    /// How long the window stays small after a timeout.
+    private static let recoveryNanoseconds: Int64 = 10_000_000_000
+
     private let surroundings: any Surroundings
+    private let longestPauseNanoseconds: Int64
     private let fixedWindow: Int?
     private var fullWindow: Int = 0
     /// The limit for renewals; other work stops at half of it, so that renewals always find room.
@@ -40,10 +44,17 @@ final class CommandThrottle {
     private var queues: [Deque<() -> Void>] = Priority.allCases.map { _ in [] }
     @exclusivity(unchecked) private var queuedCount: Int = 0
     private var isDispatchScheduled: Bool = false
+    private var growthStart: Instant = Instant(nanoseconds: .min)
+    private(set) var hasQuorum: Bool = false
+    /// While this is set, only renewals start.
+    private var pause: (any LoopTimer)?
+    /// Whether a burst has lost its quorum. Its retries are then queued too, although nothing is in flight.
+    @exclusivity(unchecked) private(set) var isBurstStranded: Bool = false
 
     init(nodeCount: Int, configuration: RedlockConfiguration, surroundings: any Surroundings) {
         self.surroundings = surroundings
         fixedWindow = configuration.commandWindow
+        longestPauseNanoseconds = configuration.connectTimeout.nanoseconds
         loads = Array(repeating: 0, count: nodeCount)
         resize(nodeTimeoutNanoseconds: configuration.nodeTimeout.nanoseconds)
     }
@@ -51,13 +62,15 @@ final class CommandThrottle {
     func resize(nodeTimeoutNanoseconds: Int64) {
         let size: Int = Int(nodeTimeoutNanoseconds / Self.nanosecondsPerCommand)
         fullWindow = fixedWindow ?? min(max(size, Self.windows.lowerBound), Self.windows.upperBound)
-        window = fullWindow
+        window = surroundings.now < growthStart ? min(window, fullWindow) : fullWindow
     }
 
     // MARK: Starting work
 
     /// Whether a release or an acquire can start immediately.
-    var hasRoom: Bool { queuedCount == 0 && load < window / 2 }
+    var hasRoom: Bool { queuedCount == 0 && load < window / 2 && !isBurstStranded }
+
+    var hasBurst: Bool { queuedCount > Self.windows.lowerBound || isBurstStranded }
 
     /// Starts the work now if there is room, and otherwise in its turn.
     func run(_ priority: Priority, _ start: @escaping () -> Void) {
@@ -89,7 +102,37 @@ final class CommandThrottle {
 
     /// Halves the window if a node timed out during a burst: it is slower than assumed, or other clients load it too.
     func nodeTimedOut() {
-        if queuedCount > 0 { window = max(window / 2, min(fullWindow, Self.windows.lowerBound)) }
+        if queuedCount > 0 { shrinkWindow() }
+    }
+
+    private func shrinkWindow() {
+        window = max(window / 2, min(fullWindow, Self.windows.lowerBound))
+        growthStart = surroundings.now.advanced(byNanoseconds: Self.recoveryNanoseconds)
+    }
+
+    func quorumChanged(isPresent: Bool) {
+        hasQuorum = isPresent
+        guard isPresent else { return noteDemand(queuedCount) }
+        isBurstStranded = false
+        resume()
+    }
+
+    /// Holds a burst back while there is no quorum: all of it would fail, and its retries would starve the handshakes.
+    ///
+    /// - Parameter count: how many locks the client holds or wants.
+    func noteDemand(_ count: Int) {
+        guard count > 2 * Self.windows.lowerBound, !hasQuorum, !isBurstStranded else { return }
+        isBurstStranded = true
+        shrinkWindow()
+        pause = surroundings.schedule(at: surroundings.now.advanced(byNanoseconds: longestPauseNanoseconds)) { [self] in
+            resume()
+        }
+    }
+
+    private func resume() {
+        guard let timer = pause.take() else { return }
+        timer.cancel()
+        scheduleDispatch()
     }
 
     private var load: Int { loads.reduce(0, max) }
@@ -102,17 +145,26 @@ final class CommandThrottle {
     }
 
     private func dispatch() {
-        window = min(fullWindow, window + window / 64 + 1)
-        while let start = takeNext() {
+        let begin: Instant = surroundings.now
+        if begin >= growthStart { window = min(fullWindow, window + window / 64 + 1) }
+        for _ in 0...max(window, Self.windows.lowerBound) {
+            guard let start = takeNext() else {
+                isDispatchScheduled = false
+                return
+            }
             queuedCount -= 1
             start()
         }
-        isDispatchScheduled = false
+        // Work that fails without a connection never fills the window. It gets a quarter of the time of the loop.
+        let now: Instant = surroundings.now
+        _ = surroundings.schedule(at: now.advanced(byNanoseconds: 3 * begin.nanoseconds(until: now))) { [self] in
+            dispatch()
+        }
     }
 
     private func takeNext() -> (() -> Void)? {
         if !renewals.isEmpty { return load < window ? renewals.popMin()?.start : nil }
-        guard load < window / 2, let index = queues.firstIndex(where: { !$0.isEmpty }) else { return nil }
+        guard pause == nil, load < window / 2, let index = queues.firstIndex(where: { !$0.isEmpty }) else { return nil }
         return queues[index].popFirst()
     }
 }

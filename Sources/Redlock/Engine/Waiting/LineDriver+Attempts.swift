@@ -32,6 +32,8 @@ extension LineDriver {
         guard let operation = waiters.first else { return }
         let electorate = room.nodes.electorate
         guard electorate.votingNodes.count >= context.quorum.votesNeeded else {
+            if !electorate.isQuorumNear { context.throttle.noteDemand(room.lines.count) }
+            if context.throttle.isBurstStranded, throttling != .starting { return queueAttempt() }
             // The reasons are looked up when the caller is told.
             guard electorate.isQuorumNear else { return attemptFailed(.quorumUnavailable, AttemptFindings()) }
             line.attemptPostponed()

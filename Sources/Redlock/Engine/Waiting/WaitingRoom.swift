@@ -70,7 +70,9 @@ final class WaitingRoom {
 
     /// Ends a waiting operation with the error that the last attempt of its line stands for.
     func giveUp(_ operation: AcquireOperation) {
-        if let line = operation.line, line.throttling == .queued, line.obstacle.reason == nil {
+        if let line = operation.line, line.throttling == .queued, line.obstacle.reason == nil,
+            context.throttle.hasQuorum
+        {
             return fail(
                 operation,
                 RedlockError.overloaded(
