@@ -6,7 +6,7 @@
 SWIFT_FLAGS ?=
 # The guards of all kinds of data. Users of the package fetch only those that they enable.
 ALL_GUARDS = --enable-all-traits
-SOURCES = Package.swift Sources Tests
+SOURCES = Package.swift Sources Tests Examples
 
 # One executable that needs no Swift at run time. Apple's systems bring the Swift runtime along. The executable
 # does not show the paths of this folder to its users. It keeps ledgers in the databases of the traits; not with GRDB, which
@@ -36,6 +36,8 @@ stock-bench pool-bench saga-bench: BENCHMARK_TRAITS = --traits PostgreSQL,SQLite
 session-bench session-trial: BENCHMARK_TRAITS = --traits Hummingbird
 BENCHMARK_FLAGS = --configuration release --scratch-path .build/benchmarks $(BENCHMARK_TRAITS) $(SWIFT_FLAGS)
 BENCHMARKS = "$$(swift build $(BENCHMARK_FLAGS) --show-bin-path)/RedlockBenchmarks"
+benchmarks bench burst-bench instructions timetables schedule-bench session-bench stock-bench pool-bench saga-bench \
+	schedule-trial session-trial stock-trial pool-trial: export REDLOCK_TOOLS = 1
 # make bench CHECK=1    make bench SHORT=1    make bench BENCH_OPTIONS='--only W2 --rounds 5'
 BENCH_OPTIONS ?=
 BENCH_FOLDER ?= .build
@@ -63,7 +65,7 @@ export SWIFT_DETERMINISTIC_HASHING = 1
 help: ## Lists these targets (the default)
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' Makefile
 
-build: requirements-for-simulator ## Builds everything for debugging
+build: requirements ## Builds the libraries, the command and the examples for debugging
 	swift build $(ALL_GUARDS) $(SWIFT_FLAGS)
 
 release: requirements ## Builds the optimised command redlock and prints where it is
@@ -89,13 +91,13 @@ lint: ## Checks the formatting and the style of the sources
 	swift format lint --strict --recursive $(SOURCES)
 	@.scripts/lint-scripts
 
-check: ## Checks the imports between the layers, the public declarations, docker-compose.yml, the Dockerfile and the scripts
+check: ## Checks the imports between the layers, the documentation, docker-compose.yml and the Dockerfile
 	@.scripts/check
 
 format: ## Formats the sources in place
 	swift format --in-place --recursive $(SOURCES)
 
-docs: requirements-for-simulator ## Makes the documentation into static pages in .build/docs
+docs: requirements ## Makes the documentation into static pages in .build/docs
 	@.scripts/docs .build/docs
 
 examples: requirements
@@ -105,11 +107,11 @@ examples: requirements
 
 # make demo ACT=sagas    make demo DEMO_PAGE=1
 demo: examples ## Shows the lock and each use case at work while things fail (about a minute once built); one with ACT=sagas
-	@.scripts/demo $(COMMAND) $(ACT)
-	@$(if $(DEMO_PAGE),echo; .scripts/shop $(COMMAND))
+	@Examples/Demo/demo $(COMMAND) $(ACT)
+	@$(if $(DEMO_PAGE),echo; Examples/Demo/shop $(COMMAND))
 
 shop: examples ## Runs the example shop and the page of redlock serve, until Ctrl-C
-	@.scripts/shop $(COMMAND)
+	@Examples/Demo/shop $(COMMAND)
 
 benchmarks: requirements
 	swift build $(BENCHMARK_FLAGS) --product ServerLimit
@@ -128,10 +130,10 @@ timetables: benchmarks ## Measures how many times of schedules are found in a se
 	@$(BENCHMARKS) timetables $(if $(CHECK),--check)
 
 schedule-bench: benchmarks ## Measures scheduled tasks beside other programs that run them (ten minutes)
-	@$(BENCHMARKS) schedule --peers .scripts/schedule-peers $(if $(CHECK),--check) $(BENCH_OPTIONS)
+	@$(BENCHMARKS) schedule --peers Tests/Benchmarks/Peers/schedule-peers $(if $(CHECK),--check) $(BENCH_OPTIONS)
 
 session-bench: benchmarks ## Measures requests with sessions beside those of other programs (six minutes)
-	@$(BENCHMARKS) sessions --peers .scripts/session-peers $(if $(CHECK),--check) $(BENCH_OPTIONS)
+	@$(BENCHMARKS) sessions --peers Tests/Benchmarks/Peers/session-peers $(if $(CHECK),--check) $(BENCH_OPTIONS)
 
 stock-bench: benchmarks ## Measures how fast a stock sells, beside the statements that shops write themselves (two minutes)
 	@$(BENCHMARKS) stock $(if $(CHECK),--check) $(BENCH_OPTIONS)
@@ -140,7 +142,7 @@ pool-bench: benchmarks ## Measures how fast units are claimed, and what a gate b
 	@$(BENCHMARKS) pool $(if $(CHECK),--check) $(BENCH_OPTIONS)
 
 saga-bench: benchmarks ## Measures barriers, sagas and takeovers, beside the statements of dtm and DBOS (five minutes)
-	@$(BENCHMARKS) sagas --peers .scripts/saga-peers $(if $(CHECK),--check) $(BENCH_OPTIONS)
+	@$(BENCHMARKS) sagas --peers Tests/Benchmarks/Peers/saga-peers $(if $(CHECK),--check) $(BENCH_OPTIONS)
 
 # make report STAGES='worlds model'    make report QUOTE=1
 report: ## Proves and measures all, and shows it on one page (an hour); with QUOTE=1 the documentation gets the figures

@@ -17,7 +17,7 @@ import unittest
 sys.dont_write_bytecode = True
 from chromium import Chromium, eventually  # noqa: E402
 
-SCRIPTS = pathlib.Path(__file__).resolve().parents[2] / ".scripts"
+SCRIPTS = pathlib.Path(__file__).resolve().parents[2] / "Examples" / "Demo"
 REDLOCK = sys.argv[1]
 SCREENSHOTS = pathlib.Path(sys.argv[2]) if len(sys.argv) > 2 else None
 HOSTILE = "<img src=x onerror=\"window.isHacked=1\">&'"

@@ -10,7 +10,7 @@ struct ReferenceTests {
     func everything() async throws {
         let root = try await CommandHelp.read()
         let article = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-            .appending(path: "../../Sources/RedlockCLI/RedlockCLI.docc/Reference.md")
+            .appending(path: "../../Sources/CLI/RedlockCLI/RedlockCLI.docc/Reference.md")
         // As words, so that --ttl is not found in --ttl-of-another.
         let text = try String(contentsOf: article, encoding: .utf8)
         let words = Set(text.split { !($0.isLetter || $0.isNumber || $0 == "-") }.map(String.init))

@@ -11,7 +11,7 @@
     import TestSupport
     import Testing
 
-    /// What the first versions have written is read, and work goes on with it; see `Tests/Fixtures/README.md`.
+    /// What the first versions have written is read, and work goes on with it; see `Tests/Support/Fixtures/README.md`.
     @Suite(.serialized, .timeLimit(.minutes(2)))
     struct UpgradeTests {
         enum Store: String, CaseIterable { case sqlite, postgresql, redis }
@@ -216,9 +216,11 @@
         }
     }
 
-    /// A file of `Tests/Fixtures`, as if it had been written a moment ago.
+    /// A file of `Tests/Support/Fixtures`, as if it had been written a moment ago.
     private struct Fixture {
-        private static let folder = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../Fixtures")
+        private static let folder = URL(filePath: #filePath).deletingLastPathComponent().appending(
+            path: "../Support/Fixtures"
+        )
 
         let text: String
         private let shift: Int64

@@ -24,7 +24,7 @@ start_shop_server() {
     wait_until grep -qs 'sells at' "$directory/$1.said"
 }
 
-# What the buyer does: the names of the servers, then the arguments of .scripts/buyer.
+# What the buyer does: the names of the servers, then the arguments of Examples/Demo/buyer.
 visit() {
     local name addresses=''
     for name in ${1//,/ }; do addresses="$addresses,$(sed -n 's/.* sells at //p' "$directory/$name.said")"; done

@@ -142,7 +142,7 @@
         }
     }
 
-    /// The programs of Tests/ClockShim, compiled once for this process and removed at its end.
+    /// The programs of Tests/Support/ClockShim, compiled once for this process and removed at its end.
     package struct ClockPrograms: Sendable {
         package static let shared = Result { try ClockPrograms() }
         fileprivate static let directory = FileManager.default.temporaryDirectory
