@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Configuration
 import Foundation
 import RedisTransport
 
@@ -53,12 +52,8 @@ struct ConfigurationFile: Sendable {
                 "\(path): unknown key \"\(unknown[0])\"; known are \(keys.sorted().joined(separator: ", "))"
             )
         }
-        var values: [AbsoluteConfigKey: ConfigValue] = [:]
-        // A value of another kind stays out, and is found to be of the wrong kind when it is asked for.
-        for (key, value) in object { values[AbsoluteConfigKey([key])] = value.configValue }
-        let provider = InMemoryProvider(name: path, values: values)
         var settings = PartialSettings()
-        let reader = Reader(path: path, reader: ConfigReader(provider: provider), presentKeys: Set(object.keys))
+        let reader = Reader(path: path, values: object)
         settings.redis = try reader.urls(redis)
         settings.password = try reader.text(password)
         settings.isCompatible = try reader.boolean(compatible)
@@ -123,32 +118,33 @@ struct ConfigurationFile: Sendable {
 /// Reads values whose presence is known, so that a value of the wrong kind is told apart from an absent one.
 private struct Reader {
     let path: String
-    let reader: ConfigReader
-    let presentKeys: Set<String>
+    let values: [String: JSONValue]
 
     func text(_ key: String) throws -> String? {
-        guard presentKeys.contains(key) else { return nil }
-        guard let text = reader.string(forKey: ConfigKey([key]), isSecret: true) else {
+        guard let value = values[key] else { return nil }
+        guard let text = value.string else {
             throw UsageError("\(path): \"\(key)\" must be a string")
         }
         return text
     }
 
     func boolean(_ key: String) throws -> Bool? {
-        guard presentKeys.contains(key) else { return nil }
-        guard let value = reader.bool(forKey: ConfigKey([key])) else {
+        guard let value = values[key] else { return nil }
+        guard case .boolean(let isSet) = value else {
             throw UsageError("\(path): \"\(key)\" must be true or false")
         }
-        return value
+        return isSet
     }
 
     /// A value that people write as a string or as a number (`"ttl": 10`).
     func value<Value>(_ key: String, _ parse: (String) throws -> Value) throws -> Value? {
-        guard presentKeys.contains(key) else { return nil }
-        let configKey = ConfigKey([key])
-        let text =
-            reader.string(forKey: configKey) ?? reader.int(forKey: configKey).map(String.init)
-            ?? reader.double(forKey: configKey).map { String($0) }
+        guard let value = values[key] else { return nil }
+        let text: String? =
+            switch value {
+            case .integer(let number): String(number)
+            case .number(let number): String(number)
+            default: value.string
+            }
         guard let text else { throw UsageError("\(path): \"\(key)\" must be a string or a number") }
         do {
             return try parse(text)
@@ -158,11 +154,8 @@ private struct Reader {
     }
 
     func urls(_ key: String) throws -> [String]? {
-        guard presentKeys.contains(key) else { return nil }
-        let configKey = ConfigKey([key])
-        let urls =
-            reader.stringArray(forKey: configKey, isSecret: true)
-            ?? reader.string(forKey: configKey, isSecret: true).map(PartialSettings.urls)
+        guard let value = values[key] else { return nil }
+        let urls: [String]? = value.strings ?? value.string.map(PartialSettings.urls)
         guard let urls, !urls.isEmpty else {
             throw UsageError("\(path): \"\(key)\" must be a list of URLs, or one string with commas")
         }
@@ -199,26 +192,10 @@ private enum JSONValue: Decodable {
         }
     }
 
-    /// The value as a setting; nil for what no setting is.
-    var configValue: ConfigValue? {
-        let content: ConfigContent? =
-            switch self {
-            case .boolean(let value): .bool(value)
-            case .integer(let value): .int(value)
-            case .number(let value): .double(value)
-            case .string(let value): .string(value)
-            case .array(let values): Self.texts(values).map { .stringArray($0) }
-            case .null, .object: nil
-            }
-        return content.map { ConfigValue($0, isSecret: true) }
-    }
+    var string: String? { if case .string(let text) = self { text } else { nil } }
 
-    private static func texts(_ values: [JSONValue]) -> [String]? {
-        var texts: [String] = []
-        for value in values {
-            guard case .string(let text) = value else { return nil }
-            texts.append(text)
-        }
-        return texts
+    var strings: [String]? {
+        guard case .array(let values) = self, values.allSatisfy({ $0.string != nil }) else { return nil }
+        return values.compactMap(\.string)
     }
 }

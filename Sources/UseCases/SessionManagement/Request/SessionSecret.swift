@@ -1,13 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Crypto
-
-#if canImport(FoundationEssentials)
-    import FoundationEssentials
-#else
-    import Foundation
-#endif
-
 /// What a browser keeps as its cookie: 192 bits of chance, in 32 characters.
 struct SessionSecret: Hashable, Sendable {
     private static let length = 32
@@ -38,13 +30,13 @@ struct SessionSecret: Hashable, Sendable {
     }
 
     private init(hashOf text: String) {
-        self.text = Base64URL.text(of: Array(SHA256.hash(data: Data(text.utf8)).prefix(24)))
+        self.text = Base64URL.text(of: Array(SHA256.digest(of: text).prefix(24)))
     }
 
     /// What stores know the session by: half of its SHA-256, from which the secret cannot be found.
     var digest: SessionDigest {
         let digits = Array("0123456789abcdef".utf8)
-        let bytes = SHA256.hash(data: Data(text.utf8)).prefix(16)
+        let bytes = SHA256.digest(of: text).prefix(16)
         return SessionDigest(
             text: String(decoding: bytes.flatMap { [digits[Int($0 >> 4)], digits[Int($0 & 15)]] }, as: UTF8.self)
         )
