@@ -81,8 +81,8 @@
         }
 
         private static func open(_ url: String) async throws -> any SQLDatabase {
-            guard url.hasPrefix("sqlite:") else { return try await PostgreSQLDatabase(url) }
-            return try await SQLiteDatabase(path: String(url.dropFirst("sqlite:".count)))
+            guard let address = StoreAddress(url) else { return try await PostgreSQLDatabase(url) }
+            return try await address.openDatabase()
         }
 
         /// Servers that start at the same moment all find the shelves empty; by its key, the delivery counts once.

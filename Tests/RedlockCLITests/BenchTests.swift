@@ -7,6 +7,7 @@ import RedlockTesting
 import TestSupport
 import Testing
 
+@testable import CommandSupport
 @testable import RedlockCLI
 
 /// `redlock bench`: that it measures and cleans up, never how quick anything is.

@@ -3,6 +3,8 @@
 import Foundation
 import Testing
 
+@testable import CommandSupport
+@testable import ProcessSupervision
 @testable import Redlock
 @testable import RedlockCLI
 

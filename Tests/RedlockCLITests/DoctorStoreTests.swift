@@ -2,7 +2,6 @@
 
 #if SQLite && PostgreSQL
 
-    import FencedStorage
     import Foundation
     import InventoryManagement
     import LocalRedis
@@ -11,6 +10,7 @@
     import TestSupport
     import Testing
 
+    @testable import FencedStorage
     @testable import RedlockCLI
 
     /// `redlock doctor --store`.

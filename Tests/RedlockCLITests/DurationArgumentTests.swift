@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Redlock
 import Testing
 
+@testable import CommandSupport
 @testable import RedlockCLI
 
 @Suite

@@ -4,6 +4,7 @@ import Foundation
 import LocalRedis
 import Testing
 
+@testable import CommandSupport
 @testable import Redlock
 @testable import RedlockCLI
 

@@ -6,6 +6,8 @@ import Redlock
 import ResourceAllocation
 import Testing
 
+@testable import CommandSupport
+@testable import Dashboard
 @testable import RedlockCLI
 @testable import TaskScheduling
 

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TaskScheduling
 import Testing
 
+@testable import CommandSupport
 @testable import RedlockCLI
+@testable import TaskScheduling
 
 /// Crontabs as people have them, and the mistakes in them.
 @Suite

@@ -4,6 +4,7 @@ import ArgumentParser
 import Foundation
 import Testing
 
+@testable import CommandSupport
 @testable import RedlockCLI
 
 /// `redlock schedule explain`.

@@ -5,6 +5,8 @@ import Foundation
 import Redlock
 import Testing
 
+@testable import CommandSupport
+@testable import FencedStorage
 @testable import RedlockCLI
 @testable import TaskScheduling
 
@@ -263,7 +265,7 @@ struct ScheduleTextTests {
         "redis://:Wc903z@db.example", "postgres://app:Wc903z@/x",
     ])
     func thePasswordOfALedgerIsNeitherShownNorHandedOn(_ url: String) throws {
-        #expect(StoreURL.hasPassword(url))
+        #expect(StoreAddress.hasPassword(url))
         #expect(try !StoreURL(url, of: .ledger).description.contains("Wc903z"))
         let kept = ChildEnvironmentTests.entries(["REDLOCK_LEDGER=\(url)", "A=b"])
         #expect(kept.contains("A=b") && !kept.contains { $0.contains("REDLOCK_LEDGER") })
@@ -272,7 +274,7 @@ struct ScheduleTextTests {
 
     @Test(arguments: ["sqlite:/var/lib/a:b@c.db", "postgresql://app@db.example/x", "redis://db.example/2"])
     func aLedgerWithoutAPasswordMayBeNamedAnywhere(_ url: String) throws {
-        #expect(!StoreURL.hasPassword(url))
+        #expect(!StoreAddress.hasPassword(url))
         _ = try StoreURL(url, of: .ledger)
         #expect(try LedgerOptions.parse(["--ledger", url]).ledger == url)
     }

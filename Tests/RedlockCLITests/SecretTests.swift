@@ -5,6 +5,7 @@ import LocalRedis
 import RedisTransport
 import Testing
 
+@testable import CommandSupport
 @testable import Redlock
 @testable import RedlockCLI
 
@@ -54,7 +55,7 @@ struct SecretTests {
                 let variable = ["REDLOCK_REDIS": list]
                 #expect(!showsSecret(shown(environment: variable)), "\(list): \(shown(environment: variable))")
                 #expect(!showsSecret(childEnvironment(["REDLOCK_REDIS=\(list)"])), "\(list)")
-                let fileList = shown(file: PartialSettings(redis: PartialSettings.urls(in: list)))
+                let fileList = shown(file: PartialSettings(redis: ServerList.urls(in: list)))
                 #expect(!showsSecret(fileList), "\(list): \(fileList)")
             }
             let option = shown(options: PartialSettings(redis: [url]))

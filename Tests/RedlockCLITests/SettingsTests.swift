@@ -5,6 +5,7 @@ import RedisTransport
 import Redlock
 import Testing
 
+@testable import CommandSupport
 @testable import RedlockCLI
 
 @Suite

@@ -7,6 +7,7 @@ import LocalRedis
 import TestSupport
 import Testing
 
+@testable import CommandSupport
 @testable import RedlockCLI
 
 /// `redlock stock`.

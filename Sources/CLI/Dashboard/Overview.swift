@@ -6,7 +6,7 @@ import Synchronization
 /// The latest reading of each part, and what has happened since the start.
 ///
 /// Visitors get what was read last: however many there are, servers and stores have the same load.
-final class Overview: Sendable {
+package final class Overview: Sendable {
     /// Everything at one moment.
     struct Snapshot: Sendable {
         /// A part is missing until it was read for the first time.
@@ -28,7 +28,7 @@ final class Overview: Sendable {
     private static let restFactor = 9
     private static let longestRest = Duration.seconds(60)
 
-    init(of sources: Sources, every interval: Duration) {
+    package init(of sources: Sources, every interval: Duration) {
         self.sources = sources
         self.interval = interval
     }
@@ -36,7 +36,7 @@ final class Overview: Sendable {
     var snapshot: Snapshot { state.withLock { $0 } }
 
     /// Reads all parts again and again, each at its own pace, until the task is cancelled.
-    func follow() async {
+    package func follow() async {
         await withDiscardingTaskGroup { group in
             for part in Part.allCases {
                 group.addTask { await self.follow(part) }

@@ -2,6 +2,7 @@
 
 #if Hummingbird
 
+    import CommandSupport
     import HTTPTypes
     import Hummingbird
     import HummingbirdCore
@@ -12,11 +13,17 @@
     import Redlock
 
     /// The paths of `redlock serve`.
-    struct PageServer: Sendable {
+    package struct PageServer: Sendable {
         let overview: Overview
-        let site: SiteOptions
+        package let site: Site
         /// Nil if the page only reads.
         let token: ActionToken?
+
+        package init(overview: Overview, site: Site, token: ActionToken?) {
+            self.overview = overview
+            self.site = site
+            self.token = token
+        }
 
         fileprivate struct Context: RequestContext {
             var coreContext: CoreRequestContextStorage
@@ -31,7 +38,7 @@
         /// Serves until the task is cancelled.
         ///
         /// - Parameter listening: is told the address of the page.
-        func run(listening: @escaping @Sendable (String) -> Void) async throws {
+        package func run(listening: @escaping @Sendable (String) -> Void) async throws {
             let host = site.bind.contains(":") ? "[\(site.bind)]" : site.bind
             let scheme = site.certificateFile == nil ? "http" : "https"
             let application = Application(
@@ -136,7 +143,7 @@
 
     /// Keeps other sites from reading the page, from framing it, and from running code in it.
     private struct Protection: RouterMiddleware {
-        let site: SiteOptions
+        let site: Site
 
         func handle(
             _ request: Request,

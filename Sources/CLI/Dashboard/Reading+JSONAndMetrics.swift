@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
 import Foundation
 
 /// The parts as programs read them.
@@ -54,7 +55,7 @@ extension Reading {
 extension Overview.Snapshot {
     private var inOrder: [Reading] { Part.allCases.compactMap { readings[$0] } }
 
-    var json: JSONLine { .object([("parts", .array(inOrder.map { .object($0.summary) }))]) }
+    package var json: JSONLine { .object([("parts", .array(inOrder.map { .object($0.summary) }))]) }
 
     /// See https://prometheus.io/docs/instrumenting/exposition_formats/.
     var metrics: String {

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
+import FencedStorage
 import Foundation
 import InventoryManagement
 import MicroservicesCoordination
@@ -8,16 +10,16 @@ import SessionManagement
 import Synchronization
 
 /// The nodes and the stores that the page is about.
-final class Sources: Sendable {
+package final class Sources: Sendable {
     let client: RedlockClient
-    let stores: [WatchedStore]
-    private let settings: Settings
+    package let stores: [WatchedStore]
+    private let lockNodes: StoreDiagnosis.LockNodes
     private let readingCount = Atomic(0)
 
-    init(client: RedlockClient, stores: [WatchedStore], settings: Settings) {
+    package init(client: RedlockClient, stores: [WatchedStore], lockNodes: StoreDiagnosis.LockNodes) {
         self.client = client
         self.stores = stores
-        self.settings = settings
+        self.lockNodes = lockNodes
     }
 
     /// Reads a part, and writes nothing; one store that fails does not hide the others.
@@ -60,7 +62,7 @@ final class Sources: Sendable {
             await addFromEachStore { store in
                 [
                     StorePanel(
-                        diagnosis: await StoreDiagnosis(of: store.url, beside: settings, connect: store.connection)
+                        diagnosis: await StoreDiagnosis(of: store.url, beside: lockNodes, connect: store.connection)
                     )
                 ]
             }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
 import FencedStorage
 import Foundation
 import InventoryManagement
@@ -10,7 +11,7 @@ import SessionManagement
 import TaskScheduling
 
 /// A store that may be down when the page starts, and get its tables later.
-actor WatchedStore {
+package actor WatchedStore {
     nonisolated let url: StoreURL
     private let poolConfiguration: ResourcePool.Configuration
     private var connecting: Task<StoreConnection, any Error>?
@@ -22,7 +23,7 @@ actor WatchedStore {
     /// Where it is, without a password; no other store has this name.
     nonisolated let name: String
 
-    static func watching(_ urls: [StoreURL], poolConfiguration: ResourcePool.Configuration) -> [WatchedStore] {
+    package static func watching(_ urls: [StoreURL], poolConfiguration: ResourcePool.Configuration) -> [WatchedStore] {
         urls.enumerated().map { index, url in
             // Two URLs may differ only in what is not shown.
             let namesakes = urls[..<index].count { $0.description == url.description }

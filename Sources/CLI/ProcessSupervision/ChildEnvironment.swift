@@ -1,12 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
+import FencedStorage
 import Foundation
 import Redlock
 
 /// The environment of the command: the own one, without users and passwords of Redis, with what the command may know of its lock.
 ///
 /// Entries are bytes, not strings: a variable that is no UTF-8 must reach the command unchanged.
-enum ChildEnvironment {
+package enum ChildEnvironment {
+    package static let heldVariable: String = "REDLOCK_HELD"
+    package static let unitsVariable: String = "REDLOCK_UNITS"
+    package static let unitPrefix: String = "REDLOCK_UNIT_"
+
     /// Variables that hold a password, or the secret of a lock.
     private static let removed: Set<String> = [
         "REDLOCK_REDIS_PASSWORD", "REDISCLI_AUTH", "REDLOCK_TOKEN", "REDLOCK_TLS_KEY_PASSPHRASE",
@@ -16,14 +22,14 @@ enum ChildEnvironment {
     /// - Parameters:
     ///   - names: what is locked; several are separated by line feeds, which no name has.
     ///   - deadlineMilliseconds: Unix time by which the hold ends, if it is bounded.
-    static func entries(
+    package static func entries(
         inherited: [[UInt8]],
         names: [String],
         _ grant: Grant,
         deadlineMilliseconds: Int64?
     ) -> [[UInt8]] {
         var added = [("REDLOCK_NAME", names.joined(separator: "\n")), ("REDLOCK_OWNER", grant.ownerLabel)]
-        added.append((OuterLocks.variable, heldNames(inherited, names).joined(separator: "\n")))
+        added.append((heldVariable, heldNames(inherited, names).joined(separator: "\n")))
         if let fencingToken = grant.fencingToken { added.append(("REDLOCK_FENCING_TOKEN", fencingToken.description)) }
         if let slot = grant.slot { added.append(("REDLOCK_SLOT", String(slot))) }
         if let deadlineMilliseconds { added.append(("REDLOCK_DEADLINE_MS", String(deadlineMilliseconds))) }
@@ -31,17 +37,17 @@ enum ChildEnvironment {
         // An inherited token or deadline is that of an outer lock: it would be taken for this one's.
         let replaced = removed.union([
             "REDLOCK_NAME", "REDLOCK_OWNER", "REDLOCK_FENCING_TOKEN", "REDLOCK_SLOT", "REDLOCK_DEADLINE_MS",
-            OuterLocks.variable,
+            heldVariable,
         ]).union(added.map(\.0))
         // The units of an outer claim would be taken for those of this one.
-        let hasUnits = grant.environment.contains { $0.name == UnitVariables.units }
+        let hasUnits = grant.environment.contains { $0.name == unitsVariable }
         let kept = inherited.compactMap { entry -> [UInt8]? in
             let name = name(of: entry)
-            guard !replaced.contains(name), !hasUnits || !name.hasPrefix(UnitVariables.unit) else { return nil }
+            guard !replaced.contains(name), !hasUnits || !name.hasPrefix(unitPrefix) else { return nil }
             switch name {
             case "REDLOCK_REDIS": return withoutUserInformation(entry)
             case "REDLOCK_LEDGER", "REDLOCK_SESSIONS", "REDLOCK_STOCK", "REDLOCK_POOL_STORE", "REDLOCK_SAGAS":
-                return StoreURL.hasPassword(value(of: entry)) ? nil : entry
+                return StoreAddress.hasPassword(value(of: entry)) ? nil : entry
             default: return entry
             }
         }
@@ -50,12 +56,12 @@ enum ChildEnvironment {
 
     /// The names of outer locks, which are held as long as the command runs, and of this one.
     private static func heldNames(_ inherited: [[UInt8]], _ names: [String]) -> [String] {
-        let outerNames = (value(of: OuterLocks.variable, in: inherited) ?? "").split(separator: "\n").map(String.init)
+        let outerNames = (value(of: heldVariable, in: inherited) ?? "").split(separator: "\n").map(String.init)
         return outerNames.filter { !names.contains($0) } + names
     }
 
     private static func withoutUserInformation(_ entry: [UInt8]) -> [UInt8]? {
-        PartialSettings.listWithoutSecrets(value(of: entry)).map { Array("REDLOCK_REDIS=\($0)".utf8) }
+        ServerList.listWithoutSecrets(value(of: entry)).map { Array("REDLOCK_REDIS=\($0)".utf8) }
     }
 
     private static func value(of entry: [UInt8]) -> String {
@@ -63,12 +69,12 @@ enum ChildEnvironment {
     }
 
     /// The name of the variable that an entry sets.
-    static func name(of entry: [UInt8]) -> String {
+    package static func name(of entry: [UInt8]) -> String {
         String(decoding: entry.prefix { $0 != UInt8(ascii: "=") }, as: UTF8.self)
     }
 
     /// The value of a variable; nil if it is not set.
-    static func value(of name: String, in environment: [[UInt8]]) -> String? {
+    package static func value(of name: String, in environment: [[UInt8]]) -> String? {
         let opening = Array("\(name)=".utf8)
         let entry = environment.first { $0.starts(with: opening) }
         return entry.map { String(decoding: $0.dropFirst(opening.count), as: UTF8.self) }

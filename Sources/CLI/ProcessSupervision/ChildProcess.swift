@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CSpawn
+import CommandSupport
 import Foundation
 
 /// The command that runs under the lock, leader of a process group of its own.
@@ -138,17 +139,17 @@ struct ChildProcess {
 }
 
 /// How the command ended.
-enum ChildEnd: Equatable, Sendable {
+package enum ChildEnd: Equatable, Sendable {
     case exited(Int32)
     case killed(by: Int32)
 
     /// The signal that ended it, if one did.
-    var signal: Int32? {
+    package var signal: Int32? {
         if case .killed(let signal) = self { signal } else { nil }
     }
 
     /// The exit code of `redlock` that says so.
-    var exitCode: Int32 {
+    package var exitCode: Int32 {
         switch self {
         case .exited(let code): code
         case .killed(let signal): ExitStatus.killed(by: signal)

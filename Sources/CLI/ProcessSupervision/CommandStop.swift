@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
+
 /// How a command is brought to its end when its hold ends: it is told, then killed, and looked after until no process of
 /// its group runs any more.
 ///
 /// A value without I/O: it is told what became of the signals, and says what is due.
-struct CommandStop {
+package struct CommandStop {
     /// How often KILL is sent again, should the group have grown in that moment.
     private static let killInterval: Duration = .milliseconds(100)
     /// The same once it is known to be of no use, unless the command changes its user.
@@ -13,7 +15,7 @@ struct CommandStop {
     private static let patience: Duration = .seconds(1)
 
     /// Why the hold ends.
-    let reason: LossReason
+    package let reason: LossReason
     /// When the group gets KILL, or gets it again.
     private(set) var killAt: ContinuousClock.Instant
     private var firstKill: ContinuousClock.Instant?

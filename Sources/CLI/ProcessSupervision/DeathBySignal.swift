@@ -1,26 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CSpawn
+import CommandSupport
 import Foundation
 
 /// The end of this process by a signal of the terminal, where that has ended its work.
 ///
 /// A shell that runs a script or a loop goes on after a command that only exits with 130, as the command may have handled
 /// Ctrl-C by itself. It ends if the command died of the signal; see https://www.cons.org/cracauer/sigint.html.
-struct DeathBySignal: Error {
-    let signal: Int32
+package struct DeathBySignal: Error {
+    package let signal: Int32
     /// Whether the terminal sent the signal to the command alone, which had a process group of its own: then the script that
     /// this process is part of has not heard of it.
     let isUnheardByOwnGroup: Bool
 
     /// Nil for signals that no terminal sends, and for a signal that this process was started to ignore.
-    init?(_ signal: Int32, isUnheardByOwnGroup: Bool = false) {
+    package init?(_ signal: Int32, isUnheardByOwnGroup: Bool = false) {
         guard [SIGINT, SIGQUIT].contains(signal), !InheritedState.ofThisProcess.isIgnored(signal) else { return nil }
         self.signal = signal
         self.isUnheardByOwnGroup = isUnheardByOwnGroup
     }
 
-    func happen() -> Never {
+    package func happen() -> Never {
         // QUIT would leave a core dump of this process, which is of no use.
         ProcessLimits.forbidCoreDump()
         var only = sigset_t()

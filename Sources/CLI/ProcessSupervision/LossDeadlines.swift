@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
+
 /// The times by which a command whose lock ends must be told, and killed.
-struct LossDeadlines: Equatable, Sendable {
+package struct LossDeadlines: Equatable, Sendable {
     /// How long before the end of validity the command is told.
-    let margin: Duration
+    package let margin: Duration
     /// How long before the end of validity it is killed at the latest: time for the system to do it.
     let safety: Duration
     /// How often to look whether the end of validity has moved.
     let checkInterval: Duration
     /// How long the command may take between the two, if there is that much.
-    let killAfter: Duration
+    package let killAfter: Duration
 
     /// More than a third of the TTL is never taken: renewal needs room to fail once and succeed.
-    init(ttl: Duration, killAfter: Duration, maximumHold: Duration? = nil) {
+    package init(ttl: Duration, killAfter: Duration, maximumHold: Duration? = nil) {
         let largest = min(ttl, maximumHold ?? ttl) / 3
         safety = min(.milliseconds(100), largest / 4)
         margin = min(killAfter + safety, largest)
@@ -22,7 +24,7 @@ struct LossDeadlines: Equatable, Sendable {
     }
 
     /// What is told of a time that was asked for between the signal and KILL, and that there is not.
-    func warning(killAfter wanted: Duration?) -> String? {
+    package func warning(killAfter wanted: Duration?) -> String? {
         let most = margin - safety
         guard let wanted, most < wanted else { return nil }
         return

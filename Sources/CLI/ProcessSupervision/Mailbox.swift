@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
 import Foundation
 import Redlock
 import Synchronization
@@ -8,17 +9,17 @@ import Synchronization
 ///
 /// It waits by a clock that cannot be set. Semaphores of the system use the wall clock: if that were set back
 /// meanwhile, the supervisor of a command would sleep beyond the end of its lock.
-final class Mailbox<Message: Sendable>: Sendable {
+package final class Mailbox<Message: Sendable>: Sendable {
     private let messages = Mutex<[Message]>([])
     private let wakeUp = WakeUpPipe()
 
-    func post(_ message: Message) {
+    package func post(_ message: Message) {
         messages.withLock { $0.append(message) }
         wakeUp.signal()
     }
 
     /// The oldest message, or nil when none came within the time; without a time it waits for ever.
-    func next(within timeout: Duration? = nil) -> Message? {
+    package func next(within timeout: Duration? = nil) -> Message? {
         let end = timeout.map { ContinuousClock.now + max(.zero, min($0, .seconds(3_600))) }
         while true {
             if let message = messages.withLock({ $0.isEmpty ? nil : $0.removeFirst() }) { return message }
@@ -70,7 +71,7 @@ private final class WakeUpPipe: Sendable {
 ///
 /// A cancelled task goes on waiting: what it waits for (the end of a child process) comes in any case, and must be
 /// waited for.
-final class Gate: Sendable {
+package final class Gate: Sendable {
     private enum State {
         case closed([CheckedContinuation<Void, Never>])
         case open
@@ -78,7 +79,7 @@ final class Gate: Sendable {
 
     private let state = Mutex(State.closed([]))
 
-    func open() {
+    package func open() {
         let waiting = state.withLock { state -> [CheckedContinuation<Void, Never>] in
             guard case .closed(let waiting) = state else { return [] }
             state = .open
@@ -87,11 +88,11 @@ final class Gate: Sendable {
         for continuation in waiting { continuation.resume() }
     }
 
-    var isOpen: Bool {
+    package var isOpen: Bool {
         if case .open = state.withLock({ $0 }) { true } else { false }
     }
 
-    func wait() async {
+    package func wait() async {
         await withCheckedContinuation { continuation in
             let isOpen = state.withLock { state -> Bool in
                 guard case .closed(let waiting) = state else { return true }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CSpawn
+import CommandSupport
 import Foundation
 
 /// Turns signals sent to this process into messages.
@@ -8,13 +9,13 @@ import Foundation
 /// A thread of its own takes the signals with sigwait. That needs them blocked in every other thread, so this must
 /// start before any other thread does; threads inherit the mask. (It is also why `redlock` has no asynchronous main:
 /// the main thread of one sleeps with an empty mask, and any signal would then end the process at once.)
-enum SignalWatcher {
-    static let ending: [Int32] = [SIGHUP, SIGINT, SIGQUIT, SIGTERM]
+package enum SignalWatcher {
+    package static let ending: [Int32] = [SIGHUP, SIGINT, SIGQUIT, SIGTERM]
 
     /// Watches `signals` from now on, except those that this process was started to ignore (nohup, background jobs).
     ///
     /// - Throws: `CommandFailure` if no thread can be started; then no signal is blocked.
-    static func start(_ signals: [Int32], _ deliver: @escaping @Sendable (Int32) -> Void) throws {
+    package static func start(_ signals: [Int32], _ deliver: @escaping @Sendable (Int32) -> Void) throws {
         var watched = sigset_t()
         sigemptyset(&watched)
         for signal in signals where isWatched(signal) { sigaddset(&watched, signal) }
@@ -46,7 +47,7 @@ enum SignalWatcher {
     /// Starts a thread that goes on until the process ends; `Thread` does not tell whether it could.
     ///
     /// - Returns: the number of the error, 0 without one.
-    static func startThread(_ body: @escaping @Sendable () -> Void) -> Int32 {
+    package static func startThread(_ body: @escaping @Sendable () -> Void) -> Int32 {
         let boxed = Unmanaged.passRetained(ThreadBody(run: body))
         #if canImport(Darwin)
             var thread: pthread_t?

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
 import Foundation
 
 /// Why a command could not be started, in the words and with the exit codes of a shell.

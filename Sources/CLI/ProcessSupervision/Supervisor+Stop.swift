@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
 import Foundation
 import Redlock
 
@@ -95,7 +96,7 @@ extension Supervisor {
     }
 
     /// What is told at the end of a command that was to be stopped.
-    func failure(of stop: CommandStop, _ error: (any Error)?) -> CommandFailure {
+    package func failure(of stop: CommandStop, _ error: (any Error)?) -> CommandFailure {
         let cause =
             switch stop.reason {
             case .maximumHold: "the maximum hold of \((plan.maximumHold ?? .zero).readable) ended;"
@@ -114,7 +115,7 @@ extension Supervisor {
         return CommandFailure(
             exitCode: ExitStatus.lost,
             code: stop.reason.rawValue,
-            "\"\(plan.wish.lock.resource)\": \(cause) \(outcome)\(detail)"
+            "\"\(plan.lock.resource)\": \(cause) \(outcome)\(detail)"
         )
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
 import Foundation
 import LeaderElection
 import Redlock
@@ -7,43 +8,71 @@ import Redlock
 /// Runs one command while a lock is held: starts it, hands signals and the terminal on, stops it when the lock is lost.
 ///
 /// Lives on the main thread, which does nothing else: a busy concurrency pool cannot delay the kill.
-final class Supervisor {
-    struct Plan {
-        var wish: LockWish
+package final class Supervisor {
+    package struct Plan {
+        package var lock: LockKind
         var arguments: [[UInt8]]
-        var deadlines: LossDeadlines
-        var signal: SignalName
-        var maximumHold: Duration?
-        var conflictExitCode: Int32
-        var nodesAreDefault: Bool
+        package var deadlines: LossDeadlines
+        package var signal: SignalName
+        package var maximumHold: Duration?
+        package var conflictExitCode: Int32
+        package var nodesAreDefault: Bool
         /// Whether a signal that ends the waiting is the usual end, as of a service.
-        var isService = false
+        var isService: Bool
         /// What is told of a command that was stopped.
-        var lossText = "the lock was lost"
+        var lossText: String
         /// Whether what the command leaves behind in its process group ends with it.
-        var endsGroup = false
+        var endsGroup: Bool
         /// What the command finds besides what it is told of its lock.
-        var environment = InheritedState.ofThisProcess.environment
-        var place = ChildPlace()
+        package var environment: [[UInt8]]
+        package var place: ChildPlace
+
+        package init(
+            lock: LockKind,
+            arguments: [[UInt8]],
+            deadlines: LossDeadlines,
+            signal: SignalName,
+            maximumHold: Duration? = nil,
+            conflictExitCode: Int32,
+            nodesAreDefault: Bool,
+            isService: Bool = false,
+            lossText: String = "the lock was lost",
+            endsGroup: Bool = false,
+            environment: [[UInt8]] = InheritedState.ofThisProcess.environment,
+            place: ChildPlace = ChildPlace()
+        ) {
+            self.lock = lock
+            self.arguments = arguments
+            self.deadlines = deadlines
+            self.signal = signal
+            self.maximumHold = maximumHold
+            self.conflictExitCode = conflictExitCode
+            self.nodesAreDefault = nodesAreDefault
+            self.isService = isService
+            self.lossText = lossText
+            self.endsGroup = endsGroup
+            self.environment = environment
+            self.place = place
+        }
     }
 
-    let plan: Plan
-    let reporter: Reporter
+    package let plan: Plan
+    package let reporter: Reporter
     private let cancelWaiting: () -> Void
     let jobControl: JobControl
 
-    private(set) var grant: Grant?
+    package private(set) var grant: Grant?
     private(set) var acquiredAt = ContinuousClock.now
     private(set) var child: ChildProcess?
-    private(set) var childEnd: ChildEnd?
-    private(set) var startFailure: CommandFailure?
+    package private(set) var childEnd: ChildEnd?
+    package private(set) var startFailure: CommandFailure?
     private var interruption: (signal: Int32, giveUpAt: ContinuousClock.Instant)?
     /// The first signal that asked for the end of the command.
     private var endingSignal: Int32?
     /// How the command is being stopped; nil as long as it is not.
-    var stop: CommandStop?
+    package var stop: CommandStop?
 
-    init(
+    package init(
         plan: Plan,
         reporter: Reporter,
         cancelWaiting: @escaping () -> Void
@@ -58,7 +87,7 @@ final class Supervisor {
     ///
     /// - Returns: the mailbox into which they come.
     /// - Throws: `CommandFailure` if this process cannot supervise anything.
-    static func startWatchingSignals() throws -> Mailbox<RunEvent> {
+    package static func startWatchingSignals() throws -> Mailbox<RunEvent> {
         try InheritedState.ofThisProcess.requireComplete()
         let mailbox = Mailbox<RunEvent>()
         try SignalWatcher.start(SignalWatcher.ending + [SIGUSR1, SIGUSR2, SIGTSTP, SIGCONT, SIGCHLD]) { number in
@@ -68,7 +97,7 @@ final class Supervisor {
     }
 
     /// What came of it, once the command has ended and the lock is released, or was never obtained.
-    enum Outcome {
+    package enum Outcome {
         /// The exit code of `redlock`; everything is told.
         case ended(Int32)
         /// The lock was lost and the command was stopped, which is not reported yet; with the first signal that asked
@@ -77,7 +106,7 @@ final class Supervisor {
     }
 
     /// Runs the command once.
-    func run(_ mailbox: Mailbox<RunEvent>) -> Outcome {
+    package func run(_ mailbox: Mailbox<RunEvent>) -> Outcome {
         while true {
             if let outcome = take(mailbox.next(within: timeUntilNextCheck())) { return outcome }
         }
@@ -86,7 +115,7 @@ final class Supervisor {
     /// Takes what has happened, if anything, and does what is due.
     ///
     /// - Returns: what came of it all, once it is over.
-    func take(_ event: RunEvent?) -> Outcome? {
+    package func take(_ event: RunEvent?) -> Outcome? {
         switch event {
         case .signal(let number):
             handle(signal: number)
@@ -110,10 +139,10 @@ final class Supervisor {
     }
 
     /// Whether a signal has asked this process, or the command, to end.
-    var wasAskedToEnd: Bool { interruption != nil || endingSignal != nil }
+    package var wasAskedToEnd: Bool { interruption != nil || endingSignal != nil }
 
     /// Whether this process is to end by the signal of the terminal that ended the command, or the waiting for the lock.
-    var deathBySignal: DeathBySignal? {
+    package var deathBySignal: DeathBySignal? {
         guard let childEnd else { return child == nil ? interruption.flatMap { DeathBySignal($0.signal) } : nil }
         // A signal that came to this process was sent to it, or to its group.
         let isUnheard = jobControl.terminalIsGiven && endingSignal == nil
@@ -159,7 +188,7 @@ final class Supervisor {
                 arguments: plan.arguments,
                 environment: ChildEnvironment.entries(
                     inherited: plan.environment,
-                    names: grant.names ?? plan.wish.names,
+                    names: grant.names ?? plan.lock.names.map(\.text),
                     grant,
                     deadlineMilliseconds: deadline
                 ),
@@ -242,7 +271,7 @@ final class Supervisor {
     ///
     /// Then waits for processes that became children of this one when their parents ended, as the first process of a container
     /// must, or that a shell started before it became this process.
-    static func childrenChanged(of supervisors: some Collection<Supervisor>) {
+    package static func childrenChanged(of supervisors: some Collection<Supervisor>) {
         for supervisor in supervisors { supervisor.childChanged() }
         while let ended = ChildProcess.firstEnded() {
             // A command that has ended since then is told by another signal.
@@ -263,7 +292,7 @@ final class Supervisor {
     }
 
     /// How long to wait for the next event; nil for as long as it takes.
-    func timeUntilNextCheck() -> Duration? {
+    package func timeUntilNextCheck() -> Duration? {
         let now = ContinuousClock.now
         if let interruption, child == nil { return interruption.giveUpAt - now }
         guard awaitedChild != nil, let grant else { return nil }
@@ -286,7 +315,7 @@ final class Supervisor {
             return fail(
                 CommandFailure(
                     exitCode: ExitStatus.killed(by: interruption.signal),
-                    "interrupted by \(signal) while waiting for \"\(plan.wish.lock.resource)\""
+                    "interrupted by \(signal) while waiting for \"\(plan.lock.resource)\""
                 )
             )
         }
@@ -297,7 +326,7 @@ final class Supervisor {
             return fail(
                 CommandFailure(
                     exitCode: ExitStatus.lost,
-                    "\"\(plan.wish.lock.resource)\": the lock was lost before the command exited with \(childEnd.exitCode), "
+                    "\"\(plan.lock.resource)\": the lock was lost before the command exited with \(childEnd.exitCode), "
                         + "so another holder may have run at the same time\(reason)"
                 )
             )

@@ -2,10 +2,13 @@
 
 import ArgumentParser
 import CSpawn
+import CommandSupport
 import Foundation
 import InventoryManagement
 import MicroservicesCoordination
+import ProcessSupervision
 import RedisTransport
+import Redlock
 import ResourceAllocation
 import SessionManagement
 import TaskScheduling
@@ -136,52 +139,4 @@ enum EntryPoint {
 /// A command that is about one lock, or several.
 protocol ResourceCommand: ParsableCommand {
     var names: [String] { get }
-}
-
-/// What the system grants this process.
-enum ProcessLimits {
-    #if os(Linux)
-        // The constants there are of another type than the functions take.
-        private static let openFiles = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
-        private static let coreDump = __rlimit_resource_t(RLIMIT_CORE.rawValue)
-    #else
-        private static let openFiles = RLIMIT_NOFILE
-        private static let coreDump = RLIMIT_CORE
-    #endif
-
-    /// Has the end of this process leave no image of it.
-    static func forbidCoreDump() {
-        var none = rlimit()
-        _ = setrlimit(coreDump, &none)
-    }
-
-    /// Tries whether the threads that are needed can be started: the event loop's, one for signals, and those of the pool
-    /// of tasks, one for each processor and some more.
-    ///
-    /// Where one is missing later, the libraries below crash or wait for ever.
-    static func requireThreads() throws {
-        let count = Int32(ProcessInfo.processInfo.activeProcessorCount) + 6
-        let error = cprocess_try_threads(count)
-        guard error != 0 else { return }
-        throw CommandFailure(
-            systemError: error,
-            "this process cannot start the \(count) threads it needs; raise the limit of processes (ulimit -u, or that "
-                + "of the container) or of memory (ulimit -v)"
-        )
-    }
-
-    /// The event loop and one connection per node need some descriptors, and cannot say what they miss.
-    ///
-    /// Not raised further than needed: what the command inherits should be near to what the user set.
-    static func raiseDescriptorLimit() throws {
-        var limit = rlimit()
-        guard getrlimit(openFiles, &limit) == 0, limit.rlim_cur < 256 else { return }
-        limit.rlim_cur = min(limit.rlim_max, 1_024)
-        _ = setrlimit(openFiles, &limit)
-        guard getrlimit(openFiles, &limit) == 0, limit.rlim_cur < 64 else { return }
-        throw CommandFailure(
-            exitCode: ExitStatus.systemError,
-            "this process may open only \(limit.rlim_cur) files, and needs 64; raise the limit (ulimit -n)"
-        )
-    }
 }

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import CommandSupport
 import Foundation
+import ProcessSupervision
 
 /// Runs asynchronous work while the calling thread, the main thread, waits for it.
 func waitForResult<Value: Sendable>(_ body: @escaping @Sendable () async throws -> Value) throws -> Value {

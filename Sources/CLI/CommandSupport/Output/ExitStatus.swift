@@ -11,25 +11,25 @@ import SessionManagement
 import TaskScheduling
 
 /// The exit codes of `redlock`, as its help states them; numbers from sysexits(3) and the shells.
-enum ExitStatus {
-    static let success: Int32 = 0
+package enum ExitStatus {
+    package static let success: Int32 = 0
     /// The lock was not obtained, or is not held, or the nodes are not enrolled; `--conflict-exit-code` replaces it where a lock is waited for.
-    static let conflict: Int32 = 1
-    static let usage: Int32 = 64
+    package static let conflict: Int32 = 1
+    package static let usage: Int32 = 64
     /// No quorum: too few nodes reachable, or too few that count.
-    static let unavailable: Int32 = 69
-    static let internalError: Int32 = 70
+    package static let unavailable: Int32 = 69
+    package static let internalError: Int32 = 70
     /// The operating system refused (no process, no memory).
-    static let systemError: Int32 = 71
+    package static let systemError: Int32 = 71
     /// The lock was lost, and the command stopped because of it.
-    static let lost: Int32 = 75
-    static let notExecutable: Int32 = 126
-    static let notFound: Int32 = 127
+    package static let lost: Int32 = 75
+    package static let notExecutable: Int32 = 126
+    package static let notFound: Int32 = 127
 
-    static func killed(by signal: Int32) -> Int32 { 128 + signal }
+    package static func killed(by signal: Int32) -> Int32 { 128 + signal }
 
     /// The code for an error of the library.
-    static func code(for code: RedlockError.Code, conflictExitCode: Int32 = conflict) -> Int32 {
+    package static func code(for code: RedlockError.Code, conflictExitCode: Int32 = conflict) -> Int32 {
         switch code {
         case .timedOut: conflictExitCode
         case .notHeld, .enrolmentRefused: conflict
@@ -41,7 +41,7 @@ enum ExitStatus {
     }
 
     /// The code for an error of an election.
-    static func code(for code: ElectionError.Code) -> Int32 {
+    package static func code(for code: ElectionError.Code) -> Int32 {
         switch code {
         case .noSuchCandidate, .handoverFailed: conflict
         case .outOfTouch: unavailable
@@ -51,7 +51,7 @@ enum ExitStatus {
     }
 
     /// The code for an error about a scheduled task.
-    static func code(for code: ScheduleError.Code) -> Int32 {
+    package static func code(for code: ScheduleError.Code) -> Int32 {
         switch code {
         case .unknownTask: conflict
         case .newerSchema: unavailable
@@ -61,7 +61,7 @@ enum ExitStatus {
     }
 
     /// The code for an error about sessions.
-    static func code(for code: SessionError.Code) -> Int32 {
+    package static func code(for code: SessionError.Code) -> Int32 {
         switch code {
         case .storeUnavailable, .locksUnavailable, .outcomeUnknown, .newerSchema: unavailable
         default: usage
@@ -69,7 +69,7 @@ enum ExitStatus {
     }
 
     /// The code for an error about a stock.
-    static func code(for code: StockError.Code) -> Int32 {
+    package static func code(for code: StockError.Code) -> Int32 {
         switch code {
         case .storeUnavailable, .locksUnavailable, .outcomeUnknown, .newerSchema: unavailable
         case .invalidArgument: usage
@@ -78,7 +78,7 @@ enum ExitStatus {
     }
 
     /// The code for an error about a saga.
-    static func code(for code: SagaError.Code) -> Int32 {
+    package static func code(for code: SagaError.Code) -> Int32 {
         switch code {
         case .storeUnavailable, .outcomeUnknown, .newerSchema, .undecodable: unavailable
         case .invalidArgument: usage
@@ -87,7 +87,7 @@ enum ExitStatus {
     }
 
     /// The code for an error about a pool.
-    static func code(for code: PoolError.Code, conflictExitCode: Int32 = conflict) -> Int32 {
+    package static func code(for code: PoolError.Code, conflictExitCode: Int32 = conflict) -> Int32 {
         switch code {
         case .timedOut: conflictExitCode
         case .revoked, .outdatedHolder: lost
@@ -99,7 +99,7 @@ enum ExitStatus {
     }
 
     /// The code for an error of a ledger.
-    static func code(for code: StorageError.Code) -> Int32 {
+    package static func code(for code: StorageError.Code) -> Int32 {
         switch code {
         case .invalidConnectionString, .invalidArgument: usage
         case .rowMissing, .unexpectedValue: internalError
@@ -108,38 +108,29 @@ enum ExitStatus {
     }
 }
 
-/// What the user asked for cannot be done as asked; exit code 64.
-struct UsageError: Error, CustomStringConvertible {
-    let description: String
-
-    init(_ description: String) {
-        self.description = description
-    }
-}
-
 /// A failure with the exit code it leads to.
-struct CommandFailure: Error, CustomStringConvertible {
-    let exitCode: Int32
+package struct CommandFailure: Error, CustomStringConvertible {
+    package let exitCode: Int32
     /// What kind of failure it is, for scripts; stable.
-    let code: String
-    let description: String
+    package let code: String
+    package let description: String
     /// Who holds the lock, where that is the failure.
-    var holder: LockStatus.Holder?
+    package var holder: LockStatus.Holder?
     /// The holders of the other slots, if one of several slots was wanted.
-    var otherHolders: [LockStatus.Holder] = []
+    package var otherHolders: [LockStatus.Holder] = []
     /// What each node contributed, where nodes were asked.
-    var nodes: [RedlockError.NodeReport] = []
+    package var nodes: [RedlockError.NodeReport] = []
     /// Whether people see the nodes on lines of their own, as the description does not name them.
     var listsNodes = false
 
-    init(exitCode: Int32, code: String? = nil, _ description: String) {
+    package init(exitCode: Int32, code: String? = nil, _ description: String) {
         self.exitCode = exitCode
         self.code = code ?? Self.code(for: exitCode)
         self.description = description
     }
 
     /// What the operating system refused, and the number of its error.
-    init(systemError number: Int32, _ description: String) {
+    package init(systemError number: Int32, _ description: String) {
         self.init(exitCode: ExitStatus.systemError, "\(description): \(SystemError.text(of: number))")
     }
 
@@ -158,7 +149,7 @@ struct CommandFailure: Error, CustomStringConvertible {
     }
 
     /// Any error of a command, with its code and one line for people.
-    init(_ error: any Error, conflictExitCode: Int32 = ExitStatus.conflict, nodesAreDefault: Bool = false) {
+    package init(_ error: any Error, conflictExitCode: Int32 = ExitStatus.conflict, nodesAreDefault: Bool = false) {
         switch error {
         case let failure as CommandFailure:
             self = failure
@@ -212,7 +203,7 @@ struct CommandFailure: Error, CustomStringConvertible {
     }
 
     /// Any error in one line, where no exit code depends on it.
-    static func text(of error: any Error) -> String {
+    package static func text(of error: any Error) -> String {
         (error as? StorageError)?.message ?? CommandFailure(error).description
     }
 
@@ -221,7 +212,7 @@ struct CommandFailure: Error, CustomStringConvertible {
     /// - Parameters:
     ///   - noun: `ledger` or `store`.
     ///   - address: where it is, without a password; most errors say so themselves.
-    init(_ error: StorageError, of noun: String, at address: String) {
+    package init(_ error: StorageError, of noun: String, at address: String) {
         let exitCode = ExitStatus.code(for: error.code)
         let place = "\(error)".firstRange(of: address) == nil ? " \(address)" : ""
         self.init(
@@ -233,14 +224,14 @@ struct CommandFailure: Error, CustomStringConvertible {
     }
 
     /// A release that no quorum confirmed, where that is the end of all.
-    init(_ release: UnconfirmedRelease) {
+    package init(_ release: UnconfirmedRelease) {
         self.init(exitCode: ExitStatus.unavailable, release.message)
         nodes = release.nodes
         listsNodes = true
     }
 
     /// An error about a set of nodes: each has its reason on a line of its own.
-    init(listingNodesOf error: RedlockError) {
+    package init(listingNodesOf error: RedlockError) {
         self.init(exitCode: ExitStatus.code(for: error.code), code: error.code.description, error.message)
         nodes = error.nodes
         listsNodes = true
@@ -259,6 +250,6 @@ struct CommandFailure: Error, CustomStringConvertible {
         return isAboutTimes ? "; see --ttl, --max-ttl and --node-timeout" : ""
     }
 
-    static let hintToStartServers =
+    package static let hintToStartServers =
         "; no servers were named (--redis, REDLOCK_REDIS or --config): `redlock local up` starts some on this machine"
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// A JSON value that is written in one line, its fields in the order given.
-enum JSONLine: Sendable {
+package enum JSONLine: Sendable {
     case string(String)
     case integer(Int64)
     case boolean(Bool)
@@ -10,7 +10,7 @@ enum JSONLine: Sendable {
     case object([(String, JSONLine)])
 
     /// The text, without an end of line.
-    var text: String {
+    package var text: String {
         switch self {
         case .string(let value): Self.quoted(value)
         case .integer(let value): String(value)
@@ -23,7 +23,7 @@ enum JSONLine: Sendable {
     }
 
     /// An object with one more field; any other value as it is.
-    func adding(_ name: String, _ value: JSONLine) -> JSONLine {
+    package func adding(_ name: String, _ value: JSONLine) -> JSONLine {
         if case .object(let fields) = self { .object(fields + [(name, value)]) } else { self }
     }
 

@@ -6,7 +6,7 @@ import Redlock
 /// What `redlock` tells on standard error.
 ///
 /// The kinds and their fields are stable: scripts read them (`--json`).
-enum Report: Sendable {
+package enum Report: Sendable {
     case waiting(Obstacle)
     /// The token is nil where there is none, and the slot where it is a lock.
     case acquired(owner: String, fencingToken: FencingToken?, slot: Int?, waited: Duration, validity: Duration)
@@ -32,7 +32,7 @@ enum Report: Sendable {
 
 extension Report {
     /// The report of a release; nil if no quorum confirmed the release, or there was none.
-    init?(releasedAs outcome: ReleaseOutcome?, held: Duration) {
+    package init?(releasedAs outcome: ReleaseOutcome?, held: Duration) {
         switch outcome {
         case nil, .unconfirmed, .lost: return nil
         case .released: self = .released(held: held, stays: nil)
@@ -42,31 +42,43 @@ extension Report {
 }
 
 /// Why a command is stopped before it ended by itself.
-enum LossReason: String, Sendable {
+package enum LossReason: String, Sendable {
     case lost
     case maximumHold
 }
 
 /// Writes reports to standard error: for people or as one JSON object per line.
-struct Reporter: Sendable {
+package struct Reporter: Sendable {
     enum Verbosity: Int, Comparable, Sendable {
         case quiet, normal, verbose
 
         static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
     }
 
-    var verbosity: Verbosity = .normal
-    var usesJSON = false
+    var verbosity: Verbosity
+    package var usesJSON: Bool
     /// The lock that the reports are about, if there is one.
-    var resource: String?
-    var descriptor: Int32 = STDERR_FILENO
+    package var resource: String?
+    package var descriptor: Int32
 
-    func report(_ report: Report) {
+    package init(
+        verbosity: Verbosity = .normal,
+        usesJSON: Bool = false,
+        resource: String? = nil,
+        descriptor: Int32 = STDERR_FILENO
+    ) {
+        self.verbosity = verbosity
+        self.usesJSON = usesJSON
+        self.resource = resource
+        self.descriptor = descriptor
+    }
+
+    package func report(_ report: Report) {
         guard let line = line(for: report, time: Date()) else { return }
         Self.write(line + "\n", to: descriptor)
     }
 
-    func reportWaiting(for obstacle: Obstacle) {
+    package func reportWaiting(for obstacle: Obstacle) {
         report(.waiting(obstacle))
         guard !obstacle.outerNames.isEmpty else { return }
         let names = obstacle.outerNames.map { "\"\($0)\"" }.joined(separator: ", ")
@@ -74,14 +86,14 @@ struct Reporter: Sendable {
     }
 
     /// Warns of a release that no quorum confirmed.
-    func reportUnlessConfirmed(_ outcome: ReleaseOutcome?) {
+    package func reportUnlessConfirmed(_ outcome: ReleaseOutcome?) {
         if case .unconfirmed(let release) = outcome { report(.releaseUnconfirmed(release)) }
     }
 
     /// The line for one report, for some errors with more lines below it, or nil where the verbosity leaves it out.
     ///
     /// With JSON only `quiet` leaves anything out.
-    func line(for report: Report, time: Date) -> String? {
+    package func line(for report: Report, time: Date) -> String? {
         let needed: Verbosity =
             switch report {
             // With --conflict-exit-code 0, a lock that another holder has is no error.
@@ -256,12 +268,12 @@ struct Reporter: Sendable {
         .array(holders.map { .object(HolderText.fields(of: $0)) })
     }
 
-    static func json(of node: RedlockError.NodeReport) -> JSONLine {
+    package static func json(of node: RedlockError.NodeReport) -> JSONLine {
         .object([("node", .string(node.node)), ("outcome", .string(node.outcome))])
     }
 
     /// Names and labels come from other people: no line break and no terminal escape of theirs may reach a terminal.
-    static func inOneLine(_ text: String) -> String {
+    package static func inOneLine(_ text: String) -> String {
         String(
             String.UnicodeScalarView(
                 text.unicodeScalars.map { $0.properties.generalCategory == .control ? " " : $0 }
@@ -273,7 +285,7 @@ struct Reporter: Sendable {
     /// from killing a command whose lock is lost.
     ///
     /// A line that cannot be written is dropped.
-    static func write(_ line: String, to descriptor: Int32) {
+    package static func write(_ line: String, to descriptor: Int32) {
         var line = line
         line.withUTF8 { bytes in
             var rest = UnsafeRawBufferPointer(bytes)

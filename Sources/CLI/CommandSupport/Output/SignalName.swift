@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import Redlock
 
 /// A signal as people name it: `TERM`, `SIGTERM`, or its number.
-struct SignalName: Hashable, Sendable, CustomStringConvertible {
+package struct SignalName: Hashable, Sendable, CustomStringConvertible {
     /// The number that the system gives it.
-    let number: Int32
+    package let number: Int32
 
-    init(number: Int32) {
+    package init(number: Int32) {
         self.number = number
     }
 
     /// - Throws: `UsageError` for a name or number that is no signal.
-    init(parsing text: String) throws {
+    package init(parsing text: String) throws {
         var name = text.uppercased()
         if name.hasPrefix("SIG") { name.removeFirst(3) }
         if let number = Self.numbersByName[name] {
@@ -26,7 +27,7 @@ struct SignalName: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// The name without `SIG`, or the number if the signal has no name here.
-    var description: String {
+    package var description: String {
         Self.numbersByName.first { $0.value == number }?.key ?? String(number)
     }
 

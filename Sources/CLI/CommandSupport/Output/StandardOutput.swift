@@ -3,14 +3,14 @@
 import Foundation
 
 /// Standard output, for results.
-enum StandardOutput {
+package enum StandardOutput {
     /// Writes one line; false if it could not be written whole.
-    static func write(_ line: String) -> Bool {
+    package static func write(_ line: String) -> Bool {
         write(line + "\n", to: STDOUT_FILENO)
     }
 
     /// Writes a text, and waits while it cannot; false if it could not be written whole.
-    static func write(_ text: String, to descriptor: Int32) -> Bool {
+    package static func write(_ text: String, to descriptor: Int32) -> Bool {
         var text = text
         return text.withUTF8 { bytes in
             var rest = UnsafeRawBufferPointer(bytes)
@@ -30,7 +30,7 @@ enum StandardOutput {
     }
 
     /// Whether it is a pipe or a socket whose reading end is closed.
-    static var hasNoReader: Bool {
+    package static var hasNoReader: Bool {
         var request = pollfd(fd: STDOUT_FILENO, events: 0, revents: 0)
         return poll(&request, 1, 0) > 0 && request.revents & Int16(POLLERR) != 0
     }
@@ -38,14 +38,14 @@ enum StandardOutput {
     /// Writes one line of many.
     ///
     /// - Returns: false if the reading end is closed.
-    static func writeLine(_ line: String) throws(CommandFailure) -> Bool {
+    package static func writeLine(_ line: String) throws(CommandFailure) -> Bool {
         if write(line) { return true }
         if hasNoReader { return false }
         throw CommandFailure(exitCode: ExitStatus.systemError, "a line could not be written to standard output")
     }
 
     /// Writes the line that a command was run for.
-    static func writeResult(_ line: String) throws(CommandFailure) {
+    package static func writeResult(_ line: String) throws(CommandFailure) {
         guard write(line) else {
             throw CommandFailure(exitCode: ExitStatus.systemError, "the result could not be written to standard output")
         }

@@ -3,9 +3,9 @@
 import Foundation
 
 /// What the operating system says.
-enum SystemError {
+package enum SystemError {
     /// The error in words that go behind a colon.
-    static func text(of number: Int32) -> String {
+    package static func text(of number: Int32) -> String {
         String(cString: strerror(number)).lowercased()
     }
 }

@@ -3,8 +3,8 @@
 import Foundation
 
 /// Colours, where a person sees them and wants them; see https://no-color.org.
-struct TextStyle {
-    enum Colour: Int {
+package struct TextStyle {
+    package enum Colour: Int {
         case red = 31
         case green = 32
         case yellow = 33
@@ -12,27 +12,27 @@ struct TextStyle {
 
     let isColoured: Bool
 
-    static let plain = TextStyle(isColoured: false)
+    package static let plain = TextStyle(isColoured: false)
 
     /// The style for standard output.
-    static var standardOutput: TextStyle {
+    package static var standardOutput: TextStyle {
         let environment = ProcessInfo.processInfo.environment
         let isWanted = (environment["NO_COLOR"] ?? "").isEmpty && environment["TERM"] != "dumb"
         return TextStyle(isColoured: isWanted && isatty(STDOUT_FILENO) == 1)
     }
 
-    func coloured(_ text: String, _ colour: Colour) -> String {
+    package func coloured(_ text: String, _ colour: Colour) -> String {
         isColoured ? "\u{1B}[\(colour.rawValue)m\(text)\u{1B}[0m" : text
     }
 
     /// The line with its end in a colour, if it has that end.
-    func coloured(_ line: String, endingWith end: String, _ colour: Colour?) -> String {
+    package func coloured(_ line: String, endingWith end: String, _ colour: Colour?) -> String {
         guard let colour, line.hasSuffix(end) else { return line }
         return line.dropLast(end.count) + coloured(end, colour)
     }
 
     /// Rows in columns below their titles; nothing if there are no rows.
-    func table(_ titles: [String], _ rows: [(columns: [String], colour: Colour?)]) -> [String] {
+    package func table(_ titles: [String], _ rows: [(columns: [String], colour: Colour?)]) -> [String] {
         guard !rows.isEmpty else { return [] }
         let lines = ([titles] + rows.map { $0.columns.map(Reporter.inOneLine) }).linesInColumns
         return zip(lines, [nil] + rows.map(\.colour)).map { line, colour in colour.map { coloured(line, $0) } ?? line }
@@ -41,7 +41,7 @@ struct TextStyle {
 
 extension [[String]] {
     /// A line for each row, its texts in columns; a column without any text takes no place.
-    var linesInColumns: [String] {
+    package var linesInColumns: [String] {
         let widths = (first ?? []).indices.map(width)
         return map { row in
             let columns = zip(row, widths).filter { $0.1 > 0 }.map { text, width in text.padded(to: width) }
@@ -57,12 +57,12 @@ extension [[String]] {
 
 extension String {
     /// The text with blanks behind it, if it is shorter.
-    func padded(to width: Int) -> String {
+    package func padded(to width: Int) -> String {
         self + String(repeating: " ", count: max(0, width - count))
     }
 
     /// The text with blanks before it, if it is shorter.
-    func paddedInFront(to width: Int) -> String {
+    package func paddedInFront(to width: Int) -> String {
         String(repeating: " ", count: max(0, width - count)) + self
     }
 }

@@ -8,7 +8,7 @@ import SessionManagement
 import TaskScheduling
 
 /// What a use case keeps in a store; one store can have several.
-enum StoreContents: String, CaseIterable, Sendable {
+package enum StoreContents: String, CaseIterable, Sendable {
     case ledger
     case pools
     case sagas
@@ -31,7 +31,7 @@ enum StoreContents: String, CaseIterable, Sendable {
     var noun: String { self == .ledger ? "ledger" : "store" }
 
     /// Where a command is told its URL: the option, the variable of the environment, and the name in the configuration file.
-    var naming: (option: String, variable: String, setting: String) {
+    package var naming: (option: String, variable: String, setting: String) {
         switch self {
         case .ledger: ("--ledger", "REDLOCK_LEDGER", "ledger")
         case .pools: ("--store", "REDLOCK_POOL_STORE", "pool-store")
@@ -52,7 +52,7 @@ enum StoreContents: String, CaseIterable, Sendable {
     }
 
     /// The URLs that its store can have.
-    var urls: String {
+    package var urls: String {
         switch self {
         case .ledger, .sessions, .barrier: "sqlite:PATH, postgresql://HOST/DATABASE or redis://HOST"
         case .stock, .pools, .sagas: "sqlite:PATH or postgresql://HOST/DATABASE"
@@ -62,7 +62,7 @@ enum StoreContents: String, CaseIterable, Sendable {
     var codeOfAbsence: String { self == .ledger ? "noLedger" : "noStore" }
 
     /// The failure of a command that needs it in a store which does not have it.
-    func absence(from url: StoreURL) -> CommandFailure {
+    package func absence(from url: StoreURL) -> CommandFailure {
         let missing =
             switch self {
             case .ledger: "there is no ledger"
@@ -80,13 +80,9 @@ enum StoreContents: String, CaseIterable, Sendable {
     }
 }
 
-/// A store that a command is connected to.
-enum StoreConnection: Sendable {
-    case sql(any SQLDatabase)
-    case redis(RedisDataServer, url: String)
-
+extension StoreConnection {
     /// Whether it has the contents, as this version writes them or a newer one; nothing is written.
-    func has(_ contents: StoreContents) async throws -> Bool {
+    package func has(_ contents: StoreContents) async throws -> Bool {
         switch (self, contents) {
         case (.sql(let database), _): try await database.hasTables(of: contents.schema)
         case (.redis(let server, _), .ledger): try await ScheduleLedger.exists(in: server)

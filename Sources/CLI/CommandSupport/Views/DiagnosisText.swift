@@ -5,14 +5,20 @@ import Redlock
 /// What `redlock doctor` found, for people and as JSON.
 ///
 /// Texts come from servers in part, so every line is made printable before it is coloured.
-struct DiagnosisText {
+package struct DiagnosisText {
     let diagnosis: Diagnosis
-    let style: TextStyle
+    package let style: TextStyle
     /// Whether also what passes has its reason.
     let isVerbose: Bool
 
+    package init(diagnosis: Diagnosis, style: TextStyle, isVerbose: Bool) {
+        self.diagnosis = diagnosis
+        self.style = style
+        self.isVerbose = isVerbose
+    }
+
     /// The nodes and their votes, then the assumptions, and a summary at the end.
-    var lines: [String] {
+    package var lines: [String] {
         var lines = nodeLines
         let examined = diagnosis.nodes.indices.filter { !diagnosis.nodes[$0].findings.isEmpty }
         if let first = examined.first {
@@ -52,14 +58,14 @@ struct DiagnosisText {
     }
 
     /// The library says "has no vote" where that is not said already.
-    static func reason(of node: Diagnosis.Node) -> String {
+    package static func reason(of node: Diagnosis.Node) -> String {
         Reporter.inOneLine(String((node.reason ?? "the reason is unknown").trimmingPrefix("has no vote: ")))
     }
 
-    var summary: String { diagnosis.hasQuorum ? "\(tally); \(limitOfSafety)" : tally }
+    package var summary: String { diagnosis.hasQuorum ? "\(tally); \(limitOfSafety)" : tally }
 
     /// How many votes count, and how far that is from the quorum.
-    var tally: String {
+    package var tally: String {
         let votes = diagnosis.nodes.count(where: \.hasVote)
         let count = "\(votes) of \(diagnosis.nodes.count) votes count, \(diagnosis.quorum) are needed"
         guard votes >= diagnosis.quorum else {
@@ -70,7 +76,7 @@ struct DiagnosisText {
     }
 
     /// What the quorum does not survive, if the assumptions do not hold.
-    var limitOfSafety: String {
+    package var limitOfSafety: String {
         "if \(nodes(diagnosis.nodesThatMayForget + 1)) lost data unnoticed, two clients could hold one lock"
     }
 
@@ -128,7 +134,7 @@ struct DiagnosisText {
     // MARK: What to do
 
     /// What the operator should do; nil if the vote of every node counts.
-    var advice: String? {
+    package var advice: String? {
         let missing = diagnosis.nodes.filter { !$0.hasVote }
         guard !missing.isEmpty else { return nil }
         let (count, countMissing) = (diagnosis.nodes.count, missing.count)
@@ -164,7 +170,7 @@ struct DiagnosisText {
 extension Diagnosis.Verdict {
     var word: String { self == .fail ? "FAIL" : rawValue }
 
-    var colour: TextStyle.Colour {
+    package var colour: TextStyle.Colour {
         switch self {
         case .fail: .red
         case .unknown: .yellow
@@ -177,7 +183,7 @@ extension Diagnosis.Verdict {
 
 extension DiagnosisText {
     /// The fields that the help of `redlock doctor` names.
-    var json: JSONLine {
+    package var json: JSONLine {
         .object([
             ("allVotesCount", .boolean(diagnosis.allVotesCount)),
             ("hasQuorum", .boolean(diagnosis.hasQuorum)),

@@ -5,14 +5,14 @@ import LeaderElection
 import Redlock
 
 /// Who leads at one moment, for people and as JSON.
-struct LeadershipText {
+package struct LeadershipText {
     private let leadership: Leadership
     private let election: String
     /// When it was seen.
     private let time: Date
     private let style: TextStyle
 
-    init(_ leadership: Leadership, of election: String, time: Date, style: TextStyle) {
+    package init(_ leadership: Leadership, of election: String, time: Date, style: TextStyle) {
         self.leadership = leadership
         self.election = election
         self.time = time
@@ -20,7 +20,7 @@ struct LeadershipText {
     }
 
     /// The time, the election, and who leads, in one line.
-    var line: String {
+    package var line: String {
         let start = "\(ClockText.dated(time))  \(Reporter.inOneLine(election)): "
         switch leadership {
         case .led(let leader):
@@ -37,7 +37,7 @@ struct LeadershipText {
     }
 
     /// The fields that the help of `redlock elect` names.
-    var json: JSONLine {
+    package var json: JSONLine {
         let event =
             switch leadership {
             case .led: "led"
@@ -58,15 +58,29 @@ struct LeadershipText {
 }
 
 /// Who campaigns, and the last terms, for people and as JSON.
-struct ElectionText {
-    let name: String
-    let leader: Leadership.Leader?
-    let candidates: [LiveCandidate]
-    let terms: [PastTerm]
-    var time = Date()
+package struct ElectionText {
+    package let name: String
+    package let leader: Leadership.Leader?
+    package let candidates: [LiveCandidate]
+    package let terms: [PastTerm]
+    package var time: Date
+
+    package init(
+        name: String,
+        leader: Leadership.Leader?,
+        candidates: [LiveCandidate],
+        terms: [PastTerm],
+        time: Date = Date()
+    ) {
+        self.name = name
+        self.leader = leader
+        self.candidates = candidates
+        self.terms = terms
+        self.time = time
+    }
 
     /// A line for each candidate and each term, in columns.
-    var lines: [String] {
+    package var lines: [String] {
         var lines = ["\(name): " + (leader.map { "led by \($0.candidate.identity)" } ?? "vacant"), ""]
         lines += candidates.isEmpty ? ["no candidate campaigns"] : candidateRows.linesInColumns
         lines.append("")
@@ -94,7 +108,7 @@ struct ElectionText {
     }
 
     /// The fields that the help of `redlock elect` names.
-    var json: JSONLine {
+    package var json: JSONLine {
         .object([
             ("name", .string(name)),
             ("leader", .optional(leader?.candidate.identity)),

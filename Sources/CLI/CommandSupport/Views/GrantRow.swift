@@ -5,16 +5,16 @@ import LeaderElection
 import Redlock
 
 /// One grant of the past, or one term, as a row of a list and as JSON.
-struct GrantRow {
-    let number: FencingToken
-    let holder: String
-    let host: String?
-    let process: Int32?
-    let began: Duration?
-    let ended: Duration?
-    let ending: String
+package struct GrantRow {
+    package let number: FencingToken
+    package let holder: String
+    package let host: String?
+    package let process: Int32?
+    package let began: Duration?
+    package let ended: Duration?
+    package let ending: String
 
-    init(_ grant: RecordedGrant, isCurrent: Bool, seenAt now: Date) {
+    package init(_ grant: RecordedGrant, isCurrent: Bool, seenAt now: Date) {
         number = grant.fencingToken
         holder = grant.holder.name
         host = grant.holder.host
@@ -25,7 +25,7 @@ struct GrantRow {
         ending = grant.ending.map { $0 + kept } ?? (isCurrent ? "holds it" : Self.unknownEnding)
     }
 
-    init(_ term: PastTerm, isCurrent: Bool) {
+    package init(_ term: PastTerm, isCurrent: Bool) {
         number = term.number
         holder = term.leader.identity
         host = term.host
@@ -38,7 +38,7 @@ struct GrantRow {
     private static let unknownEnding = "did not say: killed, stopped or cut off"
 
     /// The columns from the number to the end.
-    func columns(seenAt now: Date) -> [String] {
+    package func columns(seenAt now: Date) -> [String] {
         [
             "\(number)", holder, host ?? "", process.map { "\($0)" } ?? "", Self.text(of: began, seenAt: now),
             Self.text(of: ended, seenAt: now), ending,
@@ -46,12 +46,12 @@ struct GrantRow {
     }
 
     /// The time of day, with the date if it is another day; nothing for no time.
-    static func text(of time: Duration?, seenAt now: Date) -> String {
+    package static func text(of time: Duration?, seenAt now: Date) -> String {
         time.map { ClockText.text(of: Date(since1970: $0), seenAt: now) } ?? ""
     }
 
     /// The fields that both kinds have.
-    static func fields(
+    package static func fields(
         host: String?,
         process: Int32?,
         began: Duration?,

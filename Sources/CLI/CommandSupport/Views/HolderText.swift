@@ -4,18 +4,18 @@ import Foundation
 import Redlock
 
 /// What is known of the holder of a lock, for people and as JSON.
-struct HolderText {
+package struct HolderText {
     private let holder: LockStatus.Holder
     /// When the lock was looked at.
     private let time: Date
 
-    init(_ holder: LockStatus.Holder, at time: Date) {
+    package init(_ holder: LockStatus.Holder, at time: Date) {
         self.holder = holder
         self.time = time
     }
 
     /// Everything in one line: who, where, since when, for how much longer, and the note.
-    var whole: String {
+    package var whole: String {
         [described, age, minimumHold, left, note].compactMap { $0 }.joined(separator: ", ")
     }
 
@@ -25,22 +25,22 @@ struct HolderText {
     }
 
     /// The same of a former holder.
-    var past: String {
+    package var past: String {
         [described, age.map { "who held it \($0)" }, note].compactMap { $0 }.joined(separator: ", ")
     }
 
     /// The same of a holder whose lock ended at some time since the last look.
-    var last: String {
+    package var last: String {
         [described, start.map { "who had it \($0)" }, note].compactMap { $0 }.joined(separator: ", ")
     }
 
     /// Who, and where that says more.
-    var described: String {
+    package var described: String {
         [holder.name, place].compactMap { $0 }.joined(separator: " ")
     }
 
     /// The host and the process, as far as the label does not name them.
-    var place: String? {
+    package var place: String? {
         let host = holder.host.flatMap { isInLabel($0) ? nil : "on \($0)" }
         let process = holder.process.flatMap { isInLabel("\($0)") ? nil : "process \($0)" }
         let place = [host, process].compactMap { $0 }
@@ -59,7 +59,7 @@ struct HolderText {
     }
 
     /// For how long and since when; only since when where the holder's clock is ahead of ours.
-    var age: String? {
+    package var age: String? {
         guard let since = holder.since, let start else { return nil }
         let elapsed = Duration.milliseconds(Int64((time.timeIntervalSince(Date(since1970: since)) * 1_000).rounded()))
         return elapsed < .zero ? start : "for \(elapsed.readable), \(start)"
@@ -83,10 +83,10 @@ struct HolderText {
     }
 
     /// The note in quotes.
-    var note: String? { holder.note.map { "\"\($0)\"" } }
+    package var note: String? { holder.note.map { "\"\($0)\"" } }
 
     /// The fields that the help of the commands names.
-    static func fields(of holder: LockStatus.Holder?) -> [(String, JSONLine)] {
+    package static func fields(of holder: LockStatus.Holder?) -> [(String, JSONLine)] {
         [
             ("owner", .optional(holder?.label)),
             ("host", .optional(holder?.host)),
@@ -101,37 +101,37 @@ struct HolderText {
 
 extension LockStatus.Holder {
     /// The label, or that there is none.
-    var name: String { label ?? "another kind of client" }
+    package var name: String { label ?? "another kind of client" }
 }
 
 extension Date {
     /// The moment that the library tells as the time since 1970.
-    init(since1970 time: Duration) {
+    package init(since1970 time: Duration) {
         self.init(timeIntervalSince1970: time / .seconds(1))
     }
 }
 
 /// Times of day for people, in the time zone of this machine.
-enum ClockText {
+package enum ClockText {
     /// `14:03:05`, with the date if that is not the one of the moment at which it is read.
-    static func text(of date: Date, seenAt now: Date) -> String {
+    package static func text(of date: Date, seenAt now: Date) -> String {
         timeOfDay(date, seenAt: now) ?? dated(date)
     }
 
     /// The time of day, or of another day the date and the minute: `Dec 19 02:30`.
-    static func brief(of date: Date, seenAt now: Date) -> String {
+    package static func brief(of date: Date, seenAt now: Date) -> String {
         // Half a year away, the year is not clear from the date.
         let isNear = abs(date.timeIntervalSince(now)) < 180 * 86_400
         return timeOfDay(date, seenAt: now) ?? formatted(parts(of: date), isNear ? "%b %e %H:%M" : "%Y-%m-%d")
     }
 
     /// `2025-11-26 14:03:05`.
-    static func dated(_ date: Date) -> String {
+    package static func dated(_ date: Date) -> String {
         formatted(parts(of: date), "%Y-%m-%d %H:%M:%S")
     }
 
     /// The name of the time zone at that moment: `CET`.
-    static func zone(at date: Date) -> String { formatted(parts(of: date), "%Z") }
+    package static func zone(at date: Date) -> String { formatted(parts(of: date), "%Z") }
 
     /// Nil for a time of another day.
     private static func timeOfDay(_ date: Date, seenAt now: Date) -> String? {

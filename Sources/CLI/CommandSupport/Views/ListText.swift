@@ -4,18 +4,18 @@ import Foundation
 import Redlock
 
 /// Locks that are held, for people and as JSON.
-struct ListText {
+package struct ListText {
     private let locks: [LockStatus]
     /// When they were looked at.
     private let time: Date
 
-    init(_ locks: [LockStatus], time: Date = Date()) {
+    package init(_ locks: [LockStatus], time: Date = Date()) {
         self.locks = locks
         self.time = time
     }
 
     /// One line for each, in columns.
-    var lines: [String] { locks.map(row).linesInColumns }
+    package var lines: [String] { locks.map(row).linesInColumns }
 
     private func row(_ lock: LockStatus) -> [String] {
         guard lock.isQuorumReachable else {
@@ -45,7 +45,7 @@ struct ListText {
     }
 
     /// The fields that the help of `redlock list` names.
-    var json: JSONLine {
+    package var json: JSONLine {
         .object([
             (
                 "locks",

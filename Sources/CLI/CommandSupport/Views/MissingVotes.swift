@@ -4,21 +4,21 @@ import LockCore
 import Redlock
 
 /// The nodes whose votes do not count, and what becomes of a lock because of them.
-struct MissingVotes: Sendable {
-    let nodes: [Diagnosis.Node]
+package struct MissingVotes: Sendable {
+    package let nodes: [Diagnosis.Node]
     let nodeCount: Int
-    let quorum: Int
+    package let quorum: Int
 
-    init(_ diagnosis: Diagnosis) {
+    package init(_ diagnosis: Diagnosis) {
         nodes = diagnosis.nodes.filter { !$0.hasVote }
         nodeCount = diagnosis.nodes.count
         quorum = diagnosis.quorum
     }
 
-    var isQuorumLeft: Bool { nodeCount - nodes.count >= quorum }
+    package var isQuorumLeft: Bool { nodeCount - nodes.count >= quorum }
 
     /// What is missing, and why, in one line.
-    var text: String {
+    package var text: String {
         let counts = "\(nodeCount - nodes.count) of \(nodeCount) votes count, \(quorum) are needed"
         return nodes.isEmpty ? counts : "\(counts) (\(reasons.joined(separator: "; ")))"
     }
@@ -45,7 +45,7 @@ struct MissingVotes: Sendable {
     }
 
     /// The field of events that names these nodes.
-    var json: JSONLine {
+    package var json: JSONLine {
         .array(
             nodes.map { node in
                 .object([
@@ -60,22 +60,22 @@ struct MissingVotes: Sendable {
 
 extension JSONLine {
     /// Whole milliseconds, or null.
-    static func milliseconds(_ duration: Duration?) -> JSONLine {
+    package static func milliseconds(_ duration: Duration?) -> JSONLine {
         duration.map { .integer($0.milliseconds) } ?? .null
     }
 
     /// The text, or null.
-    static func optional(_ text: String?) -> JSONLine {
+    package static func optional(_ text: String?) -> JSONLine {
         text.map(JSONLine.string) ?? .null
     }
 
     /// The number, or null.
-    static func optional(_ number: Int?) -> JSONLine {
+    package static func optional(_ number: Int?) -> JSONLine {
         number.map { .integer(Int64($0)) } ?? .null
     }
 
     /// The number of a fencing token, or null.
-    static func token(_ token: FencingToken?) -> JSONLine {
+    package static func token(_ token: FencingToken?) -> JSONLine {
         token.map { .integer($0.rawValue) } ?? .null
     }
 }

@@ -4,19 +4,24 @@ import Foundation
 import ResourceAllocation
 
 /// One unit of a pool, for people and as JSON.
-struct PoolUnitText {
-    let unit: PoolUnit
+package struct PoolUnitText {
+    package let unit: PoolUnit
     /// When it was looked at.
-    var time = Date()
+    package var time: Date
 
-    var line: String { Reporter.inOneLine("\(unit.definition.name) is \(state)") }
+    package init(unit: PoolUnit, time: Date = Date()) {
+        self.unit = unit
+        self.time = time
+    }
 
-    var state: String {
+    package var line: String { Reporter.inOneLine("\(unit.definition.name) is \(state)") }
+
+    package var state: String {
         unit.state.text(at: time) + (unit.nextState.map { "; after that it is \($0.text(at: time))" } ?? "")
     }
 
     /// Its name, what it is, what becomes of it, and what is known of it.
-    var columns: [String] {
+    package var columns: [String] {
         let attributes = unit.definition.attributes.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
         return [
             unit.definition.name, unit.definition.kind, state, attributes.joined(separator: " "),
@@ -24,7 +29,7 @@ struct PoolUnitText {
     }
 
     /// All about it, with the claims that wait and could use it.
-    func lines(waiting: [String]) -> [String] {
+    package func lines(waiting: [String]) -> [String] {
         let (name, kind, state, attributes) = (columns[0], columns[1], columns[2], columns[3])
         let rows = [
             ["unit", name], ["kind", kind], ["state", state], ["attributes", attributes],
@@ -35,7 +40,7 @@ struct PoolUnitText {
     }
 
     /// How the state looks on a terminal.
-    var colour: TextStyle.Colour? {
+    package var colour: TextStyle.Colour? {
         switch unit.state {
         case .free: .green
         case .unclean, .benched, .resting: .red
@@ -44,9 +49,9 @@ struct PoolUnitText {
         }
     }
 
-    var json: JSONLine { .object(fields) }
+    package var json: JSONLine { .object(fields) }
 
-    func json(waiting: [String]) -> JSONLine {
+    package func json(waiting: [String]) -> JSONLine {
         .object(
             fields + [
                 ("protection", .string("\(unit.definition.protection)")),
@@ -70,11 +75,11 @@ struct PoolUnitText {
 
 extension UnitState {
     /// The names of all states, as scripts read them.
-    static let names = [
+    package static let names = [
         "free", "assigned", "inUse", "unclean", "cleaning", "resting", "reserved", "drained", "benched",
     ]
 
-    var name: String {
+    package var name: String {
         switch self {
         case .free: "free"
         case .assigned: "assigned"
@@ -119,21 +124,21 @@ extension UnitState {
 }
 
 /// All units of a pool and the claims that wait, for people and as JSON.
-struct PoolOverviewText {
-    let pool: String
-    let units: [PoolUnitText]
-    let waiting: [PoolClaim]
-    let time = Date()
-    var style = TextStyle.plain
+package struct PoolOverviewText {
+    package let pool: String
+    package let units: [PoolUnitText]
+    package let waiting: [PoolClaim]
+    package let time = Date()
+    package var style = TextStyle.plain
 
-    init(pool: String, units: [PoolUnit], claims: [PoolClaim]) {
+    package init(pool: String, units: [PoolUnit], claims: [PoolClaim]) {
         self.pool = pool
         let time = self.time
         self.units = units.map { PoolUnitText(unit: $0, time: time) }
         waiting = claims.filter(\.units.isEmpty)
     }
 
-    var lines: [String] {
+    package var lines: [String] {
         guard !units.isEmpty else { return ["the pool \(pool) has no units; `redlock pool define FILE` makes some"] }
         let rows = [["UNIT", "KIND", "STATE", "ATTRIBUTES"]] + units.map(\.columns)
         var lines = rows.linesInColumns
@@ -158,11 +163,11 @@ struct PoolOverviewText {
         return lines + ["", "WAITING, in this order:"] + claims.linesInColumns
     }
 
-    static func age(since: Date, at time: Date) -> String {
+    package static func age(since: Date, at time: Date) -> String {
         Duration.seconds(max(0, time.timeIntervalSince(since))).readable
     }
 
-    var json: JSONLine {
+    package var json: JSONLine {
         .object([
             ("pool", .string(pool)),
             ("timeMilliseconds", .time(time)),
@@ -186,11 +191,16 @@ struct PoolOverviewText {
 }
 
 /// Who had a unit, for people and as JSON.
-struct PoolHistoryText {
-    let uses: [PastUse]
-    var time = Date()
+package struct PoolHistoryText {
+    package let uses: [PastUse]
+    package var time: Date
 
-    var lines: [String] {
+    package init(uses: [PastUse], time: Date = Date()) {
+        self.uses = uses
+        self.time = time
+    }
+
+    package var lines: [String] {
         guard !uses.isEmpty else { return ["no claim has had it yet"] }
         let rows = uses.map { use in
             [
@@ -204,7 +214,7 @@ struct PoolHistoryText {
         return rows.linesInColumns
     }
 
-    var json: JSONLine {
+    package var json: JSONLine {
         .array(
             uses.map { use in
                 .object([

@@ -4,13 +4,17 @@ import MicroservicesCoordination
 import Redlock
 
 /// The sagas of a log in numbers, for people and as JSON.
-struct SagaStatisticsText {
-    let statistics: SagaStatistics
+package struct SagaStatisticsText {
+    package let statistics: SagaStatistics
+
+    package init(statistics: SagaStatistics) {
+        self.statistics = statistics
+    }
 
     /// The results of calls that are told one by one.
     private static let kinds: [SagaEvent.Kind] = [.duplicate, .refused, .postponed, .failed]
 
-    func lines(_ style: TextStyle) -> [String] {
+    package func lines(_ style: TextStyle) -> [String] {
         let definitions = statistics.definitions
         guard !definitions.isEmpty else { return ["there are no sagas, and no coordinator runs"] }
         let sagas = style.table(
@@ -51,7 +55,7 @@ struct SagaStatisticsText {
             + kinds.map { kind in participant.calls[kind].map { "\($0) (\($0 * 100 / total) %)" } ?? "0" }
     }
 
-    var json: JSONLine {
+    package var json: JSONLine {
         .object([
             ("definitions", .array(statistics.definitions.map(Self.json))),
             ("participants", .array(statistics.participants.map(Self.json))),

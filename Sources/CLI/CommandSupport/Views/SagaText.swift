@@ -5,22 +5,26 @@ import MicroservicesCoordination
 import Redlock
 
 /// One saga, for people and as JSON.
-struct SagaText {
-    let saga: SagaStatus
+package struct SagaText {
+    package let saga: SagaStatus
+
+    package init(saga: SagaStatus) {
+        self.saga = saga
+    }
 
     /// What an operator is told after a decision.
-    func line(after decision: String) -> String {
+    package func line(after decision: String) -> String {
         "\(decision): \(saga.id) is \(saga.state)" + (orphanNotice.map { "; \($0)" } ?? "")
     }
 
-    var columns: [String] {
+    package var columns: [String] {
         ["\(saga.id)", "\(saga.version)", "\(saga.state)", saga.duration.briefText, Reporter.inOneLine(summary)]
     }
 
     var orphanNotice: String? { saga.isOrphaned ? "no running coordinator has \(saga.version)" : nil }
 
     /// What an operator wants to know first.
-    var summary: String {
+    package var summary: String {
         let problem = saga.steps.first { $0.state == .stuck } ?? saga.steps.first { $0.problem != nil }
         let operation = saga.abortReason == nil ? "" : "compensation of "
         let running = saga.steps.filter { $0.state == .running }.map(\.name).joined(separator: ", ")
@@ -30,11 +34,11 @@ struct SagaText {
         return [text, orphanNotice].compactMap { $0 }.joined(separator: "; ")
     }
 
-    var colour: TextStyle.Colour? { saga.state == .stuck ? .red : saga.isOrphaned ? .yellow : nil }
+    package var colour: TextStyle.Colour? { saga.state == .stuck ? .red : saga.isOrphaned ? .yellow : nil }
 
-    var json: JSONLine { .object(fields) }
+    package var json: JSONLine { .object(fields) }
 
-    var fields: [(String, JSONLine)] {
+    package var fields: [(String, JSONLine)] {
         let steps = saga.steps.map { step in
             JSONLine.object([
                 ("step", .string(step.name)), ("stage", .optional(step.stage)), ("state", .string(step.state.rawValue)),
@@ -53,13 +57,19 @@ struct SagaText {
 }
 
 /// Sagas, one in each line.
-struct SagaListText {
-    let sagas: [SagaText]
+package struct SagaListText {
+    package let sagas: [SagaText]
     /// What was asked for; empty for all.
     let states: [SagaState]
     let hasMore: Bool
 
-    func lines(_ style: TextStyle) -> [String] {
+    package init(sagas: [SagaText], states: [SagaState], hasMore: Bool) {
+        self.sagas = sagas
+        self.states = states
+        self.hasMore = hasMore
+    }
+
+    package func lines(_ style: TextStyle) -> [String] {
         guard !sagas.isEmpty else {
             return [
                 states.isEmpty ? "there are no sagas" : "no saga is \(states.map(\.rawValue).joined(separator: " or "))"
@@ -72,16 +82,22 @@ struct SagaListText {
             + (hasMore ? ["there are more: see --limit and --state"] : [])
     }
 
-    var json: JSONLine { .object([("sagas", .array(sagas.map(\.json))), ("more", .boolean(hasMore))]) }
+    package var json: JSONLine { .object([("sagas", .array(sagas.map(\.json))), ("more", .boolean(hasMore))]) }
 }
 
 /// All about one saga.
-struct SagaTimelineText {
-    let saga: SagaStatus
-    let timeline: [SagaTimelineEntry]
-    let input: String?
+package struct SagaTimelineText {
+    package let saga: SagaStatus
+    package let timeline: [SagaTimelineEntry]
+    package let input: String?
 
-    func lines(_ style: TextStyle) -> [String] {
+    package init(saga: SagaStatus, timeline: [SagaTimelineEntry], input: String?) {
+        self.saga = saga
+        self.timeline = timeline
+        self.input = input
+    }
+
+    package func lines(_ style: TextStyle) -> [String] {
         let parts = [
             facts,
             style.table(
@@ -142,7 +158,7 @@ struct SagaTimelineText {
         }
     }
 
-    var json: JSONLine {
+    package var json: JSONLine {
         let entries = timeline.map { entry in
             JSONLine.object([
                 ("timeMilliseconds", .time(entry.time)), ("event", .string(entry.event.kind.rawValue)),

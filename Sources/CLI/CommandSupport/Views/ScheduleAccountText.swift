@@ -5,17 +5,25 @@ import Redlock
 import TaskScheduling
 
 /// What became of the times at which a task was due, for people and as JSON.
-struct ScheduleAccountText {
-    let task: String
+package struct ScheduleAccountText {
+    package let task: String
     /// The newest first, as the ledger tells them.
-    let entries: [AccountEntry]
-    let style: TextStyle
-    var time = Date()
+    package let entries: [AccountEntry]
+    package let style: TextStyle
+    package var time: Date
     /// When the task runs next, if it has no entry.
-    var next: Date?
+    package var next: Date?
+
+    package init(task: String, entries: [AccountEntry], style: TextStyle, time: Date = Date(), next: Date? = nil) {
+        self.task = task
+        self.entries = entries
+        self.style = style
+        self.time = time
+        self.next = next
+    }
 
     /// A line for each entry, the newest at the end: runs in columns, and between them what did not run.
-    var lines: [String] {
+    package var lines: [String] {
         guard !entries.isEmpty else {
             let next = next.map { "; next is \(ClockText.brief(of: $0, seenAt: time))" } ?? ""
             return ["\(Reporter.inOneLine(task)): nothing was due in that time\(next)"]
@@ -52,14 +60,14 @@ struct ScheduleAccountText {
     private static func cell(_ text: String) -> String { Reporter.inOneLine(text).withoutBlankEnds }
 
     /// How many times a task did not run, until when and why.
-    static func text(of omission: Omission, seenAt now: Date) -> String {
+    package static func text(of omission: Omission, seenAt now: Date) -> String {
         let end = ClockText.text(of: omission.last.scheduledFor, seenAt: now)
         let extent = omission.count == 1 ? "" : " \(omission.count) times until \(end)"
         return "left out\(extent): \(text(of: omission.reason))"
     }
 
     /// The same as a sentence of its own.
-    static func sentence(about task: String, _ omission: Omission, seenAt now: Date) -> String {
+    package static func sentence(about task: String, _ omission: Omission, seenAt now: Date) -> String {
         func clock(_ occurrence: Occurrence) -> String { ClockText.brief(of: occurrence.scheduledFor, seenAt: now) }
         let times =
             omission.count == 1
@@ -79,7 +87,7 @@ struct ScheduleAccountText {
     }
 
     /// The fields that the help of `redlock schedule runs` names.
-    var json: JSONLine {
+    package var json: JSONLine {
         .object([("task", .string(task)), ("entries", .array(entries.reversed().map(Self.json(of:))))])
     }
 
@@ -90,7 +98,7 @@ struct ScheduleAccountText {
         }
     }
 
-    static func json(of omission: Omission) -> JSONLine {
+    package static func json(of omission: Omission) -> JSONLine {
         .object([
             ("state", .string("omitted")),
             ("reason", .string(omission.reason.rawValue)),

@@ -5,15 +5,15 @@ import Redlock
 import TaskScheduling
 
 /// One thing that happened to a worker of `redlock schedule run`, for people and as JSON.
-struct ScheduleEventText {
+package struct ScheduleEventText {
     /// What is told with `-q`, without an option, and with `-v` only.
     let importance: Reporter.Verbosity
     /// The name of the event for scripts.
-    let kind: String
-    let task: String?
-    let line: String
+    package let kind: String
+    package let task: String?
+    package let line: String
     /// The fields that the help of `redlock schedule run` names.
-    let fields: [(String, JSONLine)]
+    package let fields: [(String, JSONLine)]
 
     private init(
         _ importance: Reporter.Verbosity,
@@ -29,7 +29,7 @@ struct ScheduleEventText {
         self.fields = fields
     }
 
-    init(_ event: ScheduleEvent) {
+    package init(_ event: ScheduleEvent) {
         switch event {
         case .started(let task, let run):
             let late = run.lateness.map { ", \($0.readable) after its time" } ?? ""
@@ -71,14 +71,16 @@ struct ScheduleEventText {
     /// The first time that tasks can start on this worker.
     ///
     /// - Parameter next: the task that is due first, and when; nil if that is not known.
-    static func beginning(worker: String, taskCount: Int, next: (task: String, time: Date)?) -> ScheduleEventText {
+    package static func beginning(worker: String, taskCount: Int, next: (task: String, time: Date)?)
+        -> ScheduleEventText
+    {
         let time = next.map { "; next is \($0.task), \(ClockText.brief(of: $0.time, seenAt: Date()))" } ?? ""
         let count = taskCount == 1 ? "1 task" : "\(taskCount) tasks"
         return ScheduleEventText(.normal, "ready", "\(worker) is ready for \(count)\(time)")
     }
 
     /// The first signal that asks for the end, while commands run.
-    static func ending(commandCount: Int, grace: Duration) -> ScheduleEventText {
+    package static func ending(commandCount: Int, grace: Duration) -> ScheduleEventText {
         let commands = commandCount == 1 ? "1 command has" : "\(commandCount) commands have"
         return ScheduleEventText(
             .normal,
@@ -91,7 +93,7 @@ struct ScheduleEventText {
 
 extension Reporter {
     /// Tells what happened to a worker; the task that it is about, if any, is the resource.
-    func report(_ event: ScheduleEventText) {
+    package func report(_ event: ScheduleEventText) {
         var reporter = self
         reporter.resource = event.task
         reporter.report(.schedule(event))

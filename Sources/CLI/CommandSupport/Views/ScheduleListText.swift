@@ -5,22 +5,40 @@ import Redlock
 import TaskScheduling
 
 /// The tasks and the workers of a scheduler, for people and as JSON.
-struct ScheduleListText {
-    let scheduler: String
-    let tasks: [TaskStatus]
+package struct ScheduleListText {
+    package let scheduler: String
+    package let tasks: [TaskStatus]
     /// Times without a run since the last one, by the names of the tasks.
-    var omissions: [String: Omission] = [:]
-    let workers: [WorkerStatus]
-    let style: TextStyle
+    var omissions: [String: Omission]
+    package let workers: [WorkerStatus]
+    package let style: TextStyle
     /// Whether the schedule of each task is told.
-    var tellsSchedules = false
-    var time = Date()
+    var tellsSchedules: Bool
+    package var time: Date
+
+    package init(
+        scheduler: String,
+        tasks: [TaskStatus],
+        omissions: [String: Omission] = [:],
+        workers: [WorkerStatus],
+        style: TextStyle,
+        tellsSchedules: Bool = false,
+        time: Date = Date()
+    ) {
+        self.scheduler = scheduler
+        self.tasks = tasks
+        self.omissions = omissions
+        self.workers = workers
+        self.style = style
+        self.tellsSchedules = tellsSchedules
+        self.time = time
+    }
 
     /// How much later than due a task must be until that is worth a remark.
     private static let patience = 5.0
 
     /// A line for each task, in columns, below it what else there is to know now, and at the end the workers.
-    var lines: [String] {
+    package var lines: [String] {
         let table = [["TASK", "NEXT (\(ClockText.zone(at: time)))", "LAST", "LATE", "OUTCOME"]] + tasks.map(columns)
         let rows = table.linesInColumns
         let indentation = String(repeating: " ", count: table.width(ofColumn: 0) + 2)
@@ -48,7 +66,7 @@ struct ScheduleListText {
         return style.coloured(row, endingWith: Reporter.inOneLine(last.outcome), last.colour)
     }
 
-    func remarks(on task: TaskStatus) -> [String] {
+    package func remarks(on task: TaskStatus) -> [String] {
         var remarks: [String] = []
         if tellsSchedules {
             remarks.append("\(task.schedule)" + (task.revision.map { ", revision \($0)" } ?? ""))
@@ -84,7 +102,7 @@ struct ScheduleListText {
     }
 
     /// Why a task does not start, as far as the ledger shows it; the last line tells if there is no worker at all.
-    func remarkOnDelay(of task: TaskStatus) -> String? {
+    package func remarkOnDelay(of task: TaskStatus) -> String? {
         let present = workers.filter(\.isThere)
         guard present.isEmpty || present.contains(where: { $0.tasks.contains(task.name) }) else {
             return "no worker has it in its file: `redlock schedule forget \(task.name)` deletes it"
@@ -101,7 +119,7 @@ struct ScheduleListText {
     }
 
     /// The fields that the help of `redlock schedule list` names.
-    var json: JSONLine {
+    package var json: JSONLine {
         .object([
             ("scheduler", .string(scheduler)),
             ("tasks", .array(tasks.map(json(of:)))),
@@ -109,7 +127,7 @@ struct ScheduleListText {
         ])
     }
 
-    func json(of task: TaskStatus) -> JSONLine {
+    package func json(of task: TaskStatus) -> JSONLine {
         func json(of runs: [RunRecord]) -> JSONLine { .array(runs.map { ScheduleRunText($0).json }) }
         return .object([
             ("name", .string(task.name)),

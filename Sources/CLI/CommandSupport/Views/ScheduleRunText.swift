@@ -5,22 +5,22 @@ import Redlock
 import TaskScheduling
 
 /// One attempt to run a task, for people and as JSON.
-struct ScheduleRunText {
-    let run: RunRecord
+package struct ScheduleRunText {
+    package let run: RunRecord
 
-    init(_ run: RunRecord) {
+    package init(_ run: RunRecord) {
         self.run = run
     }
 
     /// How it ended, or how far it has come, with the reason.
-    var outcome: String {
+    package var outcome: String {
         let number = run.attempt > 1 ? ", attempt \(run.attempt)" : ""
         let origin = run.occurrence.origin == .schedule ? "" : " (\(run.occurrence))"
         return run.state.rawValue + number + origin + (run.detail.map { ": \($0)" } ?? "")
     }
 
     /// What became of an attempt of a task, as a sentence of its own.
-    func sentence(about task: String) -> String {
+    package func sentence(about task: String) -> String {
         let (occurrence, clock) = (run.occurrence, ClockText.brief(of: run.occurrence.scheduledFor, seenAt: Date()))
         let name =
             occurrence.origin == .schedule ? "the run of \(task) for \(clock)" : "the run \(occurrence) of \(task)"
@@ -40,12 +40,12 @@ struct ScheduleRunText {
     var lateness: String { run.lateness.map(\.readable) ?? "" }
 
     /// How long it took; nothing before its end, and if that is not known.
-    var duration: String {
+    package var duration: String {
         guard run.state != .lost, let started = run.started, let ended = run.ended else { return "" }
         return Duration(from: started, to: ended).readable
     }
 
-    var colour: TextStyle.Colour? {
+    package var colour: TextStyle.Colour? {
         switch run.state {
         case .failed, .lost: .red
         case .cancelled: .yellow
@@ -55,7 +55,7 @@ struct ScheduleRunText {
     }
 
     /// The fields that the help of `redlock schedule` names.
-    var json: JSONLine {
+    package var json: JSONLine {
         .object([
             ("occurrence", .string(run.occurrence.identifier)),
             ("origin", .string(run.occurrence.origin.rawValue)),
@@ -74,14 +74,14 @@ struct ScheduleRunText {
 
 extension JSONLine {
     /// The Unix time in milliseconds, or null.
-    static func time(_ date: Date?) -> JSONLine {
+    package static func time(_ date: Date?) -> JSONLine {
         date.map { .integer(Int64(($0.timeIntervalSince1970 * 1_000).rounded())) } ?? .null
     }
 }
 
 extension Duration {
     /// From one date to another; zero if that is the earlier one.
-    init(from start: Date, to end: Date) {
+    package init(from start: Date, to end: Date) {
         self = .milliseconds(max(0, Int64((end.timeIntervalSince(start) * 1_000).rounded())))
     }
 }

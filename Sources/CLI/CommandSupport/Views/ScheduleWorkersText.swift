@@ -5,15 +5,21 @@ import Redlock
 import TaskScheduling
 
 /// The workers of a scheduler: what an operator asks for first whose tasks do not start.
-struct ScheduleWorkersText {
-    let workers: [WorkerStatus]
-    let style: TextStyle
-    let time: Date
+package struct ScheduleWorkersText {
+    package let workers: [WorkerStatus]
+    package let style: TextStyle
+    package let time: Date
+
+    package init(workers: [WorkerStatus], style: TextStyle, time: Date) {
+        self.workers = workers
+        self.style = style
+        self.time = time
+    }
 
     /// So many names are shown.
     private static let mostNames = 4
 
-    var lines: [String] {
+    package var lines: [String] {
         let present = workers.filter(\.isThere)
         guard !present.isEmpty else { return [style.coloured(Reporter.inOneLine(absence), .red)] }
         let names = present.prefix(Self.mostNames).map(\.name).joined(separator: ", ")
@@ -23,14 +29,14 @@ struct ScheduleWorkersText {
             + present.compactMap(remark).map { style.coloured(Reporter.inOneLine($0), .red) }
     }
 
-    var absence: String {
+    package var absence: String {
         let nothing = "no worker is there, so that nothing starts"
         guard let last = workers.max(by: { $0.seen < $1.seen }) else { return nothing }
         return "\(nothing); \(last.name) was seen last, \(ClockText.brief(of: last.seen, seenAt: time))"
     }
 
     /// What keeps a worker from starting tasks, as far as the ledger shows it.
-    func remark(on worker: WorkerStatus) -> String? {
+    package func remark(on worker: WorkerStatus) -> String? {
         let (offset, tolerance) = (worker.clockOffset, SchedulerConfiguration().clockTolerance)
         guard offset > tolerance || offset < .zero - tolerance else { return nil }
         let distance = offset > .zero ? "\(offset.readable) ahead of" : "\((.zero - offset).readable) behind"
@@ -38,7 +44,7 @@ struct ScheduleWorkersText {
     }
 
     /// The field `workers` of `redlock schedule list`.
-    var json: JSONLine {
+    package var json: JSONLine {
         .array(
             workers.map { worker in
                 .object([
@@ -54,5 +60,5 @@ struct ScheduleWorkersText {
 
 extension WorkerStatus {
     /// Whether it is alive, as far as can be known: other workers take it for gone after the same time.
-    var isThere: Bool { silence < SchedulerConfiguration().reportInterval * 3 }
+    package var isThere: Bool { silence < SchedulerConfiguration().reportInterval * 3 }
 }

@@ -4,18 +4,18 @@ import Foundation
 import SessionManagement
 
 /// Sessions, for people and as JSON; nothing in it opens a session.
-struct SessionListText {
+package struct SessionListText {
     private let sessions: [SessionStatus]
     /// When they were looked at.
     private let time: Date
 
-    init(_ sessions: [SessionStatus], time: Date = Date()) {
+    package init(_ sessions: [SessionStatus], time: Date = Date()) {
         self.sessions = sessions
         self.time = time
     }
 
     /// One line for each, in columns.
-    var lines: [String] { sessions.map(row).linesInColumns }
+    package var lines: [String] { sessions.map(row).linesInColumns }
 
     private func row(_ session: SessionStatus) -> [String] {
         [
@@ -28,7 +28,7 @@ struct SessionListText {
     }
 
     /// All that there is to tell, each on a line of its own.
-    var details: [String] {
+    package var details: [String] {
         sessions.flatMap { session in
             [
                 ["id", session.id],
@@ -49,9 +49,9 @@ struct SessionListText {
 
     private func text(_ date: Date) -> String { ClockText.brief(of: date, seenAt: time) }
 
-    var json: JSONLine { .array(sessions.map(Self.json)) }
+    package var json: JSONLine { .array(sessions.map(Self.json)) }
 
-    static func json(_ session: SessionStatus) -> JSONLine {
+    package static func json(_ session: SessionStatus) -> JSONLine {
         .object([
             ("id", .string(session.id)),
             ("user", .optional(session.user)),
@@ -69,15 +69,15 @@ struct SessionListText {
 }
 
 /// How many sessions a service has, and what takes their room.
-struct SessionStatisticsText {
-    let count: Int
-    let signedInCount: Int
-    let userCount: Int
-    let sizes: [Int]
-    let values: [(name: String, count: Int, size: Int)]
+package struct SessionStatisticsText {
+    package let count: Int
+    package let signedInCount: Int
+    package let userCount: Int
+    package let sizes: [Int]
+    package let values: [(name: String, count: Int, size: Int)]
 
     /// - Parameter sessions: those that are live.
-    init(_ sessions: [SessionStatus]) {
+    package init(_ sessions: [SessionStatus]) {
         count = sessions.count
         signedInCount = sessions.count { $0.user != nil }
         userCount = Set(sessions.compactMap(\.user)).count
@@ -92,7 +92,7 @@ struct SessionStatisticsText {
         values = found.map { ($0.key, $0.value.count, $0.value.size) }.sorted { ($1.2, $0.0) < ($0.2, $1.0) }
     }
 
-    var lines: [String] {
+    package var lines: [String] {
         let summary =
             "\(count) sessions, \(signedInCount) of them of \(userCount) users who are signed in; "
             + "\(sizes.median) bytes in the middle, \(sizes.last ?? 0) at most"
@@ -102,7 +102,7 @@ struct SessionStatisticsText {
         return [summary] + rows.map { $0.map(Reporter.inOneLine) }.linesInColumns
     }
 
-    var json: JSONLine {
+    package var json: JSONLine {
         .object([
             ("sessions", .integer(Int64(count))),
             ("signedIn", .integer(Int64(signedInCount))),
@@ -126,5 +126,5 @@ struct SessionStatisticsText {
 
 extension [Int] {
     /// Of numbers in their order; 0 if there are none.
-    var median: Int { isEmpty ? 0 : self[count / 2] }
+    package var median: Int { isEmpty ? 0 : self[count / 2] }
 }

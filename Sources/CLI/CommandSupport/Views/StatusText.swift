@@ -4,9 +4,9 @@ import Foundation
 import Redlock
 
 /// The state of a lock, for people and as JSON.
-struct StatusText {
+package struct StatusText {
     /// What the nodes together say.
-    enum Verdict: Equatable {
+    package enum Verdict: Equatable {
         case held
         /// No owner has a quorum, and no client could get one: keys of several owners, or keys that are no locks.
         case taken
@@ -21,10 +21,10 @@ struct StatusText {
     private let votes: Diagnosis?
     /// When it was looked at.
     private let time: Date
-    let verdict: Verdict
+    package let verdict: Verdict
 
     /// - Parameter quorum: how many nodes must agree.
-    init(_ status: LockStatus, slots: [LockStatus] = [], votes: Diagnosis?, quorum: Int, time: Date = Date()) {
+    package init(_ status: LockStatus, slots: [LockStatus] = [], votes: Diagnosis?, quorum: Int, time: Date = Date()) {
         self.status = status
         self.slots = slots
         self.votes = votes
@@ -46,7 +46,7 @@ struct StatusText {
     }
 
     /// One line on the whole, then one per node.
-    var lines: [String] {
+    package var lines: [String] {
         let width = status.nodes.map(\.name.count).max() ?? 0
         let nodes = status.nodes.indices.map { index in
             let node = status.nodes[index]
@@ -66,7 +66,7 @@ struct StatusText {
     private var heldSlotCount: Int { slots.count(where: \.isHeld) }
 
     /// How many clients wait; nil if none do, or the number is unknown.
-    static func waitingText(_ status: LockStatus) -> String? {
+    package static func waitingText(_ status: LockStatus) -> String? {
         guard let count = status.waitingClients, count > 0 else { return nil }
         return count == 1 ? "1 client waits" : "\(count) clients wait"
     }
@@ -79,7 +79,7 @@ struct StatusText {
     }
 
     /// Why it is unknown whether the lock is free.
-    var lackOfQuorum: String {
+    package var lackOfQuorum: String {
         guard status.isQuorumReachable, let votes else { return "no quorum of nodes answered" }
         return "too few votes count to tell: \(MissingVotes(votes).text)"
     }
@@ -113,7 +113,7 @@ struct StatusText {
     }
 
     /// What is in place of a lock, on how many nodes, and what to do about it.
-    static func notALockText(_ status: LockStatus) -> String {
+    package static func notALockText(_ status: LockStatus) -> String {
         "not a lock: \(status.notALockCount) of \(status.nodes.count) nodes have something else in its place; "
             + "`redlock release --force` deletes it"
     }
@@ -139,7 +139,7 @@ struct StatusText {
     }
 
     /// The fields that the help of `redlock status` names.
-    var json: JSONLine {
+    package var json: JSONLine {
         let problem: [(String, JSONLine)] = status.counterProblem.map { [("counterProblem", .string($0))] } ?? []
         let held: JSONLine =
             switch verdict {

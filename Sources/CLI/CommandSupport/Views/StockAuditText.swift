@@ -4,18 +4,24 @@ import Foundation
 import InventoryManagement
 
 /// Which numbers of the stock do not agree, and what becomes of them, for people and as JSON.
-struct StockAuditText {
-    let audit: StockAudit
+package struct StockAuditText {
+    package let audit: StockAudit
     /// How many of the levels that differed agree now; nil if none were to be repaired.
-    let repairedCount: Int?
+    package let repairedCount: Int?
     /// When they were looked at.
-    var time = Date()
+    package var time: Date
+
+    package init(audit: StockAudit, repairedCount: Int?, time: Date = Date()) {
+        self.audit = audit
+        self.repairedCount = repairedCount
+        self.time = time
+    }
 
     /// The differences that are still there.
-    var remaining: [StockAudit.Entry] { repairedCount == audit.differences.count ? [] : audit.differences }
+    package var remaining: [StockAudit.Entry] { repairedCount == audit.differences.count ? [] : audit.differences }
 
     /// One line for each number that differs, with what its repair does, in columns.
-    var lines: [String] {
+    package var lines: [String] {
         let differences = audit.differences
         guard !differences.isEmpty else {
             return ["all numbers agree with the holds and the history; levels compared: \(audit.entries.count)"]
@@ -24,7 +30,7 @@ struct StockAuditText {
         return table.linesInColumns + (repairedCount.map { ["repaired: \($0) of \(differences.count) levels"] } ?? [])
     }
 
-    static func rows(for entry: StockAudit.Entry) -> [[String]] {
+    package static func rows(for entry: StockAudit.Entry) -> [[String]] {
         let level = entry.level
         func row(_ kept: Int, _ found: Int, _ name: String, by source: String, repair: String) -> [String]? {
             guard kept != found else { return nil }
@@ -40,7 +46,7 @@ struct StockAuditText {
     }
 
     /// What to do now; nil if all agree.
-    var advice: String? {
+    package var advice: String? {
         guard !remaining.isEmpty else { return nil }
         let count = audit.differences.count
         guard let repairedCount else {
@@ -54,7 +60,7 @@ struct StockAuditText {
     }
 
     /// The fields that the help of `redlock stock audit` names.
-    var json: JSONLine {
+    package var json: JSONLine {
         .object([
             ("timeMilliseconds", .time(time)),
             ("levels", .integer(Int64(audit.entries.count))),

@@ -4,11 +4,15 @@ import Foundation
 import InventoryManagement
 
 /// How much there is of articles, for people and as JSON.
-struct StockLevelsText {
-    let levels: [StockLevel]
+package struct StockLevelsText {
+    package let levels: [StockLevel]
+
+    package init(levels: [StockLevel]) {
+        self.levels = levels
+    }
 
     /// One line for each article at each location, in columns.
-    var lines: [String] {
+    package var lines: [String] {
         guard !levels.isEmpty else { return ["there is no article yet"] }
         let header = ["ARTICLE", "LOCATION", "ON HAND", "HELD", "AVAILABLE", "BACKORDERED", "INCOMING"]
         let rows = levels.map { level in
@@ -18,9 +22,9 @@ struct StockLevelsText {
         return ([header] + rows).withNumbers(from: 2).linesInColumns
     }
 
-    var json: JSONLine { .array(levels.map(Self.json(of:))) }
+    package var json: JSONLine { .array(levels.map(Self.json(of:))) }
 
-    static func json(of level: StockLevel) -> JSONLine {
+    package static func json(of level: StockLevel) -> JSONLine {
         .object([
             ("sku", .string(level.sku)),
             ("location", .string(level.location)),
@@ -34,13 +38,18 @@ struct StockLevelsText {
 }
 
 /// What one buyer holds or has bought, for people and as JSON.
-struct StockHoldText {
-    let hold: Hold
+package struct StockHoldText {
+    package let hold: Hold
     /// When it was looked at.
-    var time = Date()
+    package var time: Date
+
+    package init(hold: Hold, time: Date = Date()) {
+        self.hold = hold
+        self.time = time
+    }
 
     /// Its units, in words.
-    var units: String {
+    package var units: String {
         hold.lines.map { line in
             let missing = line.backordered > 0 ? " (\(line.backordered) still to come)" : ""
             return "\(line.quantity) \(line.sku) at \(line.location)\(missing)"
@@ -48,12 +57,12 @@ struct StockHoldText {
     }
 
     /// Until when it is kept, in words.
-    var end: String {
+    package var end: String {
         let end = ClockText.brief(of: hold.expiry, seenAt: time)
         return hold.expiry > time ? "until \(end)" : "expired \(end): others can have it"
     }
 
-    var line: String {
+    package var line: String {
         let state =
             switch hold.state {
             case .active: "held \(end)"
@@ -63,7 +72,7 @@ struct StockHoldText {
         return Reporter.inOneLine("\(hold.key): \(units), \(state)")
     }
 
-    var json: JSONLine {
+    package var json: JSONLine {
         .object([
             ("key", .string(hold.key)),
             ("state", .string(hold.state.rawValue)),
@@ -84,31 +93,36 @@ struct StockHoldText {
 }
 
 /// What buyers hold, for people and as JSON.
-struct StockHoldsText {
+package struct StockHoldsText {
     private let holds: [StockHoldText]
 
-    init(holds: [Hold]) {
+    package init(holds: [Hold]) {
         let now = Date()
         self.holds = holds.map { StockHoldText(hold: $0, time: now) }
     }
 
     /// One line for each, in columns.
-    var lines: [String] {
+    package var lines: [String] {
         guard !holds.isEmpty else { return ["no buyer holds anything"] }
         return holds.map { [$0.hold.key, $0.units, $0.end].map(Reporter.inOneLine) }.linesInColumns
     }
 
-    var json: JSONLine { .array(holds.map(\.json)) }
+    package var json: JSONLine { .array(holds.map(\.json)) }
 }
 
 /// What came and went of an article, for people and as JSON.
-struct StockHistoryText {
-    let movements: [StockMovement]
+package struct StockHistoryText {
+    package let movements: [StockMovement]
     /// When they were looked at.
-    var time = Date()
+    package var time: Date
+
+    package init(movements: [StockMovement], time: Date = Date()) {
+        self.movements = movements
+        self.time = time
+    }
 
     /// One line for each movement, in columns.
-    var lines: [String] {
+    package var lines: [String] {
         guard !movements.isEmpty else { return ["nothing came or went yet"] }
         let rows = movements.map { movement in
             [
@@ -123,7 +137,7 @@ struct StockHistoryText {
         return rows.linesInColumns
     }
 
-    var json: JSONLine {
+    package var json: JSONLine {
         .array(
             movements.map { movement in
                 .object([
@@ -140,22 +154,42 @@ struct StockHistoryText {
 }
 
 /// What a change by an operator has done, for people and as JSON.
-struct StockChangeText {
-    let sku: String
-    let location: String
+package struct StockChangeText {
+    package let sku: String
+    package let location: String
     /// How many units came; below zero if they went, and zero if the change was applied before.
     let quantity: Int
-    let key: String
+    package let key: String
     /// How many units are there now.
-    let onHand: Int
+    package let onHand: Int
     /// Whether the location did not have the article before: the name may have been mistyped.
     let isNew: Bool
     /// The keys of the orders and holds that waited for the units, and have all of them now.
-    let complete: [String]
+    package let complete: [String]
     /// The keys of the holds that were ended, as too few units are left for them.
-    let ended: [String]
+    package let ended: [String]
 
-    var line: String {
+    package init(
+        sku: String,
+        location: String,
+        quantity: Int,
+        key: String,
+        onHand: Int,
+        isNew: Bool,
+        complete: [String],
+        ended: [String]
+    ) {
+        self.sku = sku
+        self.location = location
+        self.quantity = quantity
+        self.key = key
+        self.onHand = onHand
+        self.isNew = isNew
+        self.complete = complete
+        self.ended = ended
+    }
+
+    package var line: String {
         let effect = quantity == 0 ? "nothing changed: \(key) was applied before" : "\(quantity.signed) \(sku)"
         let orders = [("complete now", complete), ("ended, so tell their buyers", ended)].map { what, keys in
             keys.isEmpty ? "" : "; \(what): \(keys.joined(separator: ", "))"
@@ -165,7 +199,7 @@ struct StockChangeText {
         )
     }
 
-    var json: JSONLine {
+    package var json: JSONLine {
         .object([
             ("sku", .string(sku)),
             ("location", .string(location)),

@@ -1,17 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import FencedStorage
 import Redlock
 
 /// What `redlock doctor` found of a store, for people and as JSON.
-struct StoreDiagnosisText {
+package struct StoreDiagnosisText {
     let diagnosis: StoreDiagnosis
 
-    /// What the store has, in words.
-    var contents: String {
-        diagnosis.contents.isEmpty ? "nothing of redlock" : diagnosis.contents.map(\.rawValue).joined(separator: ", ")
+    package init(diagnosis: StoreDiagnosis) {
+        self.diagnosis = diagnosis
     }
 
-    func lines(_ style: TextStyle) -> [String] {
+    /// What the store has, in words.
+    package var contents: String {
+        diagnosis.contents.isEmpty ? "nothing of redlock" : diagnosis.contents.joined(separator: ", ")
+    }
+
+    package func lines(_ style: TextStyle) -> [String] {
         let title = diagnosis.store + (diagnosis.server.map { "  \($0), with \(contents)" } ?? "")
         let (titleWidth, verdictWidth) = (StoreDiagnosis.Need.durability.title.count + 2, "unknown".count + 2)
         return [Reporter.inOneLine(title)]
@@ -26,7 +31,7 @@ struct StoreDiagnosisText {
     }
 
     /// The fields that the help of `redlock doctor` names.
-    var json: JSONLine {
+    package var json: JSONLine {
         let checks = diagnosis.findings.map {
             JSONLine.object([
                 ("check", .string($0.need.rawValue)), ("verdict", .string($0.verdict.rawValue)),
@@ -35,7 +40,7 @@ struct StoreDiagnosisText {
         }
         return .object([
             ("store", .string(diagnosis.store)), ("server", .optional(diagnosis.server)),
-            ("contents", .array(diagnosis.contents.map { .string($0.rawValue) })), ("checks", .array(checks)),
+            ("contents", .array(diagnosis.contents.map { .string($0) })), ("checks", .array(checks)),
         ])
     }
 }

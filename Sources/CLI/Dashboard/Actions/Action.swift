@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
 import Foundation
 import MicroservicesCoordination
 import Redlock
@@ -84,7 +85,7 @@ extension Action {
             let status = try await lock(in: sources)
             guard !status.isFree else { throw Self.conflict("\"\(status.title)\" is not held any more") }
             let warning = "Its process is not stopped: it finds out at its next renewal."
-            return Question(text: "\(ReleaseCommand.question(status)) \(warning)", holding: Self.holding(of: status))
+            return Question(text: "\(status.forcedReleaseQuestion) \(warning)", holding: Self.holding(of: status))
         case .pause:
             _ = try await task(in: sources)
             return Question(text: "No run starts until the task is resumed. A run that is under way goes on.")

@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
 import Dispatch
 import Foundation
 import HTMLMarkup
 import Synchronization
 
 /// The secret that allows actions.
-struct ActionToken: Sendable {
+package struct ActionToken: Sendable {
     /// Too long to be guessed over a network.
-    static let leastLength = 16
+    package static let leastLength = 16
 
     private let bytes: [UInt8]
 
     /// Nil for a text that is too short.
-    init?(_ text: String) {
+    package init?(_ text: String) {
         guard text.count >= Self.leastLength else { return nil }
         bytes = Array(text.utf8)
     }

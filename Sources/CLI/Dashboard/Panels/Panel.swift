@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
 import HTMLMarkup
 
 /// One thing that a part shows, as it was at one moment: the nodes, an election, a scheduler, a pool.

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import CommandSupport
+import Redlock
 
 /// How a command is stopped before it ends by itself.
 struct StopOptions: ParsableArguments {

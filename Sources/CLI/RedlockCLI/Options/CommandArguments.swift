@@ -2,6 +2,8 @@
 
 import CSpawn
 import Foundation
+import ProcessSupervision
+import Redlock
 
 /// The arguments of the command as bytes.
 enum CommandArguments {

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
+import FencedStorage
 import Foundation
 import RedisTransport
+import Redlock
 
 /// The JSON file of `--config`.
 ///
@@ -108,7 +111,7 @@ struct ConfigurationFile: Sendable {
             settings.password != nil || settings.keyPassphrase != nil
             || (settings.redis ?? []).contains { RedisURLText($0).hasPassword }
             || [settings.ledger, settings.sessions, settings.stock, settings.poolStore, settings.sagas]
-                .contains { $0.map(StoreURL.hasPassword) == true }
+                .contains { $0.map(StoreAddress.hasPassword) == true }
         var information = stat()
         guard holdsSecret, stat(path, &information) == 0, information.st_mode & 0o044 != 0 else { return [] }
         return ["\(path) holds a password and others may read it; run `chmod 600 \(path)`"]
@@ -155,7 +158,7 @@ private struct Reader {
 
     func urls(_ key: String) throws -> [String]? {
         guard let value = values[key] else { return nil }
-        let urls: [String]? = value.strings ?? value.string.map(PartialSettings.urls)
+        let urls: [String]? = value.strings ?? value.string.map(ServerList.urls)
         guard let urls, !urls.isEmpty else {
             throw UsageError("\(path): \"\(key)\" must be a list of URLs, or one string with commas")
         }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import CommandSupport
 
 /// The configuration file and the output of a command that works with the store of a use case.
 struct ConfiguredCommandOptions: ParsableArguments {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
 import Foundation
+import Redlock
 
 /// A question to the user at the terminal.
 enum Confirmation {

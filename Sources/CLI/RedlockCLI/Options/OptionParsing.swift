@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import CommandSupport
 import Redlock
 
 // Every option that takes a value reads the next argument as it is (`.unconditional`): `--ttl -5` is then told to be

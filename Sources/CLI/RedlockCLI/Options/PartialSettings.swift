@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
 import RedisTransport
 import Redlock
 
@@ -83,7 +84,7 @@ extension PartialSettings {
     init(environment: [String: String]) {
         self.init()
         func text(_ name: String) -> String? { environment[name].flatMap { $0.isEmpty ? nil : $0 } }
-        redis = environment["REDLOCK_REDIS"].map(Self.urls)
+        redis = environment["REDLOCK_REDIS"].map(ServerList.urls)
         password = text("REDLOCK_REDIS_PASSWORD")
         keyPassphrase = text("REDLOCK_TLS_KEY_PASSPHRASE")
         ledger = text("REDLOCK_LEDGER")
@@ -95,26 +96,6 @@ extension PartialSettings {
         sagas = text("REDLOCK_SAGAS")
     }
 
-    /// The URLs of a comma-separated list; blanks and empty entries say nothing.
-    static func urls(in list: String) -> [String] {
-        list.split(separator: ",").map(\.withoutBlankEnds).filter { !$0.isEmpty }
-    }
-
-    /// The list for a command that must not know the passwords: each URL without user and password.
-    ///
-    /// Nil if any entry is no URL then: a comma inside a password may have split it, and a part of a password cannot be
-    /// told from the rest.
-    static func listWithoutSecrets(_ list: String) -> String? {
-        let urls = urls(in: list).map { RedisURLText($0).withoutUserInformation }
-        return urls.allSatisfy { (try? RedisEndpoint(url: $0)) != nil } ? urls.joined(separator: ",") : nil
-    }
-}
-
-extension StringProtocol {
-    /// The text without blanks and line ends before and behind it.
-    var withoutBlankEnds: String {
-        String(drop(while: \.isWhitespace).reversed().drop(while: \.isWhitespace).reversed())
-    }
 }
 
 extension PartialSettings {

@@ -1,21 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import FencedStorage
-
 /// See https://www.postgresql.org/docs/current/non-durability.html and https://www.postgresql.org/docs/current/warm-standby.html.
 extension StoreDiagnosis {
     /// What a server tells of itself, for the sessions of this user.
-    struct PostgreSQLFacts: Sendable {
+    package struct PostgreSQLFacts: Sendable {
         /// The settings that are off, of those on which durability rests.
         var settingsOff: [String] = []
         var unloggedTableCount = 0
         var isStandby = false
-        var isReadOnly = false
+        package var isReadOnly = false
         var standbyCount = 0
         var waitsForStandby = false
     }
 
-    mutating func examine(_ database: any SQLDatabase) async throws {
+    package mutating func examine(_ database: any SQLDatabase) async throws {
         let row = try await database.read {
             try $0.row(
                 """
@@ -52,7 +50,7 @@ extension StoreDiagnosis {
         findings.append(try await Self.clock { try await database.read { try $0.clockMilliseconds() } })
     }
 
-    static func findings(_ facts: PostgreSQLFacts) -> [Finding] {
+    package static func findings(_ facts: PostgreSQLFacts) -> [Finding] {
         [durability(facts), primary(facts), failover(facts)]
     }
 

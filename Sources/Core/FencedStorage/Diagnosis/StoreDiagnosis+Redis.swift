@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import FencedStorage
 import Hiredis
 import RedisTransport
 import Redlock
 
 /// See https://redis.io/docs/latest/commands/info/.
 extension StoreDiagnosis {
-    struct RedisFacts: Sendable {
+    package struct RedisFacts: Sendable {
         /// The fields of `INFO`.
         var information: [Substring: Substring]
         /// The settings about fsync; nil if this user may not read them.
@@ -17,23 +16,25 @@ extension StoreDiagnosis {
         var hasKeysThatExpire = true
     }
 
-    mutating func examine(_ redis: RedisDataServer, beside settings: Settings) async throws {
+    package mutating func examine(_ redis: RedisDataServer, beside nodes: LockNodes, hasKeysThatExpire: Bool)
+        async throws
+    {
         let information = RedisDataServer.facts(in: try await redis.ask(["INFO"], isRead: true).text ?? "")
         server =
             information["valkey_version"].map { "Valkey \($0)" } ?? information["redis_version"].map { "Redis \($0)" }
         // Hosted servers refuse CONFIG, and a user may be kept from the keys of locks.
         let words = try? await redis.ask(["CONFIG", "GET", "*appendfsync*"], isRead: true).texts
-        let record = try? await redis.ask(["EXISTS", settings.configuration.keyPrefix + "node"], isRead: true)
+        let record = try? await redis.ask(["EXISTS", nodes.keyPrefix + "node"], isRead: true)
         // Its locks may be in another of its databases.
         let isNode =
-            !settings.nodesAreDefault && settings.endpoints.contains { $0.address == redis.connection.endpoint.address }
+            nodes.endpoints.contains { $0.address == redis.connection.endpoint.address }
         let facts = RedisFacts(
             information: information,
             settings: words.map { words in
                 Dictionary(stride(from: 1, to: words.count, by: 2).map { (words[$0 - 1], words[$0]) }) { $1 }
             },
             grantsLocks: record == .integer(1) || isNode,
-            hasKeysThatExpire: contents != [.ledger]
+            hasKeysThatExpire: hasKeysThatExpire
         )
         findings = Self.findings(facts)
         findings.append(
@@ -45,7 +46,7 @@ extension StoreDiagnosis {
         )
     }
 
-    static func findings(_ facts: RedisFacts) -> [Finding] {
+    package static func findings(_ facts: RedisFacts) -> [Finding] {
         let failover: Finding =
             facts.information["connected_slaves"] ?? "0" == "0"
             ? .pass(.failover, "no replica is connected")

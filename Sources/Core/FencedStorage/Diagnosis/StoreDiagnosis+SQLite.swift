@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import FencedStorage
-import Foundation
 import RedisTransport
+
+#if canImport(Darwin)
+    import Darwin
+#else
+    import Glibc
+#endif
 
 /// See https://www.sqlite.org/useovernet.html. Every connection of this package synchronises its commits, and the clock is
 /// that of this machine: what is left to check is the file system.
 extension StoreDiagnosis {
-    mutating func examine(file: String, _ database: any SQLDatabase) async throws {
+    package mutating func examine(file: String, _ database: any SQLDatabase) async throws {
         let version = try await database.read {
             // The table is named so that a file which is no database is refused.
             try $0.row("SELECT sqlite_version() AS version, count(*) FROM sqlite_master")?.get(
@@ -37,7 +41,7 @@ extension StoreDiagnosis {
         return found?.type
     }
 
-    static func findings(fileSystem type: String?) -> [Finding] {
+    package static func findings(fileSystem type: String?) -> [Finding] {
         guard let type else { return [.unknown(.localDisk, "this system does not tell the type of the file system")] }
         if ["nfs", "cifs", "smb", "9p", "ceph", "fuse.sshfs", "fuse.glusterfs"].contains(where: type.hasPrefix) {
             let reason = "it is on \(type), where the locks and the log of SQLite do not work between machines"

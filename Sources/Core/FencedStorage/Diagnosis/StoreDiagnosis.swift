@@ -1,14 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import FencedStorage
-import Foundation
-import Redlock
-import TaskScheduling
+package import RedisTransport
+package import Redlock
+
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
 
 /// Whether a store is what the use cases need, as far as it tells of itself.
-struct StoreDiagnosis: Sendable {
+package struct StoreDiagnosis: Sendable {
     /// What is checked.
-    enum Need: String, Sendable {
+    package enum Need: String, Sendable {
         case answers
         case durability
         case eviction
@@ -19,7 +23,7 @@ struct StoreDiagnosis: Sendable {
         case schemas
         case clock
 
-        var title: String {
+        package var title: String {
             switch self {
             case .answers: "answers"
             case .durability: "fsync before the reply"
@@ -34,67 +38,65 @@ struct StoreDiagnosis: Sendable {
         }
     }
 
-    struct Finding: Hashable, Sendable {
-        let need: Need
-        let verdict: Diagnosis.Verdict
-        let reason: String
-        var remedy: String?
+    package struct Finding: Hashable, Sendable {
+        package let need: Need
+        package let verdict: Diagnosis.Verdict
+        package let reason: String
+        package var remedy: String?
 
-        static func pass(_ need: Need, _ reason: String) -> Finding {
+        package static func pass(_ need: Need, _ reason: String) -> Finding {
             Finding(need: need, verdict: .pass, reason: reason)
         }
 
-        static func fail(_ need: Need, _ reason: String, _ remedy: String) -> Finding {
+        package static func fail(_ need: Need, _ reason: String, _ remedy: String) -> Finding {
             Finding(need: need, verdict: .fail, reason: reason, remedy: remedy)
         }
 
-        static func unknown(_ need: Need, _ reason: String, _ remedy: String? = nil) -> Finding {
+        package static func unknown(_ need: Need, _ reason: String, _ remedy: String? = nil) -> Finding {
             Finding(need: need, verdict: .unknown, reason: reason, remedy: remedy)
         }
     }
 
     /// Where it is, without a password.
-    let store: String
+    package let store: String
     /// Its program and version; nil if it did not answer.
-    var server: String?
-    var contents: [StoreContents] = []
-    var findings: [Finding] = []
+    package var server: String?
+    package var contents: [String] = []
+    package var findings: [Finding] = []
 
-    var failures: [Finding] { findings.filter { $0.verdict == .fail } }
+    package var failures: [Finding] { findings.filter { $0.verdict == .fail } }
 
-    /// Examines a store, and writes nothing to it.
-    ///
-    /// - Parameters:
-    ///   - settings: tell the nodes that grant locks.
-    ///   - connect: gives the connection.
-    init(of url: StoreURL, beside settings: Settings, connect: () async throws -> StoreConnection) async {
-        store = url.description
-        do {
-            let connection = try await connect()
-            for kind in StoreContents.allCases where try await connection.has(kind) { contents.append(kind) }
-            switch connection {
-            case .sql(let database):
-                if let file = url.file { try await examine(file: file, database) } else { try await examine(database) }
-                if !findings.contains(where: { $0.need == .schemas }) {
-                    findings.append(try await Self.schemas(in: database))
-                }
-            case .redis(let server, let text):
-                try await examine(server, beside: settings)
-                if contents.contains(.ledger) { findings += await Self.layout(ofLedger: text) }
-            }
-        } catch {
-            let reason = CommandFailure.text(of: error)
-            findings = [
-                .fail(.answers, reason, "start it, or correct its URL; until then, what is kept in it stands still")
-            ]
+    /// The servers that grant locks.
+    package struct LockNodes: Sendable {
+        package let keyPrefix: String
+        let endpoints: [RedisEndpoint]
+
+        package init(keyPrefix: String, endpoints: [RedisEndpoint]) {
+            self.keyPrefix = keyPrefix
+            self.endpoints = endpoints
         }
     }
 
-    private static func schemas(in database: any SQLDatabase) async throws -> Finding {
+    /// The default tolerance of the scheduler.
+    private static let clockTolerance: Duration = .seconds(5)
+
+    package init(store: String) {
+        self.store = store
+    }
+
+    /// Checks the settings of a database, and the versions of the given schemas in it.
+    package mutating func examine(_ database: any SQLDatabase, file: String?, schemas: [(String, Schema)]) async throws
+    {
+        if let file { try await examine(file: file, database) } else { try await examine(database) }
+        guard !findings.contains(where: { $0.need == .schemas }) else { return }
+        findings.append(try await Self.versions(of: schemas, in: database))
+    }
+
+    private static func versions(of schemas: [(String, Schema)], in database: any SQLDatabase) async throws -> Finding {
         var found: [(name: String, version: Int, known: Int)] = []
-        for kind in StoreContents.allCases {
-            guard let version = try await database.schemaVersion(of: kind.schema.component) else { continue }
-            found.append((kind.rawValue, version, kind.schema.version))
+        for (name, schema) in schemas {
+            guard let version = try await database.schemaVersion(of: schema.component) else { continue }
+            found.append((name, version, schema.version))
         }
         func list(_ schemas: [(name: String, version: Int, known: Int)]) -> String {
             schemas.map {
@@ -111,18 +113,6 @@ struct StoreDiagnosis: Sendable {
         return .pass(.schemas, found.isEmpty ? "no tables of this package" : list(found))
     }
 
-    /// Nothing if the ledger is refused for another reason, which other findings tell.
-    private static func layout(ofLedger url: String) async -> [Finding] {
-        do {
-            _ = try await ScheduleLedger.redis(url)
-            return [.pass(.schemas, "this version reads the ledger")]
-        } catch let error as StorageError where error.code == .newerSchema {
-            return [.fail(.schemas, "a newer version has made the ledger", "update this program")]
-        } catch {
-            return []
-        }
-    }
-
     /// Compares the clock of the store, which decides what is due and what has expired, with that of this machine.
     ///
     /// - Parameter read: asks the store for its time, in milliseconds since 1970.
@@ -133,11 +123,11 @@ struct StoreDiagnosis: Sendable {
     }
 
     static func clock(_ time: UnixTime, readBetween before: UnixTime, and after: UnixTime) -> Finding {
-        let (ahead, behind, tolerance) = (time - after, before - time, SchedulerConfiguration().clockTolerance)
+        let (ahead, behind, tolerance) = (time - after, before - time, clockTolerance)
         guard max(ahead, behind) > tolerance else {
-            return .pass(.clock, "within \(tolerance.readable) of this machine's")
+            return .pass(.clock, "within \(tolerance.briefText) of this machine's")
         }
-        let distance = ahead > .zero ? "\(ahead.readable) ahead of" : "\(behind.readable) behind"
+        let distance = ahead > .zero ? "\(ahead.briefText) ahead of" : "\(behind.briefText) behind"
         return .fail(
             .clock,
             "\(distance) this machine's",

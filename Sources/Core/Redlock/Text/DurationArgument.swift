@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Redlock
-
 /// Durations as people write them in a shell: `500ms`, `10s`, `5m`, `1h`, `2d`, fractions (`0.5s`), or a plain number
 /// of seconds.
-enum DurationArgument {
+package enum DurationArgument {
     /// Beyond this a duration is taken for a mistake; it also keeps all arithmetic on durations far from overflow.
-    static let maximum: Duration = .seconds(365 * 86_400)
+    package static let maximum: Duration = .seconds(365 * 86_400)
 
     /// - Throws: `UsageError` that says what is wrong with the text.
-    static func parse(_ text: String) throws -> Duration {
+    package static func parse(_ text: String) throws -> Duration {
         guard text.first != "-" else { throw UsageError("\"\(text)\" is negative; a duration is 0 or more") }
         let number = text.prefix { $0.isASCII && ($0.isNumber || $0 == ".") }
         guard let nanosecondsPerUnit = nanosecondsPerUnit(text[number.endIndex...]),
@@ -51,9 +49,4 @@ enum DurationArgument {
         }
         return nanoseconds
     }
-}
-
-extension Duration {
-    /// Short for people: `850ms`, `2.3s`, `5m 10s`.
-    var readable: String { briefText }
 }

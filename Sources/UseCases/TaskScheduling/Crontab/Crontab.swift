@@ -1,50 +1,48 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TaskScheduling
-
 /// The tasks of a crontab: the file that crontab(5) describes, with options of our own in its comments.
-struct Crontab: Sendable {
+package struct Crontab: Sendable {
     /// A line that runs a command, with all that the lines above it say.
-    struct Entry: Sendable {
-        let name: String
-        let options: CrontabOptions
+    package struct Entry: Sendable {
+        package let name: String
+        package let options: CrontabOptions
         /// The five fields, or their nickname.
-        let expression: String
-        let timeZone: String
-        let command: CrontabCommand
+        package let expression: String
+        package let timeZone: String
+        package let command: CrontabCommand
         /// The variables that are set above it; of two with one name, the later one counts.
-        let variables: [CrontabVariable]
+        package let variables: [CrontabVariable]
     }
 
     /// A mistake, and where it is.
-    struct Problem: Error, Hashable, Sendable {
-        let line: Int
+    package struct Problem: Error, Hashable, Sendable {
+        package let line: Int
         /// In characters from 1.
-        let column: Int
-        let message: String
+        package let column: Int
+        package let message: String
     }
 
     /// All mistakes of a file.
-    struct Problems: Error {
-        let problems: [Problem]
+    package struct Problems: Error {
+        package let problems: [Problem]
     }
 
     /// What the file is read with besides its text.
-    struct Surroundings: Sendable {
+    package struct Surroundings: Sendable {
         /// The time zone of this machine; nil if the machine does not tell its name.
-        var timeZone: String?
+        package var timeZone: String?
         /// Whether a word is the name of a user, and no command in the folders of `PATH`, which follow.
         var isUser: @Sendable (_ word: String, _ path: String?) -> Bool = { _, _ in false }
     }
 
-    let entries: [Entry]
+    package let entries: [Entry]
     /// What the file asks for and does not get.
-    let warnings: [String]
+    package let warnings: [String]
 
     /// Reads a whole file.
     ///
     /// - Throws: `Problems`, which has all mistakes: a file with one of them is of no use.
-    init(_ text: String, _ surroundings: Surroundings) throws(Problems) {
+    package init(_ text: String, _ surroundings: Surroundings) throws(Problems) {
         var reader = CrontabReader(surroundings)
         for (index, line) in Self.lines(of: text).enumerated() { reader.read(line, number: index + 1) }
         reader.end()
@@ -54,7 +52,7 @@ struct Crontab: Sendable {
     }
 
     /// The lines, without the ends that they have in files from Windows.
-    static func lines(of text: String) -> [Substring] {
+    package static func lines(of text: String) -> [Substring] {
         // By bytes: both characters of such an end are one `Character`.
         text.utf8.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).map { line in
             Substring(line.last == UInt8(ascii: "\r") ? line.dropLast() : line)
@@ -66,7 +64,9 @@ extension Crontab.Entry {
     /// The task with what runs its command.
     ///
     /// - Throws: `ScheduleError` for options that do not fit together.
-    func scheduled(_ body: @escaping @Sendable (Run) async throws -> Void) throws(ScheduleError) -> ScheduledTask {
+    package func scheduled(_ body: @escaping @Sendable (Run) async throws -> Void) throws(ScheduleError)
+        -> ScheduledTask
+    {
         try ScheduledTask(
             name,
             revision: options.revision,
@@ -81,5 +81,5 @@ extension Crontab.Entry {
     }
 
     /// The value of a variable that the file sets for this task.
-    func value(of name: String) -> String? { variables.last { $0.name == name }?.value }
+    package func value(of name: String) -> String? { variables.last { $0.name == name }?.value }
 }

@@ -3,11 +3,11 @@
 /// What a task of a crontab runs: a line for the shell, and what the command reads from standard input.
 ///
 /// crontab(5) says what a `%` means; what it leaves open is as in cronie, `src/do_command.c`.
-struct CrontabCommand: Hashable, Sendable {
+package struct CrontabCommand: Hashable, Sendable {
     /// The line for the shell.
-    let line: String
+    package let line: String
     /// What stands behind the first `%`, with a line feed at its end; empty if there is nothing.
-    let input: String
+    package let input: String
 
     /// So many bytes fit into a pipe that no process reads yet, on every system.
     static let longestInput = 4_096

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TaskScheduling
+import Redlock
 
 /// What cron knows nothing of, in the line above a task, which is a comment for cron: `#: name=nightly catch-up=6h`.
-struct CrontabOptions: Sendable {
+package struct CrontabOptions: Sendable {
     /// What such a line begins with.
     static let opening = "#:"
 
-    private(set) var name: String?
-    private(set) var timeZone: String?
+    package private(set) var name: String?
+    package private(set) var timeZone: String?
     private(set) var revision: Int?
     private(set) var delivery = Delivery.atMostOnce
     private(set) var whileRunning = WhileRunning.skip
     private(set) var catchUp = CatchUp.latest(within: .seconds(3_600))
-    private(set) var timeLimit: Duration?
+    package private(set) var timeLimit: Duration?
     private(set) var jitter = Duration.zero
 
     /// The options that were set, as each can be set once.
@@ -22,7 +22,7 @@ struct CrontabOptions: Sendable {
     /// Takes one option.
     ///
     /// - Throws: `UsageError` that says what to write instead.
-    mutating func take(_ word: Substring) throws {
+    package mutating func take(_ word: Substring) throws {
         guard let equalSign = word.firstIndex(of: "=") else {
             throw UsageError("`\(word)` is no option: write one as in `catch-up=6h`, without blanks in its value")
         }

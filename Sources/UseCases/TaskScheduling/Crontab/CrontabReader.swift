@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import TaskScheduling
-
 /// Reads a crontab line by line, and goes on after a mistake, so that all of them are told at once.
 struct CrontabReader {
     private(set) var entries: [Crontab.Entry] = []

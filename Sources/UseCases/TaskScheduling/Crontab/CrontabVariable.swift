@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Redlock
+
 /// A line of a crontab that sets a variable for all tasks below it.
 ///
 /// The rules are those of crontab(5), and where it leaves something open, of cronie, `src/env.c`.
-struct CrontabVariable: Hashable, Sendable {
-    let name: String
-    let value: String
+package struct CrontabVariable: Hashable, Sendable {
+    package let name: String
+    package let value: String
 
     /// A setting that cannot be read, and where in the line the mistake is.
     struct Mistake: Error {

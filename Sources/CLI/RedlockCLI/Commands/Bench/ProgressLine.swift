@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
 import Foundation
 
 /// One line on the terminal that shows the progress to the user: it stays in its place, and is removed at the end.

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import CommandSupport
 import Foundation
 import LeaderElection
+import ProcessSupervision
 import Redlock
 
 /// `redlock elect`: one command on the machine that leads, or a look at who does.
@@ -159,7 +161,7 @@ struct ElectCommand: ResourceCommand {
         )
         if let warning = deadlines.warning(killAfter: settings.values.killAfter) { reporter.report(.warning(warning)) }
         let plan = Supervisor.Plan(
-            wish: LockWish(names: [name]),
+            lock: LockWish(names: [name]).lock,
             arguments: CommandArguments.bytes(command: command, shellLine: child.shellLine),
             deadlines: deadlines,
             signal: settings.values.signal ?? SignalName(number: SIGTERM),

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
 import LeaderElection
+import ProcessSupervision
 import Redlock
 import Synchronization
 

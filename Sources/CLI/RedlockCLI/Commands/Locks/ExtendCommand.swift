@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import CommandSupport
 import Redlock
 
 /// `redlock extend`: prolongs a lock that `redlock acquire` took.

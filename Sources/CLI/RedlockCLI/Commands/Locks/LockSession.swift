@@ -1,59 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ProcessSupervision
 import Redlock
-
-/// What `Supervisor` hears about.
-enum RunEvent: Sendable {
-    case signal(Int32)
-    case waiting(Obstacle)
-    case acquired(Grant)
-    /// The lock will not be valid for much longer, or is lost.
-    case endangered
-    /// What goes wrong, and does not end the waiting.
-    case warning(String)
-    /// Nothing is held any more; with the error of the library, if there was one.
-    case finished((any Error)?)
-}
-
-/// What the supervisor needs to know of a lease.
-struct Grant: Sendable {
-    let ownerLabel: String
-    /// Nil where there is none.
-    let fencingToken: FencingToken?
-    /// Nil where it is no slot.
-    let slot: Int?
-    let waited: Duration
-    let validUntil: @Sendable () -> ContinuousClock.Instant
-    /// Whether it is neither lost nor released, so that it is renewed.
-    let isHeld: @Sendable () -> Bool
-    /// What came of the release; nil as long as that is not known.
-    let releaseOutcome: @Sendable () -> ReleaseOutcome?
-    /// Has the lock released at once when the command has ended, as none was started.
-    var waiveMinimumHold: @Sendable () -> Void = {}
-    /// Says why the lock is released, for `redlock history`.
-    var planRelease: @Sendable (_ reason: String) -> Void = { _ in }
-    /// What is held, where that is known by the grant alone.
-    var names: [String]?
-    /// Variables that the command finds besides what it is told of any lock.
-    var environment: [(name: String, value: String)] = []
-    /// Open files that the command gets.
-    var descriptors: [Int32] = []
-    /// Is told how the command has ended, before ``commandEnded``; not if none was started.
-    var tellEnd: @Sendable (ChildEnd) -> Void = { _ in }
-    /// Opened when the command has ended.
-    let commandEnded = Gate()
-
-    /// Hands the grant to the supervisor, and returns when the command has ended.
-    func hold(_ mailbox: Mailbox<RunEvent>) async {
-        mailbox.post(.acquired(self))
-        await withTaskCancellationHandler {
-            await commandEnded.wait()
-        } onCancel: {
-            mailbox.post(.endangered)
-        }
-    }
-}
 
 /// Holds one lock while a command runs, and tells a mailbox what becomes of it.
 struct LockSession: Sendable {

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CSpawn
+import CommandSupport
 import Foundation
+import ProcessSupervision
 import Redlock
 
 /// The locks under which this process runs: those that `redlock` processes above it hold until it has ended.
@@ -9,7 +11,7 @@ import Redlock
 /// To wait for one of them would be to wait for ever.
 struct OuterLocks: Sendable {
     /// The variable that hands their names down, one in each line.
-    static let variable = "REDLOCK_HELD"
+    static let variable = ChildEnvironment.heldVariable
 
     /// The names that were handed down; nil if none were, as where `sudo` clears the environment.
     private let names: [String]?

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import CommandSupport
 import Foundation
 import Redlock
 
@@ -77,7 +78,7 @@ struct ReleaseCommand: ResourceCommand {
                     return try await client.inspect(name)
                 }
                 if !status.isFree {
-                    let isWanted = Confirmation.given(for: Self.question(status))
+                    let isWanted = Confirmation.given(for: status.forcedReleaseQuestion)
                     try Task.checkCancellation()
                     guard isWanted else {
                         throw CommandFailure(exitCode: ExitStatus.conflict, "not released: you did not say yes")
@@ -105,23 +106,4 @@ struct ReleaseCommand: ResourceCommand {
         }
     }
 
-    static func question(_ status: LockStatus) -> String {
-        if status.isNotALock { return "\"\(status.title)\" is \(StatusText.notALockText(status)). Delete it?" }
-        let holders = ([status.holder].compactMap { $0 } + status.sharers).map { HolderText($0, at: Date()).present }
-        let holder = holders.isEmpty ? "a holder without a quorum" : holders.joined(separator: ", and by ")
-        return "\"\(status.title)\" is held by \(holder), who may still be at work. Take it away?"
-    }
-}
-
-extension LockStatus {
-    /// Whether every node says so that says anything, and nothing could be taken away.
-    var isFree: Bool {
-        isQuorumReachable
-            && !nodes.contains { node in
-                switch node.state {
-                case .held, .shared, .notALock: true
-                case .free, .unavailable: false
-                }
-            }
-    }
 }

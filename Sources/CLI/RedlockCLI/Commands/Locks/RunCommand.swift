@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import CommandSupport
 import Foundation
+import ProcessSupervision
 import Redlock
 
 /// `redlock run`: one command while a lock is held.
@@ -200,7 +202,7 @@ struct RunCommand: ResourceCommand {
         let task = Task { await session.run() }
         let supervisor = Supervisor(
             plan: Supervisor.Plan(
-                wish: wish,
+                lock: wish.lock,
                 arguments: CommandArguments.bytes(command: command, shellLine: child.shellLine),
                 deadlines: timing.deadlines,
                 signal: settings.values.signal ?? SignalName(number: SIGTERM),

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
+import ProcessSupervision
 import Redlock
 
 /// The times of one `redlock run`.

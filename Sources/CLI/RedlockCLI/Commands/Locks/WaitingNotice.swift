@@ -1,24 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
 import Foundation
 import Redlock
-
-/// What stands between us and a lock, as far as it can be seen.
-struct Obstacle: Sendable {
-    var holder: LockStatus.Holder?
-    /// The holders of the other slots, if one of several slots is wanted.
-    var otherHolders: [LockStatus.Holder] = []
-    /// Whether readers share the lock, and a waiting writer comes before this client.
-    var isKeptForWriter = false
-    /// The nodes without a vote, if too few votes count for any client to get the lock.
-    var missingVotes: MissingVotes?
-    /// Why units of a pool are not to be had.
-    var units: String?
-    /// What to report if the nodes have other data in place of the lock.
-    var notALock: String?
-    /// The requested names that are held until this process has ended.
-    var outerNames: [String] = []
-}
 
 /// Says what we wait for, once it is clear that we wait at all.
 struct WaitingNotice: Sendable {

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import CommandSupport
 import Foundation
+import ProcessSupervision
 import Redlock
 import ResourceAllocation
 
@@ -136,7 +138,7 @@ struct ClaimCommand: ParsableCommand {
         let task = Task { await session.run() }
         let supervisor = Supervisor(
             plan: Supervisor.Plan(
-                wish: LockWish(names: ["\(request)"]),
+                lock: LockWish(names: ["\(request)"]).lock,
                 arguments: CommandArguments.bytes(command: command, shellLine: child.shellLine),
                 deadlines: timing.deadlines,
                 signal: settings.values.signal ?? SignalName(number: SIGTERM),

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
 import Foundation
 import Logging
+import ProcessSupervision
 import Redlock
 import ResourceAllocation
 import Synchronization

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import CommandSupport
 import Foundation
 import Logging
+import ProcessSupervision
 import Redlock
 import ResourceAllocation
 
@@ -76,7 +78,7 @@ struct PoolCleanerCommand: ParsableCommand {
         let task = Task { await session.run() }
         let timing = try RunTiming(settings.values)
         let plan = Supervisor.Plan(
-            wish: LockWish(names: [kind]),
+            lock: LockWish(names: [kind]).lock,
             arguments: CommandArguments.bytes(command: command, shellLine: child.shellLine),
             deadlines: timing.deadlines,
             signal: settings.values.signal ?? SignalName(number: SIGTERM),

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import CommandSupport
 import Foundation
 import RedisTransport
+import Redlock
 import ResourceAllocation
 
 /// `redlock pool`: units that `redlock claim` and services use one at a time.

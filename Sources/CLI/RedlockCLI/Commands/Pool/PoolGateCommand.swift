@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import CommandSupport
 import Foundation
 import Logging
+import Redlock
 import ResourceAllocation
 
 /// `redlock pool gate`: stands before a device that compares no tokens.

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import CommandSupport
 import Foundation
+import Redlock
 import ResourceAllocation
 
 /// The unit that an operator's command is about.

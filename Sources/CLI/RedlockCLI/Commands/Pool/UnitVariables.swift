@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import ProcessSupervision
 import ResourceAllocation
 
 /// What the environment of a command says of its units.
 enum UnitVariables {
     /// The names of all units, one in each line.
-    static let units = "REDLOCK_UNITS"
+    static let units = ChildEnvironment.unitsVariable
     /// With the place of a unit behind it, from 1, and then one of its properties.
-    static let unit = "REDLOCK_UNIT_"
+    static let unit = ChildEnvironment.unitPrefix
     /// The names of the claims that the command runs in, the innermost last.
     static let claims = "REDLOCK_CLAIMS"
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import CommandSupport
 import MicroservicesCoordination
 
 /// `redlock saga`: what became of the sagas of an application, and decisions about those that are stuck.

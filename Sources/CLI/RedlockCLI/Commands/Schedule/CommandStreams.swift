@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
 import Foundation
+import ProcessSupervision
 import Synchronization
 
 /// What the command of a task reads, and where it writes.

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
 import Foundation
 import RedisTransport
+import Redlock
+import TaskScheduling
 
 /// A file with a crontab, as a command is given it.
 struct CrontabFile {

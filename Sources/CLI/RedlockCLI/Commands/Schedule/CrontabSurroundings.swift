@@ -2,6 +2,7 @@
 
 import Foundation
 import RedisTransport
+import Redlock
 import TaskScheduling
 
 extension Crontab.Surroundings {

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import CommandSupport
 import Foundation
+import Redlock
 import TaskScheduling
 
 /// `redlock schedule backfill`: runs times of the past again.

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
+import TaskScheduling
+
 /// The mistakes of a crontab: where each is, what to write instead, and the line with a mark below the place.
 struct ScheduleProblemText {
     /// The path of the file.

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import CommandSupport
 import Foundation
+import ProcessSupervision
 import Redlock
 import TaskScheduling
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
 import Foundation
+import ProcessSupervision
 import Redlock
 import Synchronization
 import TaskScheduling

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
 import TaskScheduling
 
 /// What came of the wish to run a task now, for people and as JSON.

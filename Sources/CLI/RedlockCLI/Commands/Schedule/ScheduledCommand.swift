@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
 import Foundation
+import ProcessSupervision
 import Redlock
 import TaskScheduling
 
@@ -45,7 +47,7 @@ struct ScheduledCommand: Sendable {
     /// What a supervisor needs to know for one run.
     func plan(for run: Run, deadlines: LossDeadlines, signal: SignalName) -> Supervisor.Plan {
         Supervisor.Plan(
-            wish: LockWish(names: run.fencedResources.map(\.name)),
+            lock: LockWish(names: run.fencedResources.map(\.name)).lock,
             arguments: [shell, "-c", entry.command.line].map { Array($0.utf8) },
             deadlines: deadlines,
             signal: signal,

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import CommandSupport
+import Dashboard
 import Foundation
 import Redlock
 
@@ -57,9 +59,9 @@ struct ServeCommand: ParsableCommand {
     func run() throws {
         #if Hummingbird
             let options = connection.partialSettings.or(profile.partialSettings)
-            let (path, urls, site, interval) = (connection.config, stores.urls, site, every ?? .seconds(2))
+            let (path, urls, site, interval) = (connection.config, stores.urls, site.value, every ?? .seconds(2))
             let (reporter, printsJSON) = (output.reporter(resource: nil), output.json)
-            let token = try site.actionToken(environment: ProcessInfo.processInfo.environment)
+            let token = try self.site.actionToken(environment: ProcessInfo.processInfo.environment)
             try InterruptibleOperation.runUntilInterrupted(endsWithReader: false) {
                 let settings = try await Settings.resolve(options: options, configurationPath: path)
                 let sources = Sources(
@@ -68,7 +70,7 @@ struct ServeCommand: ParsableCommand {
                         try settings.stores(and: urls),
                         poolConfiguration: settings.poolConfiguration
                     ),
-                    settings: settings
+                    lockNodes: settings.lockNodes
                 )
                 if !site.isLoopback {
                     reporter.report(.warning("all who reach \(site.bind) can read the page: it asks for no password"))
@@ -128,8 +130,8 @@ struct SiteOptions: ParsableArguments {
     @Flag(name: .long, help: "Let operators act who know REDLOCK_ACTION_TOKEN.")
     var allowActions = false
 
-    var isLoopback: Bool {
-        ["localhost", "::1"].contains(bind) || bind.hasPrefix("127.") && bind.allSatisfy { $0.isNumber || $0 == "." }
+    var value: Site {
+        Site(bind: bind, port: port, hostNames: hostNames, certificateFile: certificateFile, keyFile: keyFile)
     }
 
     func validate() throws {
@@ -137,7 +139,7 @@ struct SiteOptions: ParsableArguments {
         guard (certificateFile == nil) == (keyFile == nil) else {
             throw ValidationError("--https-certificate and --https-key go together")
         }
-        guard !allowActions || isLoopback || certificateFile != nil else {
+        guard !allowActions || value.isLoopback || certificateFile != nil else {
             throw ValidationError("--allow-actions on \(bind) needs --https-certificate: others could read the token")
         }
     }
@@ -154,12 +156,4 @@ struct SiteOptions: ParsableArguments {
         return token
     }
 
-    /// Whether a request with this header `Host` is answered.
-    ///
-    /// Another site can have its name point to the loopback, and read the page through the browser of an operator.
-    func accepts(host: String) -> Bool {
-        let name = host.hasPrefix("[") ? host.dropFirst().prefix { $0 != "]" } : host.prefix { $0 != ":" }
-        guard isLoopback || !hostNames.isEmpty else { return true }
-        return (["localhost", "127.0.0.1", "::1", bind] + hostNames).contains { $0.lowercased() == name.lowercased() }
-    }
 }

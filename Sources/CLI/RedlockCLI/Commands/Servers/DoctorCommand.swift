@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import CommandSupport
+import FencedStorage
 import Redlock
 
 /// `redlock doctor`: whether the votes of the nodes count, and what that rests on.
@@ -58,7 +60,7 @@ struct DoctorCommand: ParsableCommand {
             if checksNamedStores || !urls.isEmpty {
                 for warning in settings.warnings { reporter.report(.warning(warning)) }
                 let stores = try checksNamedStores ? settings.stores(and: urls) : urls.map { try StoreURL($0) }
-                return try await Self.check(stores, beside: settings, printsJSON: printsJSON)
+                return try await Self.check(stores, beside: settings.lockNodes, printsJSON: printsJSON)
             }
             let client = try settings.makeStandardClient(for: "doctor", reporter)
             let diagnosis = try await settings.calling { try await client.diagnose() }
@@ -81,7 +83,7 @@ struct DoctorCommand: ParsableCommand {
         }
         var diagnoses: [StoreDiagnosis] = []
         for url in stores {
-            diagnoses.append(await StoreDiagnosis(of: url, beside: settings) { try await url.connect() })
+            diagnoses.append(await StoreDiagnosis(of: url, beside: settings.lockNodes) { try await url.connect() })
         }
         let texts = diagnoses.map(StoreDiagnosisText.init)
         try StandardOutput.writeResult(

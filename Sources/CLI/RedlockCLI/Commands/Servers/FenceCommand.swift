@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import CommandSupport
 import Redlock
 
 /// `redlock fence`: raises the fencing tokens of a lock by hand.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import CommandSupport
 import Redlock
 
 /// `redlock init`: enrols the nodes of a set.
@@ -114,9 +115,4 @@ struct InitCommand: ParsableCommand {
             ])
         }
     }
-}
-
-extension Duration {
-    /// As people count down.
-    var wholeSecondsRoundedUp: Int64 { (milliseconds + 999) / 1_000 }
 }

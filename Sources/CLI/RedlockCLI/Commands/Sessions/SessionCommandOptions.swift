@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import CommandSupport
+import Redlock
 import SessionManagement
 
 /// What the commands about sessions have in common.

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import CommandSupport
 import InventoryManagement
+import Redlock
 
 /// `redlock stock reserve`: keeps units for a buyer.
 struct StockReserveCommand: ParsableCommand {

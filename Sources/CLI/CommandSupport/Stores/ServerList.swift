@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import RedisTransport
+import Redlock
+
+/// The comma-separated URLs of REDLOCK_REDIS.
+package enum ServerList {
+    /// The URLs of a comma-separated list; blanks and empty entries say nothing.
+    package static func urls(in list: String) -> [String] {
+        list.split(separator: ",").map(\.withoutBlankEnds).filter { !$0.isEmpty }
+    }
+
+    /// The list for a command that must not know the passwords: each URL without user and password.
+    ///
+    /// Nil if any entry is no URL then: a comma inside a password may have split it, and a part of a password cannot be
+    /// told from the rest.
+    package static func listWithoutSecrets(_ list: String) -> String? {
+        let urls = urls(in: list).map { RedisURLText($0).withoutUserInformation }
+        return urls.allSatisfy { (try? RedisEndpoint(url: $0)) != nil } ? urls.joined(separator: ",") : nil
+    }
+}

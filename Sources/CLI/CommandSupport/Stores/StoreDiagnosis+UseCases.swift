@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import FencedStorage
+import TaskScheduling
+
+extension StoreDiagnosis {
+    /// Checks a store for every use case that has data in it, without writing.
+    package init(of url: StoreURL, beside nodes: LockNodes, connect: () async throws -> StoreConnection) async {
+        self.init(store: url.description)
+        do {
+            let connection: StoreConnection = try await connect()
+            var found: [StoreContents] = []
+            for kind in StoreContents.allCases where try await connection.has(kind) { found.append(kind) }
+            contents = found.map(\.rawValue)
+            switch connection {
+            case .sql(let database):
+                try await examine(
+                    database,
+                    file: url.file,
+                    schemas: StoreContents.allCases.map { ($0.rawValue, $0.schema) }
+                )
+            case .redis(let server, let text):
+                try await examine(server, beside: nodes, hasKeysThatExpire: found != [.ledger])
+                if found.contains(.ledger) { findings += await Self.layout(ofLedger: text) }
+            }
+        } catch {
+            findings = [
+                .fail(
+                    .answers,
+                    CommandFailure.text(of: error),
+                    "start it, or correct its URL; until then, what is kept in it stands still"
+                )
+            ]
+        }
+    }
+
+    /// Nothing if the ledger is refused for another reason, which other findings tell.
+    private static func layout(ofLedger url: String) async -> [Finding] {
+        do {
+            _ = try await ScheduleLedger.redis(url)
+            return [.pass(.schemas, "this version reads the ledger")]
+        } catch let error as StorageError where error.code == .newerSchema {
+            return [.fail(.schemas, "a newer version has made the ledger", "update this program")]
+        } catch {
+            return []
+        }
+    }
+}

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import Redlock
+
+extension LockStatus {
+    /// Whether every node says so that says anything, and nothing could be taken away.
+    package var isFree: Bool {
+        isQuorumReachable
+            && !nodes.contains { node in
+                switch node.state {
+                case .held, .shared, .notALock: true
+                case .free, .unavailable: false
+                }
+            }
+    }
+
+    package var forcedReleaseQuestion: String {
+        if isNotALock { return "\"\(title)\" is \(StatusText.notALockText(self)). Delete it?" }
+        let holders = ([self.holder].compactMap { $0 } + sharers).map { HolderText($0, at: Date()).present }
+        let holder = holders.isEmpty ? "a holder without a quorum" : holders.joined(separator: ", and by ")
+        return "\"\(title)\" is held by \(holder), who may still be at work. Take it away?"
+    }
+}

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Where the dashboard listens.
+package struct Site: Sendable {
+    package let bind: String
+    let port: Int
+    /// The names under which a proxy requests it.
+    let hostNames: [String]
+    let certificateFile: String?
+    let keyFile: String?
+
+    package init(bind: String, port: Int, hostNames: [String], certificateFile: String?, keyFile: String?) {
+        self.bind = bind
+        self.port = port
+        self.hostNames = hostNames
+        self.certificateFile = certificateFile
+        self.keyFile = keyFile
+    }
+
+    package var isLoopback: Bool {
+        ["localhost", "::1"].contains(bind) || bind.hasPrefix("127.") && bind.allSatisfy { $0.isNumber || $0 == "." }
+    }
+
+    /// Whether a request with this header `Host` is answered.
+    ///
+    /// Another site can have its name point to the loopback, and read the page through the browser of an operator.
+    func accepts(host: String) -> Bool {
+        let name = host.hasPrefix("[") ? host.dropFirst().prefix { $0 != "]" } : host.prefix { $0 != ":" }
+        guard isLoopback || !hostNames.isEmpty else { return true }
+        return (["localhost", "127.0.0.1", "::1", bind] + hostNames).contains { $0.lowercased() == name.lowercased() }
+    }
+}

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import RedisTransport
+
+/// The URL of a store: `sqlite:PATH`, `postgresql://…` or `redis://…`.
+///
+/// Its description never contains the password.
+public struct StoreAddress: Sendable {
+    private enum Kind { case sqlite, postgreSQL, redis }
+
+    private let text: String
+    private let kind: Kind
+
+    /// The path of an SQLite database; nil for a server.
+    public var file: String? { Self.path(text) }
+
+    /// Parses a URL; nil if its scheme is unknown, or if `sqlite:` has no path.
+    public init?(_ text: String) {
+        self.text = text
+        if let path = Self.path(text) {
+            guard !path.isEmpty, !path.hasPrefix("//") else { return nil }
+            kind = .sqlite
+            return
+        }
+        switch RedisURLText(text).scheme.lowercased() {
+        case "postgresql", "postgres": kind = .postgreSQL
+        case "redis", "rediss", "redis+unix": kind = .redis
+        default: return nil
+        }
+    }
+
+    /// Opens the SQL database, and creates the file and the token table if they are missing.
+    ///
+    /// - Throws: ``StorageError``; with `invalidConnectionString` for a Redis URL, or if the trait of the database is disabled.
+    public func openDatabase() async throws -> any SQLDatabase { try await openDatabase(creating: true) }
+
+    /// - Parameter purpose: what error messages call a Redis server.
+    package func connect(creating: Bool, for purpose: String, clientName: String) async throws -> StoreConnection {
+        guard kind == .redis else { return .sql(try await openDatabase(creating: creating)) }
+        return .redis(try RedisDataServer(text, for: purpose, configuration: .init(name: clientName)), url: text)
+    }
+
+    private func openDatabase(creating: Bool) async throws -> any SQLDatabase {
+        #if SQLite
+            if let file { return try await creating ? SQLiteDatabase(path: file) : SQLiteDatabase(existing: file) }
+        #endif
+        #if PostgreSQL
+            if kind == .postgreSQL {
+                return try await creating ? PostgreSQLDatabase(text) : PostgreSQLDatabase(existing: text)
+            }
+        #endif
+        let trait: String = kind == .sqlite ? "SQLite" : "PostgreSQL"
+        throw StorageError(
+            .invalidConnectionString,
+            kind == .redis ? "\(self) is not an SQL database" : "this program was built without the trait \(trait)"
+        )
+    }
+
+    package static func path(_ text: String) -> String? {
+        text.lowercased().hasPrefix("sqlite:") ? String(text.dropFirst("sqlite:".count)) : nil
+    }
+
+    /// Whether there is a password in the text, of which a URL of PostgreSQL may have one behind the `?`.
+    package static func hasPassword(_ text: String) -> Bool {
+        path(text) == nil && (RedisURLText(text).hasPassword || text.lowercased().firstRange(of: "password=") != nil)
+    }
+}
+
+extension StoreAddress: CustomStringConvertible {
+    /// Where the store is, for people.
+    public var description: String {
+        if let file { return file }
+        // One server has many databases, so their names are shown where they cannot be a part of a password. Without
+        // a user in front, what looks like host, port and database may be a user and a password.
+        let plain = #/(postgres(?:ql)?://)(?:[^@/?]*@([\w.-]+(?::\d+)?)|([\w.-]+))(/[\w-]+)(?:\?[^@]*)?/#
+        guard let (_, scheme, hostOfUser, host, database) = text.wholeMatch(of: plain)?.output else {
+            return RedisURLText(text).redacted
+        }
+        return String(scheme + (hostOfUser ?? host ?? "") + database)
+    }
+}
+
+extension StoreAddress: CustomReflectable {
+    /// Keeps the password out of `dump`.
+    public var customMirror: Mirror { Mirror(self, children: []) }
+}
+
+/// An open store.
+package enum StoreConnection: Sendable {
+    case sql(any SQLDatabase)
+    case redis(RedisDataServer, url: String)
+}
