@@ -49,6 +49,9 @@ BENCHMARK_FLAGS += --static-swift-stdlib
 endif
 
 SIMULATOR = $(TEST_PROGRAMS)/RedlockSimulator
+# A copy of the package with all mutants in it.
+MUTATED = .build/mutated
+MUTATED_SIMULATOR = "$$($(TEST_BUILD) --package-path $(MUTATED) --show-bin-path)/RedlockSimulator"
 # make simulate SEEDS=100000    make simulate SEED=17    make simulate FAULTS=restart,stall    make simulate OPERATORS=1
 SEEDS ?= 20000
 # make necessity WORLDS=100
@@ -59,7 +62,7 @@ export SWIFT_FLAGS
 export SWIFT_DETERMINISTIC_HASHING = 1
 
 .NOTPARALLEL:
-.PHONY: help build release install uninstall deb test test-full lint check format docs examples demo shop report benchmarks bench burst-bench instructions timetables schedule-bench session-bench stock-bench pool-bench saga-bench trials election-trial schedule-trial session-trial stock-trial pool-trial saga-trial simulator simulate mutants necessity model soak clean
+.PHONY: help build release install uninstall deb test test-full lint check format docs examples demo shop report benchmarks bench burst-bench instructions timetables schedule-bench session-bench stock-bench pool-bench saga-bench trials election-trial schedule-trial session-trial stock-trial pool-trial saga-trial simulator simulate mutated-simulator mutants mutant-controls quickstart necessity model soak clean
 .PHONY: requirements requirements-for-simulator requirements-for-tests
 
 help: ## Lists these targets (the default)
@@ -186,14 +189,23 @@ simulator: requirements-for-simulator
 simulate: simulator ## Runs the client in SEEDS simulated worlds, or tells of the world of one SEED; only with some FAULTS
 	@$(SIMULATOR) simulate --seeds $(SEEDS) $(if $(SEED),--seed $(SEED)) $(if $(FAULTS),--faults $(FAULTS)) $(if $(OPERATORS),--operators)
 
-mutants: simulator ## Plants mistakes into the client and its scripts, and looks whether the simulation finds them
-	@$(SIMULATOR) mutants
+mutated-simulator: requirements-for-simulator
+	.scripts/mutate.py $(MUTATED)
+	$(TEST_BUILD) --package-path $(MUTATED) --product RedlockSimulator
 
-necessity: simulator ## Breaks every assumption, with the guard against it and without
-	@$(SIMULATOR) necessity --worlds $(WORLDS)
+mutants: mutated-simulator ## Applies the mutants to a copy of the sources, and checks that the simulator finds each
+	@$(MUTATED_SIMULATOR) mutants
 
-model: simulator ## Tries everything that can happen to a small set of nodes (ten minutes once built)
-	@$(SIMULATOR) model
+mutant-controls: requirements-for-tests ## Runs the tests on real servers whose controls need a mutant
+	.scripts/mutate.py $(MUTATED)
+	REDLOCK_TEST_BUILD=1 swift test --package-path $(MUTATED) --no-parallel $(TEST_FLAGS) \
+		--filter 'KnownSagaDefectsTests|CrashPointTests/.*Found|TrialTests/(without|commonMistakes|largeClaims)'
+
+necessity: mutated-simulator ## Breaks every assumption, with the guard against it and without
+	@$(MUTATED_SIMULATOR) necessity --worlds $(WORLDS)
+
+model: mutated-simulator ## Tries everything that can happen to a small set of nodes (ten minutes once built)
+	@$(MUTATED_SIMULATOR) model
 
 soak: requirements-for-tests ## Runs the long form of the tests of load and deadlines
 	REDLOCK_TEST_BUILD=1 REDLOCK_SOAK=1 swift test --no-parallel $(TEST_FLAGS) --filter "SoakTests|LossTests"

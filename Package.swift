@@ -105,20 +105,20 @@ let useCases: [Target] = [
     library(
         "Sources/UseCases/TaskScheduling",
         [
-            "FencedStorage", "Hiredis", "LockCore", "RedisTransport", "Redlock", logging, metrics, nioCore, nioPosix,
+            "FencedStorage", "Hiredis", "RedisTransport", "Redlock", logging, metrics, nioCore, nioPosix,
             serviceLifecycle, tracing,
         ],
         optimised
     ),
     library(
         "Sources/UseCases/SessionManagement",
-        ["FencedStorage", "Hiredis", "LockCore", "RedisTransport", "Redlock", logging, metrics, tracing],
+        ["FencedStorage", "Hiredis", "RedisTransport", "Redlock", logging, metrics, tracing],
         optimised
     ),
     library("Sources/UseCases/HummingbirdSessionManagement", ["SessionManagement", httpTypes, hummingbird, logging]),
     library(
         "Sources/UseCases/InventoryManagement",
-        ["FencedStorage", "LockCore", "RedisTransport", "Redlock", logging, metrics, serviceLifecycle],
+        ["FencedStorage", "RedisTransport", "Redlock", logging, metrics, serviceLifecycle],
         optimised
     ),
     library(
@@ -132,7 +132,7 @@ let useCases: [Target] = [
     library(
         "Sources/UseCases/MicroservicesCoordination",
         [
-            "FencedStorage", "Hiredis", "LockCore", "RedisTransport", "Redlock", logging, metrics, serviceLifecycle,
+            "FencedStorage", "Hiredis", "RedisTransport", "Redlock", logging, metrics, serviceLifecycle,
             tracing,
         ],
         optimised
@@ -281,19 +281,19 @@ let testPrograms: [Target] = [
     executable(
         "Tests/Support/SessionServer",
         [
-            "FencedStorage", "HummingbirdSessionManagement", "LockCore", "MutationSwitch", "Redlock",
+            "FencedStorage", "HummingbirdSessionManagement", "MutationSwitch", "Redlock",
             "SessionManagement", hummingbird, logging,
         ]
     ),
     executable("Tests/Support/StockSeller", ["FencedStorage", "InventoryManagement", "Redlock", "RedlockTesting"]),
     executable(
         "Tests/Support/UnitClaimant",
-        ["FencedStorage", "Hiredis", "LockCore", "MutationSwitch", "Redlock", "ResourceAllocation", nioCore, nioPosix]
+        ["FencedStorage", "Hiredis", "MutationSwitch", "Redlock", "ResourceAllocation", nioCore, nioPosix]
     ),
     executable(
         "Tests/Support/SagaNode",
         [
-            "FencedStorage", "LockCore", "MicroservicesCoordination", "MutationSwitch", "Redlock", "SagaHTTP",
+            "FencedStorage", "MicroservicesCoordination", "MutationSwitch", "Redlock", "SagaHTTP",
             "SagaTesting", asyncHTTPClient, hummingbird, logging, nioCore, serviceLifecycle, unixSignals,
         ]
     ),

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#if SQLite && PostgreSQL && REDLOCK_PLANTED_BUGS
+#if SQLite && PostgreSQL
 
+    import MutationSwitch
     import FencedStorage
     import Foundation
     import LocalRedis
-    import LockCore
     import Logging
     import MicroservicesCoordination
     import Redlock
@@ -104,7 +104,7 @@
         @Test(
             "A compensation that is repeated undoes once; not so without the barrier",
             .bug("https://github.com/dtm-labs/dtm/issues/559"),
-            arguments: [nil, PlantedBug.noBarrier]
+            arguments: PlantedBug.noBarrier.withControl
         )
         func repeatedCompensation(mistake: PlantedBug?) async throws {
             try await withMistake(mistake) {
@@ -147,7 +147,7 @@
         @Test(
             "Two coordinators that both have a lock do not both drive a saga; they do without the token",
             .bug("https://github.com/MassTransit/MassTransit/issues/1959"),
-            arguments: [nil, PlantedBug.logIgnoresToken]
+            arguments: PlantedBug.logIgnoresToken.withControl
         )
         func twoCoordinators(mistake: PlantedBug?) async throws {
             try await withMistake(mistake) {
@@ -240,7 +240,7 @@
         @Test(
             "A compensation does not bring back what its action never took; it does without the barrier",
             .bug("https://github.com/medusajs/medusa/issues/16406"),
-            arguments: [nil, PlantedBug.noBarrier]
+            arguments: PlantedBug.noBarrier.withControl
         )
         func revival(mistake: PlantedBug?) async throws {
             try await withMistake(mistake) {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#if SQLite && REDLOCK_PLANTED_BUGS
+#if SQLite
 
+    import MutationSwitch
     import FencedStorage
-    import LockCore
     import MicroservicesCoordination
     import SagaTesting
     import TestSupport
@@ -84,7 +84,7 @@
             (.replayByCode, .inARow, .effectLeft),
         ]
 
-        @Test(arguments: mistakes)
+        @Test(.enabled(if: isMutatedCopy), arguments: mistakes)
         func aPlantedMistakeIsFound(mistake: PlantedBug, shape: Shape, rule: SagaAudit.Rule) async throws {
             let story = await #expect(throws: SagaCrashStory.self) {
                 try await withMistake(mistake) {
@@ -95,7 +95,7 @@
         }
 
         /// It takes two steps at one participant: the successor makes one call, and the former coordinator the other.
-        @Test
+        @Test(.enabled(if: isMutatedCopy))
         func aBarrierThatComparesNoTokenIsFound() async throws {
             func exhaust() async throws {
                 try await SagaCrashTester.exhaust { site in

@@ -3,9 +3,9 @@
 import FencedStorage
 import Foundation
 import LocalRedis
-import LockCore
 import Logging
 import MicroservicesCoordination
+import MutationSwitch
 import Redlock
 import TestSupport
 import Testing
@@ -16,16 +16,19 @@ func errorCode(_ body: () async throws -> Any) async throws -> SagaError.Code? {
     return nil
 }
 
-#if REDLOCK_PLANTED_BUGS
-    /// Runs a control.
-    ///
-    /// The tests of this target run one after the other.
-    func withMistake<Value>(_ mistake: PlantedBug?, _ body: () async throws -> Value) async rethrows -> Value {
-        plantedBug = mistake
-        defer { plantedBug = nil }
-        return try await body()
-    }
-#endif
+/// Runs a control.
+///
+/// The tests of this target run one after the other.
+func withMistake<Value>(_ mistake: PlantedBug?, _ body: () async throws -> Value) async rethrows -> Value {
+    plantedBug = mistake
+    defer { plantedBug = nil }
+    return try await body()
+}
+
+extension PlantedBug {
+    /// The arguments of a test: no mutant, and this mutant as the control where it exists.
+    var withControl: [PlantedBug?] { isMutatedCopy ? [nil, self] : [nil] }
+}
 
 extension SagaID {
     init(age: Duration) { self.init(at: UnixTime(Date()) - age, randomBits: .random(in: 0...(.max))) }

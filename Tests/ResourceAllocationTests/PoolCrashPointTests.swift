@@ -2,8 +2,8 @@
 
 #if SQLite && PostgreSQL
 
+    import MutationSwitch
     import FencedStorage
-    import LockCore
     import Redlock
     import RedlockTesting
     import TestSupport
@@ -148,14 +148,12 @@
             #expect(try await Self.exhaust() > (Repetition.isFull ? 40 : 10))
         }
 
-        #if REDLOCK_PLANTED_BUGS
-            @Test("A job that begins before the pool has written it down is found out")
-            func earlyBeginningsAreFound() async throws {
-                plantedBug = .unitShownBeforeMark
-                defer { plantedBug = nil }
-                await #expect(throws: CrashPointViolation.self) { _ = try await Self.exhaust() }
-            }
-        #endif
+        @Test("A job that begins before the pool has written it down is found out", .enabled(if: isMutatedCopy))
+        func earlyBeginningsAreFound() async throws {
+            plantedBug = .unitShownBeforeMark
+            defer { plantedBug = nil }
+            await #expect(throws: CrashPointViolation.self) { _ = try await Self.exhaust() }
+        }
     }
 
 #endif

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import LockCore
+import MutationSwitch
 import Testing
 
 @testable import RedlockSimulator

@@ -137,7 +137,6 @@ package struct AcquireRound: Hashable, Sendable {
             case .won: break
             }
             guard isInTime(now) else { return .failed(.tooSlow) }
-            let start = isPlanted(.validityFromDecision) ? now : start
             return .granted(validUntil: timing.validUntil(start: start), token: fence.token)
         case .lost:
             if looksForSplitVotes, tally.votesFor.isEmpty, !tally.open.isEmpty { return nil }
@@ -152,8 +151,7 @@ package struct AcquireRound: Hashable, Sendable {
     }
 
     private func isInTime(_ now: Instant) -> Bool {
-        isPlanted(.lateGrantReturned)
-            || now.nanoseconds(until: timing.validUntil(start: start)) >= timing.leastRemainingNanoseconds
+        now.nanoseconds(until: timing.validUntil(start: start)) >= timing.leastRemainingNanoseconds
     }
 
     /// The nodes that granted.
@@ -193,7 +191,7 @@ private struct Fence: Hashable, Sendable {
     }
 
     mutating func granted(_ token: Int64?, by node: Int) {
-        guard let token, token != self.token, !(isPlanted(.tokenOfFirstAnswer) && self.token != nil) else {
+        guard let token, token != self.token else {
             confirmed.insert(node)
             return
         }
@@ -230,7 +228,6 @@ private struct Fence: Hashable, Sendable {
     }
 
     var result: VoteResult {
-        if isPlanted(.tokenUnconfirmed) { return .won }
         if confirmed.count >= quorum.votesNeeded { return .won }
         return unconfirmable.count > quorum.nodesThatMayFail ? .lost : .pending
     }

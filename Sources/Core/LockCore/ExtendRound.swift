@@ -55,7 +55,7 @@ package struct ExtendRound: Hashable, Sendable {
     package mutating func answered(_ answer: Answer, by node: Int, at now: Instant) -> Decision? {
         if answer == .missing { missing.insert(node) }
         if answer == .missing || answer == .foreign { gone.insert(node) }
-        tally.vote(answer == .stillMine || isPlanted(.missingKeyCountsAsExtended) && answer == .missing, by: node)
+        tally.vote(answer == .stillMine, by: node)
         guard decision == nil else { return nil }
         decision = decide(at: now)
         return decision
@@ -66,7 +66,7 @@ package struct ExtendRound: Hashable, Sendable {
         switch tally.result {
         case .won:
             // The old validity must still run.
-            let extended = timing.validUntil(start: isPlanted(.extensionFromAnswer) ? now : start)
+            let extended = timing.validUntil(start: start)
             guard let validUntil else { return now < extended ? .extended(validUntil: extended) : .tooLate }
             return now < validUntil ? .extended(validUntil: max(validUntil, extended)) : .tooLate
         case .lost where tally.open.isEmpty:

@@ -49,7 +49,7 @@ package struct LeaseTiming: Hashable, Sendable {
     ///
     /// `start` is read before the first byte is handed to the transport: no node can have set its key earlier.
     package func validUntil(start: Instant) -> Instant {
-        start.advanced(byNanoseconds: ttlNanoseconds - (isPlanted(.driftForgotten) ? 0 : driftNanoseconds))
+        start.advanced(byNanoseconds: ttlNanoseconds - driftNanoseconds)
     }
 
     /// When the round began that a holder may count on until then.

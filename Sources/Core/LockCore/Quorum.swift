@@ -9,7 +9,7 @@ package struct Quorum: Hashable, Sendable {
     package let nodeCount: Int
 
     /// Q: the votes needed; at least a majority, so that any two quorums share a node.
-    package var votesNeeded: Int { isPlanted(.quorumOneTooSmall) ? max(1, quorumSize - 1) : quorumSize }
+    package var votesNeeded: Int { quorumSize }
 
     private let quorumSize: Int
 

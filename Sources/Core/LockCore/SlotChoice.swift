@@ -49,7 +49,7 @@ package struct SlotChoice: Hashable, Sendable {
     private mutating func choose(openCount: Int) {
         let counts = Dictionary(grouping: grants, by: \.slot).mapValues(\.count)
         guard let best = counts.max(by: { ($0.value, $1.key) < ($1.value, $0.key) }) else { return }
-        let votesNeeded = isPlanted(.slotsCountedTogether) ? 1 : quorum.votesNeeded
+        let votesNeeded = quorum.votesNeeded
         guard best.value >= votesNeeded || best.value + openCount < votesNeeded else { return }
         chosen = best.key
         nextFirstSlot = counts.count > 1 ? counts.keys.max() : 0

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import FencedStorage
-import LockCore
 import Logging
 import RedisTransport
 import Redlock
@@ -76,7 +75,6 @@ public struct UnitCleaner: Service {
             try await pool.redlock.withLock(lock, options: pool.lockOptions(record)) { lease in
                 guard let claim = try await pool.begin(record, [unit], under: lease) else { return }
                 defer { pool.register.remove(claim) }
-                if isPlanted(.cleanedAfterRelease) { await lease.release() }
                 try await finish(claim, of: unit, await outcome(of: claim))
             }
         } catch let error as RedlockError where error.code == .timedOut {

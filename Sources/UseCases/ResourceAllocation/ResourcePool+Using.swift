@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import FencedStorage
-import LockCore
 import Logging
 import Redlock
 
@@ -70,7 +69,6 @@ extension ResourcePool {
     private func recordUse(_ record: ClaimRecord, _ names: [String], under token: Int64) async throws
         -> [UnitDefinition]?
     {
-        if isPlanted(.unitShownBeforeMark) { return names.compactMap { desk.book.units[$0]?.definition } }
         return try await desk.decide { book throws(PoolError) in
             if book.claims[record.name] == nil, !record.isCleaning { try book.ask(record) }
             return try book.begin(record, names, under: token) ? names.compactMap { book.units[$0]?.definition } : nil

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import LockCore
 import Redlock
 
 extension SessionManager {
@@ -55,7 +54,7 @@ extension SessionManager {
                 throw SessionError(.stale, "another request has had the session alone since this one got its turn")
             }
             // It was written by an attempt whose answer was lost.
-            if record.highestFencingToken == fencingToken.rawValue || isPlanted(.tokenAdmittedWithChanges) {
+            if record.highestFencingToken == fencingToken.rawValue {
                 return session
             }
             record.highestFencingToken = fencingToken.rawValue

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import FencedStorage
-import LockCore
 import Logging
 import Redlock
 import Synchronization
@@ -128,7 +127,7 @@ extension SessionManager {
                 current = try await loadAgain(current, isInDoubt: unanswered != nil)
                 if let unanswered, let record = current.snapshot.record {
                     let outcome = record.outcome(of: request.identifiers.change, triedAt: unanswered.count)
-                    switch isPlanted(.unansweredChangeRepeated) ? .notKept : outcome {
+                    switch outcome {
                     case .kept: return unanswered.decision
                     case .unknown: throw SessionError.outcomeUnknown
                     // It may still be on its way. It is made for the former version, so that of the two one counts.
@@ -199,7 +198,6 @@ extension SessionManager {
         let (now, revocation) = try await store.readRevocation(of: user)
         let (record, ownRevocations) = request.state.withLock { ($0.record, $0.ownRevocations) }
         guard let revocation, !ownRevocations.contains(revocation.identifier) else { return revocation }
-        if isPlanted(.signInUnderWaySpared) { return revocation }
         if let record, record.user?.hasSameBytes(as: user) == true {
             if record.knownRevocation == revocation.identifier { return revocation }
             guard record.lockIdentifier == revocation.exception else {

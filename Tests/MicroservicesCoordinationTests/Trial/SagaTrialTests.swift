@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#if GRDB && PostgreSQL && Hummingbird && AsyncHTTPClient && os(Linux) && REDLOCK_PLANTED_BUGS
+#if GRDB && PostgreSQL && Hummingbird && AsyncHTTPClient && os(Linux)
 
-    import LockCore
+    import MutationSwitch
     import MicroservicesCoordination
     import Redlock
     import SagaNode
@@ -98,7 +98,7 @@
             return outcome
         }
 
-        @Test("Without barriers, money is lost")
+        @Test("Without barriers, money is lost", .enabled(if: isMutatedCopy))
         func withoutBarriersMoneyIsLost() async throws {
             let outcome = try await Self.control(.noBarrier, seconds: 4)
             #expect(outcome.missingCents != 0 && outcome.count(.effectTwice) > 0 && outcome.count(.hangingAction) > 0)
@@ -110,12 +110,20 @@
             #expect(outcome.count(.effectTwice) > 0)
         }
 
-        @Test("Without the stage beyond, effects are left", .enabled(if: isFull || Repetition.isFull))
+        @Test(
+            "Without the stage beyond, effects are left",
+            .enabled(if: isMutatedCopy),
+            .enabled(if: isFull || Repetition.isFull)
+        )
         func withoutTheStageBeyondEffectsAreLeft() async throws {
             #expect(try await Self.control(.noStageBeyond, seconds: 4).count(.effectLeft) > 0)
         }
 
-        @Test("Without tokens, stale coordinators are obeyed", .enabled(if: isFull || Repetition.isFull))
+        @Test(
+            "Without tokens, stale coordinators are obeyed",
+            .enabled(if: isMutatedCopy),
+            .enabled(if: isFull || Repetition.isFull)
+        )
         func withoutTokensStaleCoordinatorsAreObeyed() async throws {
             let outcome = try await Self.control(.barrierIgnoresToken, seconds: 12) { trial in
                 // So slow that a coordinator comes back while its successor has repeated only some of its calls.

@@ -2,6 +2,7 @@
 
 #if GRDB && SQLite && PostgreSQL && os(Linux)
 
+    import MutationSwitch
     import Foundation
     import GRDB
     import LocalRedis
@@ -65,7 +66,7 @@
         @Test(
             "Pools without gates, without a comparison of tokens, or without locks are found out",
             .enabled(if: Repetition.isFull, "takes minutes; the simulation finds the same mistakes each time"),
-            arguments: [ClaimantPlan.Mistake.markWithoutToken, .noGates, .listOfFreeUnits]
+            arguments: [ClaimantPlan.Mistake.noGates, .listOfFreeUnits] + (isMutatedCopy ? [.markWithoutToken] : [])
         )
         func commonMistakesAreFound(_ mistake: ClaimantPlan.Mistake) async throws {
             var scale = PoolTrialScale.short
@@ -93,6 +94,7 @@
 
         @Test(
             "Without units that are kept for it, a claim of many is passed by hundreds of others",
+            .enabled(if: isMutatedCopy),
             .enabled(if: Repetition.isFull, "takes minutes; the simulation finds the same mistake each time")
         )
         func largeClaimsStarve() async throws {

@@ -2,6 +2,7 @@
 
 #if Hummingbird && GRDB && PostgreSQL && os(Linux)
 
+    import MutationSwitch
     import Foundation
     import LocalRedis
     import TestSupport

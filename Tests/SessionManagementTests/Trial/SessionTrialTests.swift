@@ -2,6 +2,7 @@
 
 #if Hummingbird && GRDB && PostgreSQL && os(Linux)
 
+    import MutationSwitch
     import Foundation
     import GRDB
     import TestSupport
@@ -83,7 +84,7 @@
             // So that a payment goes on when its server does, and another one waits for it.
             (scale.work, scale.wait) = (.milliseconds(700), .seconds(3))
             try await withTrialSite(maximumTTL: scale.lockTTL) { site in
-                for (mistake, count) in Self.mistakes {
+                for (mistake, count) in Self.mistakes where isMutatedCopy || mistake == .wholeSessionWritten {
                     let trial = try SessionTrial(scale, on: site, mistake: mistake)
                     defer { trial.end() }
                     let judge = SessionTrialJudge(log: trial.log)

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// A mistake that can be planted into the client, to see whether the simulation finds it.
-@usableFromInline
 package enum PlantedBug: String, CaseIterable, Sendable {
     // MARK: Votes and times
 
@@ -231,19 +230,10 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case replayByCode
 }
 
-#if REDLOCK_PLANTED_BUGS
-    /// The mistake that is planted; set before anything runs, and not changed while something does.
-    @usableFromInline
-    nonisolated(unsafe) package var plantedBug: PlantedBug?
-#endif
+/// Whether this is the copy that `.scripts/mutate.py` makes; elsewhere the product ignores ``plantedBug``.
+package let isMutatedCopy: Bool = false
 
-/// Whether a mistake is planted: never, and at no cost, unless the package is built to be tested.
-@inlinable
-@inline(__always)
-package func isPlanted(_ bug: PlantedBug) -> Bool {
-    #if REDLOCK_PLANTED_BUGS
-        return plantedBug == bug
-    #else
-        return false
-    #endif
-}
+/// The active mutant; it must not change while anything runs.
+nonisolated(unsafe) package var plantedBug: PlantedBug?
+
+package func isPlanted(_ bug: PlantedBug) -> Bool { plantedBug == bug }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import MutationSwitch
 
 /// `redlock-simulator model`: everything that can happen in a small world.
 struct ModelCommand: ParsableCommand {
@@ -93,7 +94,9 @@ struct ModelCommand: ParsableCommand {
         if failures > 0 { throw ExitCode.failure }
     }
 
-    private var waitingRuns: [WaitingRun] { attempts == nil ? WaitingRun.sound + WaitingRun.mistaken : [] }
+    private var waitingRuns: [WaitingRun] {
+        attempts == nil ? WaitingRun.sound + (isMutatedCopy ? WaitingRun.mistaken : []) : []
+    }
 
     private var runs: [ModelRun] {
         guard !waiting else { return [] }

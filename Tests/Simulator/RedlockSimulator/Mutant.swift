@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import LockCore
+import MutationSwitch
 import Redlock
 import RedlockSimulation
 
@@ -47,13 +48,15 @@ struct Mutant: Sendable {
         return scenario
     }
 
+    /// Whether it changes shipped code, and not only the simulator.
+    var isOfProduct: Bool { if case .client(.connectionKeptAfterTimeout) = mistake { false } else { true } }
+
+    /// Whether this build has it; mutants of Swift code need the mutated copy.
+    var isAvailable: Bool { if case .client = mistake { isMutatedCopy } else { true } }
+
     /// Plants the mistake of a client, or takes it out again; the scripts have theirs from the scenario.
     func plant(_ isPlanted: Bool) {
-        #if REDLOCK_PLANTED_BUGS
-            if case .client(let bug) = mistake { plantedBug = isPlanted ? bug : nil }
-        #else
-            preconditionFailure("mistakes can be planted only where the package is built with REDLOCK_PLANTED_BUGS")
-        #endif
+        if case .client(let bug) = mistake { plantedBug = isPlanted ? bug : nil }
     }
 
     /// How many worlds it takes to find it, and what was found; nil if it was not.

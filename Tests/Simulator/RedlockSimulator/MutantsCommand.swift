@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import Foundation
+import MutationSwitch
 
 /// Plants mistakes, one after the other, and looks whether the simulation finds them, and finds nothing without them.
 struct MutantsCommand: ParsableCommand {
@@ -20,8 +21,8 @@ struct MutantsCommand: ParsableCommand {
     var without = false
 
     func run() throws {
-        let mutants = Mutant.all.filter { named.map($0.name.contains) ?? true }
-        let inWaiting = WaitingRun.mistaken.filter { named.map($0.name.contains) ?? true }
+        let mutants = Mutant.all.filter { $0.isOfProduct && $0.isAvailable && named.map($0.name.contains) ?? true }
+        let inWaiting = WaitingRun.mistaken.filter { isMutatedCopy && named.map($0.name.contains) ?? true }
         let count = mutants.count + inWaiting.count
         guard count > 0 else { throw ValidationError("there is no mistake \(named ?? "")") }
         if let seed { return try tell(mutants.first, seed: seed) }
@@ -51,6 +52,7 @@ struct MutantsCommand: ParsableCommand {
             print("\(name.padded(to: 40)) \("\(result.states)".padded(to: 8)) \("-".padded(to: 8)) \(rule)")
         }
         print("\(count) mistakes planted, \(count - missed) found")
+        if !isMutatedCopy { print("these are the mutants of Lua scripts; `make mutants` runs all") }
         if missed > 0 { throw ExitCode.failure }
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import LockCore
+import MutationSwitch
 
 /// An assumption that the promises rest on, worlds in which it is broken, and what then happens with the guard of this
 /// package against it and without.

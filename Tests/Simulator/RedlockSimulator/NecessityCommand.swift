@@ -28,12 +28,14 @@ struct NecessityCommand: ParsableCommand {
         guard !rows.isEmpty else { throw ValidationError("there is no assumption \(only ?? "")") }
         for row in rows {
             defer { fflush(nil) }
-            let (guarded, unguarded) = (row.guarded(worlds: seeds), row.unguarded(worlds: worlds, most: most))
-            if guarded.violations > 0 || unguarded.violations == 0 { wrong += 1 }
+            let (guarded, unguarded) = (
+                row.guarded(worlds: seeds), row.mutant.isAvailable ? row.unguarded(worlds: worlds, most: most) : nil
+            )
+            if guarded.violations > 0 || unguarded?.violations == 0 { wrong += 1 }
             let kept =
                 "\(guarded.violations) in \(guarded.worlds) worlds"
                 + (guarded.violations > 0 ? ": \(guarded.rule)" : "")
-            let broken = "\(unguarded.rule), \(unguarded.worlds) worlds"
+            let broken = unguarded.map { "\($0.rule), \($0.worlds) worlds" } ?? "needs `make necessity`"
             print(
                 "\(row.assumption.padded(to: 15)) \(row.meaning.padded(to: 54)) \(kept.padded(to: 28)) \(broken)"
             )

@@ -3,6 +3,7 @@
 import ArgumentParser
 import Foundation
 import LockCore
+import MutationSwitch
 
 /// Runs the client in one simulated world after the other.
 struct SimulateCommand: ParsableCommand {
@@ -46,6 +47,7 @@ struct SimulateCommand: ParsableCommand {
     func run() throws {
         let allowed = try allowedFaults()
         if let plant {
+            guard isMutatedCopy else { throw ValidationError("--plant needs the build of `make mutated-simulator`") }
             guard let bug = PlantedBug(rawValue: plant) else {
                 let names = PlantedBug.allCases.map(\.rawValue).joined(separator: ", ")
                 throw ValidationError("there is no mistake \(plant), but \(names)")

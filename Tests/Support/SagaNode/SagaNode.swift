@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import MutationSwitch
 
 #if SQLite && PostgreSQL && Hummingbird && AsyncHTTPClient
 
     import FencedStorage
     import Hummingbird
-    import LockCore
     import Logging
     import MicroservicesCoordination
     import Redlock
@@ -32,9 +32,7 @@ import Foundation
             // A trial that crashes takes its processes with it.
             FileHandle.standardInput.readabilityHandler = { if $0.availableData.isEmpty { exit(1) } }
             let plan = try StoredJSON.value(BankPlan.self, of: arguments[1])
-            #if REDLOCK_PLANTED_BUGS
-                plantedBug = plan.mistake.flatMap(PlantedBug.init)
-            #endif
+            plantedBug = plan.mistake.flatMap(PlantedBug.init)
             // A process that is started in an outage of its database waits for it.
             while true {
                 do {

@@ -2,22 +2,18 @@
 
 #if Hummingbird
 
+    import MutationSwitch
     import FencedStorage
-    import LockCore
     import SessionManagement
 
     extension ServerPlan.Mistake {
         /// Has the decisions of this process be made with the mistake.
         func plant() {
-            #if REDLOCK_PLANTED_BUGS
-                switch self {
-                case .wholeSessionWritten: break
-                case .tokenComparedAtWrite: plantedBug = .tokenAdmittedWithChanges
-                case .signInForwarded: plantedBug = .signInForwarded
-                }
-            #else
-                fatalError("mistakes are planted in debug builds only")
-            #endif
+            switch self {
+            case .wholeSessionWritten: break
+            case .tokenComparedAtWrite: plantedBug = .tokenAdmittedWithChanges
+            case .signInForwarded: plantedBug = .signInForwarded
+            }
         }
 
         /// A store that keeps whatever it is given; nil where the mistake is not one of the store.

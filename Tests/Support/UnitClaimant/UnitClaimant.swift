@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import MutationSwitch
 
 #if PostgreSQL
 
     import FencedStorage
     import Hiredis
-    import LockCore
     import Redlock
     import ResourceAllocation
 
@@ -119,13 +119,11 @@ import Foundation
     extension ClaimantPlan.Mistake {
         /// Plants the mistake into the library, if it is one of it.
         fileprivate func plant() {
-            #if REDLOCK_PLANTED_BUGS
-                switch self {
-                case .markWithoutToken: plantedBug = .cleanMarkWithoutToken
-                case .noUnitsKept: plantedBug = .unitsNeverKept
-                case .noGates, .listOfFreeUnits: break
-                }
-            #endif
+            switch self {
+            case .markWithoutToken: plantedBug = .cleanMarkWithoutToken
+            case .noUnitsKept: plantedBug = .unitsNeverKept
+            case .noGates, .listOfFreeUnits: break
+            }
         }
     }
 

@@ -110,32 +110,30 @@ package enum AdmissionJudgement: Hashable, Sendable {
 
     private static func judge(_ facts: ServerFacts, _ record: NodeRecord, expecting membership: Membership) -> Self {
         if record.isRetired { return .refuse(.updateIncomplete) }
-        guard record.belongs(to: membership) || isPlanted(.membershipIgnored) else {
+        guard record.belongs(to: membership) else {
             return .refuse(.otherMembership(node: record.node, members: record.members))
         }
         let isWithinMaximumTTL = membership.maximumTTLMilliseconds <= record.maximumTTLMilliseconds
-        guard isWithinMaximumTTL || isPlanted(.maximumTTLIgnored) else {
+        guard isWithinMaximumTTL else {
             return .refuse(.maximumTTL(enrolledMilliseconds: record.maximumTTLMilliseconds))
         }
         guard let isSameProcess = isSameProcess(facts, as: record) else { return .refuse(.restartsUnknown) }
-        if record.isDurable, facts.isKnownVolatile, !isPlanted(.staleDurabilityTrusted) {
+        if record.isDurable, facts.isKnownVolatile {
             return .enrol(.durabilityLost)
         }
         if !isSameProcess {
             // A replica or a clone that starts as a primary has the record, but not the files that it speaks of.
-            guard record.hasSameFiles(as: facts) || isPlanted(.copiedRecordTrusted) else { return .enrol(.restarted) }
+            guard record.hasSameFiles(as: facts) else { return .enrol(.restarted) }
             // Durable now is not enough: what was lost was lost under the settings of that time.
             guard facts.isDurable, record.isDurable, !facts.refusesInformation else { return .enrol(.restarted) }
         }
         // It followed another server since, and has that one's keys in place of its own.
-        if let former = facts.formerReplicationID, former != record.formerReplicationID,
-            !isPlanted(.failoverOverlooked)
-        {
+        if let former = facts.formerReplicationID, former != record.formerReplicationID {
             return .enrol(.promoted)
         }
         // A new process counts from zero. A lower count was reset, which hides evictions.
         let evictedBefore = isSameProcess ? record.evictedKeys : 0
-        if let evictedKeys = facts.evictedKeys, evictedKeys != evictedBefore, !isPlanted(.evictionOverlooked) {
+        if let evictedKeys = facts.evictedKeys, evictedKeys != evictedBefore {
             return .enrol(.evicted)
         }
         return .recordStands(record)
@@ -147,11 +145,11 @@ package enum AdmissionJudgement: Hashable, Sendable {
         if facts.runID == nil, facts.persistsScripts { return .restartsUnknown }
         // A user without INFO relies on the client that enrolled the node.
         let isVouchedFor: Bool = assumesNoEviction || facts.refusesInformation && record != nil
-        if facts.isEvictionUnknown, !isVouchedFor, !isPlanted(.hiddenEvictionTrusted) { return .evictionUnknown }
+        if facts.isEvictionUnknown, !isVouchedFor { return .evictionUnknown }
         // No write reaches the old file, so nothing can retract its claim before a restart loads it.
         let hasStaleFile: Bool =
             record?.isDurable == true && facts.hasAppendOnlyFile == false && record?.hasSameFiles(as: facts) == true
-        return hasStaleFile && !isPlanted(.staleDurabilityTrusted) ? .appendOnlyDisabled : nil
+        return hasStaleFile ? .appendOnlyDisabled : nil
     }
 
     /// Why a server can have no vote, whatever its record says.
@@ -159,14 +157,12 @@ package enum AdmissionJudgement: Hashable, Sendable {
         if facts.isSentinel == true { return .sentinel }
         // Before its role: a replica of a cluster is told as what it belongs to.
         if facts.isClusterNode == true { return .clusterNode }
-        if facts.isMaster == false, !isPlanted(.failoverOverlooked) { return .replica }
+        if facts.isMaster == false { return .replica }
         return facts.mayEvict ? .evicting(policy: facts.evictionPolicy ?? "") : nil
     }
 
     /// Whether the server process is still the enrolled one; nil if there is no way to tell.
     private static func isSameProcess(_ facts: ServerFacts, as record: NodeRecord) -> Bool? {
-        if isPlanted(.restartOverlooked) { return true }
-        if isPlanted(.failoverOverlooked), facts.formerReplicationID != nil { return true }
         if let enrolled = record.runID, let current = facts.runID { return enrolled == current }
         guard record.marker != nil, !facts.persistsScripts else { return facts.runID == nil ? nil : false }
         return facts.hasMarker

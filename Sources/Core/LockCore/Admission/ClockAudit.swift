@@ -85,7 +85,7 @@ package struct ClockAudit: Hashable, Sendable {
             restart(at: sample)
             return nil
         }
-        for baseline in baselines where !isPlanted(.clocksNotCompared) {
+        for baseline in baselines {
             if let deviation = deviation(of: sample, from: baseline) { return deviation }
         }
         lastRange = range(of: sample, from: baselines[0])

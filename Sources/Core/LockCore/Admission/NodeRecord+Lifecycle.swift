@@ -43,7 +43,7 @@ extension NodeRecord {
 
     /// Whether a standing record must be refreshed before the node may grant a lock.
     package func mustBeRefreshed(for facts: ServerFacts) -> Bool {
-        predatesRestart(of: facts) || isDurable && facts.hasReplicas && !isPlanted(.copiedRecordTrusted)
+        predatesRestart(of: facts) || isDurable && facts.hasReplicas
     }
 
     /// A standing record, brought up to date with the server; the id stays, because no lock was lost.
@@ -63,7 +63,7 @@ extension NodeRecord {
         // An old copy of the files looks like a durable restart. Reseeding the counters keeps its tokens from repeating.
         // The earlier clock counts: a machine that has just booted may be far ahead.
         if quarantineRemainingMicroseconds(serverMicroseconds: serverMicroseconds, wallMicroseconds: wallMicroseconds)
-            == 0, !isPlanted(.restoredCountersTrusted)
+            == 0
         {
             record.serverMicroseconds = max(self.serverMicroseconds, min(serverMicroseconds, wallMicroseconds))
             record.quarantineMilliseconds = 0

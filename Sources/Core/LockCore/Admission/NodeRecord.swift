@@ -144,7 +144,7 @@ package struct NodeRecord: Hashable, Sendable {
     /// By the server's clock and by the reader's wall clock: both must have passed the end, as either may have jumped.
     package func quarantineRemainingMicroseconds(serverMicroseconds: Int64, wallMicroseconds: Int64) -> Int64 {
         let length = quarantineMilliseconds * 1_000
-        guard length > 0, !isPlanted(.quarantineSkipped) else { return 0 }
+        guard length > 0 else { return 0 }
         let byServer = self.serverMicroseconds + length - serverMicroseconds
         let byWall = self.wallMicroseconds + length - wallMicroseconds
         return max(0, byServer, byWall)

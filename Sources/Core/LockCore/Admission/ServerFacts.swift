@@ -59,8 +59,7 @@ package struct ServerFacts: Hashable, Sendable {
 
     /// Whether every write is on disk before its answer, beyond doubt.
     package var isDurable: Bool {
-        isPlanted(.durabilityAssumed)
-            || hasAppendOnlyFile == true && fsyncPolicy == "always" && suspendsFsyncDuringRewrite == false
+        hasAppendOnlyFile == true && fsyncPolicy == "always" && suspendsFsyncDuringRewrite == false
     }
 
     /// Whether a setting is known to rule durability out.
@@ -71,7 +70,7 @@ package struct ServerFacts: Hashable, Sendable {
 
     /// Whether a record may newly claim durability: any server that starts with such a record is trusted to have every write.
     package var canClaimDurability: Bool {
-        isDurable && !refusesInformation && !isRewritePending && (!hasReplicas || isPlanted(.copiedRecordTrusted))
+        isDurable && !refusesInformation && !isRewritePending && !hasReplicas
     }
 
     /// Whether the known settings neither rule eviction out nor show it.
@@ -82,7 +81,6 @@ package struct ServerFacts: Hashable, Sendable {
     /// Whether the server may delete keys that have not expired, to make room.
     package var mayEvict: Bool {
         guard let memoryLimitBytes, memoryLimitBytes > 0, let evictionPolicy else { return false }
-        if isPlanted(.evictionOverlooked) { return false }
         return evictionPolicy != "noeviction"
     }
 }

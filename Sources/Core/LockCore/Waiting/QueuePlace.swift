@@ -30,7 +30,7 @@ package struct QueuePlace: Hashable, Sendable {
         guard answer != .unknown else { return }
         keptBy.remove(node)
         // A wake-up comes on another connection and may overtake this answer: the place is gone by then.
-        let isGone = wokenBy.subtracting(round.wokenBefore).contains(node) && !isPlanted(.lostPlaceCountedOn)
+        let isGone = wokenBy.subtracting(round.wokenBefore).contains(node)
         guard case .queued = answer, !isGone else { return }
         mayExist.insert(node)
         if isSubscribed { keptBy.insert(node) }

@@ -60,6 +60,6 @@ extension WaitingLine {
         setbacks.note(.contended, at: situation.now)
         setbacks.holderExpiry = nil
         setbacks.resetPause()
-        return !isPlanted(.holderForgetsWaiters)
+        return true
     }
 }

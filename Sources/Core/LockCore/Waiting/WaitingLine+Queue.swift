@@ -37,7 +37,7 @@ extension WaitingLine {
     mutating func leaveQueue() {
         guard let place else { return }
         self.place = nil
-        actions.append(.leaveQueue(isPlanted(.placeNotGivenUp) ? [] : place.sentTo))
+        actions.append(.leaveQueue(place.sentTo))
     }
 
     private mutating func enqueue(on nodes: NodeSet, isEvenIfFree: Bool = false) {
@@ -125,7 +125,6 @@ extension WaitingLine {
     ///
     /// - Parameter rank: how many clients wait before this one.
     private mutating func nextLook(rank: Int64, at now: Instant, chance: Chance) -> Instant {
-        if isPlanted(.neverLooksForItself) { return now.advanced(byNanoseconds: 86_400_000_000_000) }
         let fallback = Self.fallbackNanoseconds.lowerBound + Int64(chance() % UInt64(Self.fallbackNanoseconds.count))
         // If holders wake no waiter, this client looks more often: each missed wake-up halves the time.
         var next = now.advanced(byNanoseconds: fallback >> setbacks.missedWakeUps)
@@ -140,7 +139,7 @@ extension WaitingLine {
     private mutating func lookSoon(withinNanoseconds delay: Int64, at now: Instant) {
         let due = now.advanced(byNanoseconds: delay)
         // Kept also where something comes sooner: an answer that is on its way may put that off.
-        if !isPlanted(.hintForgotten) { hintedLook = min(hintedLook ?? due, due) }
+        hintedLook = min(hintedLook ?? due, due)
         if let end = pause?.end, due < end { enter(.pausing(until: due, then: .look)) }
     }
 
@@ -150,7 +149,7 @@ extension WaitingLine {
     package mutating func woken(by node: Int, in situation: Situation, chance: Chance) -> [Action] {
         // Waiting readers are woken together, and only the first of them has left the queue by that.
         place?.noteWakeUp(by: node, mayStayQueued: rules.areWaitersWokenTogether)
-        guard let place, pause != nil || isLooking, !isPlanted(.wakeUpIgnored) else { return [] }
+        guard let place, pause != nil || isLooking else { return [] }
         if place.isWoken(in: rules.quorum) {
             setbacks.noteWakeUp()
             enter(.idle)

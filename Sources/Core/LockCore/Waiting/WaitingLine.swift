@@ -202,7 +202,7 @@ extension WaitingLine {
             actions.append(.abandonAttempt)
             enter(.idle)
         }
-        if !isPlanted(.lineForgotten) || situation.first == nil { attemptOrClose(in: situation) }
+        attemptOrClose(in: situation)
         return takeActions()
     }
 

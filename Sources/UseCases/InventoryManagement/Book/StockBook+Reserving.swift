@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import FencedStorage
-import LockCore
 import Redlock
 
 /// What a buyer asks for.
@@ -191,7 +190,7 @@ extension StockBook {
     mutating func end(_ former: Hold, as state: Hold.State) -> Hold {
         var hold = former
         (hold.state, hold.endTime) = (state, now)
-        if state != .expired || !isPlanted(.expiredUnitsStranded) { free(hold.lines) }
+        free(hold.lines)
         holds[Name(hold.key)] = hold
         return hold
     }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import LockCore
 import Redlock
 
 /// Why units that were sold are there again.
@@ -35,7 +34,7 @@ extension StockBook {
         default: throw .holdEnded(hold)
         }
         if let lines { hold.lines = try hold.removeUnits(lines) }
-        if hold.state == .expired, !isPlanted(.expiredHoldSold) {
+        if hold.state == .expired {
             do throws(StockError) {
                 hold.lines = try findAgain(hold.lines)
             } catch {

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import LockCore
 import Redlock
 
 /// What becomes of holds if there are fewer units than were promised to buyers.
@@ -136,7 +135,7 @@ extension StockBook {
         // An attempt whose answer was lost.
         if token == level.countToken, level.onHand == quantity { return [] }
         // The SQL of another program may have left the version as it was.
-        guard level.version == former.version && level.onHand == former.onHand || isPlanted(.countWrittenOverSales)
+        guard level.version == former.version && level.onHand == former.onHand
         else {
             throw StockError(
                 .countOutdated,

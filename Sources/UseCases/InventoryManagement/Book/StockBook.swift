@@ -1,14 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import FencedStorage
-import LockCore
 import Redlock
 
 /// The part of the stock that a transaction has locked.
 ///
 /// All decisions are made here, without a clock, chance or a database. What a decision changes is written when it does not throw.
-///
-/// `isPlanted` is false outside of the simulator, which plants mistakes to prove that it finds them.
 struct StockBook: Sendable {
     /// The clock of the database, read when all was locked.
     let now: UnixTime
@@ -38,7 +35,7 @@ struct StockBook: Sendable {
 
     /// - Throws: ``StockError`` with `keyTooOld`, for a request that is not known.
     func requireRemembered(_ key: IdempotencyKey) throws(StockError) {
-        guard UnixTime(key.created) >= oldestKey || isPlanted(.forgottenKeyTaken) else {
+        guard UnixTime(key.created) >= oldestKey else {
             throw StockError(
                 .keyTooOld,
                 "the key \(key.name) is of \(UnixTime(key.created)), and those before \(oldestKey) are forgotten: the request may have "
@@ -55,7 +52,7 @@ struct StockBook: Sendable {
         _ request: String,
         _ change: (inout StockBook) throws(StockError) -> Void
     ) throws(StockError) {
-        if let former = formerRequests[Name(key.name)], !isPlanted(.deliveryCountedTwice) {
+        if let former = formerRequests[Name(key.name)] {
             guard former.text == request else { throw .keyReused(key.name) }
             return
         }
@@ -147,7 +144,6 @@ extension [StockLine] {
             _ = try line.quantity.validUnits()
         }
         guard !isEmpty else { throw StockError(.invalidArgument, "there must be one line at least") }
-        if isPlanted(.linesCheckedAlone) { return self }
         return totals
     }
 }

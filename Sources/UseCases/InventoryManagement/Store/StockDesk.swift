@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import FencedStorage
-import LockCore
 import Redlock
 import Synchronization
 
@@ -179,11 +178,8 @@ final class StockDesk: Sendable {
         let needs = requests.reduce(StockNeeds()) { $0.union($1.needs) }
         do {
             while true {
-                let outdated =
-                    isPlanted(.stockCheckedBefore)
-                    ? try await database.write { try StockBook(locking: needs, in: $0) } : nil
                 let answers = try await database.write { transaction -> [@Sendable () -> Void]? in
-                    let former = try outdated ?? StockBook(locking: needs, in: transaction)
+                    let former = try StockBook(locking: needs, in: transaction)
                     var book = former
                     book.expireHolds(except: needs.holds)
                     // Buyers are refused only when all that has expired is there again.

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import FencedStorage
-import LockCore
 import Redlock
 
 /// The row of one step of one saga at a participant, in one transaction.
@@ -59,7 +58,6 @@ struct BarrierRow {
     /// - Returns: nil for such an action; else what is known of the step.
     /// - Throws: ``SagaError`` with `staleCoordinator` or `tooOld`.
     func enter(writing first: BarrierState) throws -> BarrierState? {
-        if isPlanted(.noBarrier) { return nil }
         let early = BarrierState.leftBeforeAction(by: call.operation)
         // Nearly all actions need this one statement.
         if try insertIfAdmitted(early ?? first) { return early }
@@ -84,13 +82,13 @@ struct BarrierRow {
         let query: SQL = "SELECT token, refuse_before_ms FROM saga_barrier_shards WHERE shard = \(call.shard)"
         // Without a lock: two calls that share the row, and then both raise its token, would wait for each other.
         let known: FencingToken? = try transaction.row(query)?.get("token")
-        if known.map({ $0 < token }) ?? true || isPlanted(.barrierIgnoresToken) {
+        if known.map({ $0 < token }) ?? true {
             try transaction.run(
                 """
                 INSERT INTO saga_barrier_shards AS kept (shard, token, refuse_before_ms)
                 SELECT \(call.shard), \(token), refuse_before_ms FROM saga_barrier_epoch WHERE true
                 ON CONFLICT (shard) DO UPDATE SET token = excluded.token
-                \(sql: isPlanted(.barrierIgnoresToken) ? "" : "WHERE kept.token < excluded.token")
+                WHERE kept.token < excluded.token
                 """
             )
         }

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import LockCore
-
 /// What a participant knows of one step of one saga, and what that means for the next call.
 struct BarrierState: Hashable, Sendable {
     enum Phase: String, Sendable {
@@ -25,7 +23,7 @@ struct BarrierState: Hashable, Sendable {
 
     /// What a call gets that finds this state; nil if its code has to run.
     func verdict(on call: SagaCall) -> Result<BarrierOutcome, any Error>? {
-        let duplicate = BarrierOutcome(.duplicate, isPlanted(.answerNotStored) ? .empty : SagaAnswer(stored: reply))
+        let duplicate = BarrierOutcome(.duplicate, SagaAnswer(stored: reply))
         if call.operation == .compensation {
             switch phase {
             case .begun, .done, .refusing, .undoing: return nil

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import FencedStorage
-import LockCore
 public import Logging
 package import Redlock
 
@@ -99,7 +98,7 @@ public struct SagaBarrier: Sendable {
                 if state != found ?? first { try row.write(state) }
                 return .success(BarrierOutcome(.performed, answer))
             }
-        } catch SagaFailure.abort(let reason) where call.operation == .action && !isPlanted(.refusalNotStored) {
+        } catch SagaFailure.abort(let reason) where call.operation == .action {
             return try await keepRefusal(of: call, reason.forTimeline)
         }
     }
@@ -148,7 +147,7 @@ public struct SagaBarrier: Sendable {
     @discardableResult
     public func purge(olderThan age: Duration) async throws -> Int {
         let epoch = try await runtime.purgeEpoch(age: age, storeTime: database.readSagas { try $0.time() })
-        if !isPlanted(.purgeWithoutEpoch) { try await refuseSagas(before: epoch) }
+        try await refuseSagas(before: epoch)
         let first = SagaID.first(at: epoch)
         try await database.writeSagas { try $0.run("DELETE FROM saga_marks WHERE saga < \(first)") }
         return try await inPortions { limit in

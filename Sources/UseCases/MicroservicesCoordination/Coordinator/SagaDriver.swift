@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import LockCore
 package import Logging
 package import Redlock
 
@@ -61,7 +60,6 @@ package struct SagaDriver: Sendable {
         var record = record
         let (runtime, began) = (log.runtime, log.runtime.now())
         var now: UnixTime { time + (runtime.now() - began) }
-        if isPlanted(.replayByCode), !record.saga.isCompensating { record.saga.progress = Saga.Progress() }
         do {
             while mayGoOn() {
                 let calls = record.saga.nextCalls(at: now)
@@ -97,7 +95,6 @@ package struct SagaDriver: Sendable {
     /// Returns only when the log has all events of the saga for certain.
     private func write(_ record: inout SagaRecord, while mayGoOn: () -> Bool) async throws {
         guard !record.saga.unloggedEvents.isEmpty else { return }
-        if isPlanted(.decisionNotLoggedFirst), record.saga.state == .compensating { return }
         let id = Int64(log.runtime.randomBits() >> 1)
         guard
             try await commit(

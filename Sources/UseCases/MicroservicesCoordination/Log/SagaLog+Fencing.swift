@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import FencedStorage
-import LockCore
 package import Redlock
 
 /// How the log refuses a stale coordinator.
@@ -49,7 +48,7 @@ extension SagaWrite {
         )
         return writes.map { write in
             let highest = tokens[write.shard] ?? FencingToken(rawValue: 0)
-            guard let token = write.token, token != highest, !isPlanted(.logIgnoresToken) else { return nil }
+            guard let token = write.token, token != highest else { return nil }
             return .staleCoordinator(of: write.shard, token, highest: highest)
         }
     }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import LockCore
 import Redlock
 
 /// One saga as a value: results of calls go in; the next calls, and events for the log, come out.
@@ -69,7 +68,7 @@ package struct Saga: Hashable, Sendable {
     private var openStages: [[String]] {
         guard isCompensating else { return [plan.stages[progress.stage].steps.filter { self[$0].answer == nil }] }
         // The stage without answers is included. There a compensation is real, or it blocks an action that is on its way.
-        let reached = plan.stages.prefix(progress.stage + (isPlanted(.noStageBeyond) ? 0 : 1))
+        let reached = plan.stages.prefix(progress.stage + 1)
         return reached.reversed().filter { $0.role == .compensable }.map { $0.steps.filter { !self[$0].isUndone } }
     }
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import LockCore
 import Redlock
 
 extension PoolBook {
@@ -102,7 +101,7 @@ extension PoolBook {
         _ trouble: String?,
         _ rest: Duration
     ) {
-        guard var unit = units[name], unit.grantedToken == token || isPlanted(.cleanMarkWithoutToken) else { return }
+        guard var unit = units[name], unit.grantedToken == token else { return }
         if unit.claim == claim.name { unit.claim = nil }
         unit.trouble = trouble
         if trouble == nil {
@@ -113,7 +112,7 @@ extension PoolBook {
             unit.restsUntil = now + max(time, rest)
         } else {
             // An operator may have taken it to be clean meanwhile.
-            if !isPlanted(.cleanMarkWithoutToken) { unit.distrust(because: trouble ?? "") }
+            unit.distrust(because: trouble ?? "")
             if rest > .zero { unit.restsUntil = now + rest }
         }
         units[name] = unit

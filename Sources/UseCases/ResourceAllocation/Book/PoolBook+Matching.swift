@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import LockCore
 import Redlock
 
 extension PoolBook {
@@ -31,9 +30,6 @@ extension PoolBook {
                 claims[claim.name]?.firstSince = claim.firstSince ?? now
                 if hasWaitedLongEnough(claim) { matcher.keep(for: claim.request) }
             }
-            if isPlanted(.unitsKeptForSeveral), claims[claim.name]?.state == .waiting {
-                for unit in matcher.keep(for: claim.request) { units[unit.name]?.claim = claim.name }
-            }
         }
     }
 
@@ -60,7 +56,6 @@ extension PoolBook {
 
     /// Whether the first in the line has been passed by others for long enough.
     func hasWaitedLongEnough(_ claim: ClaimRecord) -> Bool {
-        guard !isPlanted(.unitsNeverKept) else { return false }
         return claim.passes >= Self.mostPasses || now - (claim.firstSince ?? now) >= Self.longestPassing
     }
 
@@ -73,7 +68,7 @@ extension PoolBook {
     ///
     /// They are as clean as before. A process that did not begin in time may have died: it is passed over until it gives a sign.
     private mutating func takeBackUnclaimedUnits() {
-        for claim in claims.all where !isPlanted(.unbegunClaimKept) {
+        for claim in claims.all {
             guard case .assigned(let units, let end) = claim.state else { continue }
             if end < now {
                 returnToLine(claim.name)

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import LockCore
 import Redlock
 
 /// All that a pool remembers, and its decisions about it.
@@ -33,7 +32,7 @@ struct PoolBook: Sendable {
 
     /// Whether a process that waits is alive, as far as is known.
     func isThere(_ client: String) -> Bool {
-        isPlanted(.deadWaiterKept) || clients[client].map { now - $0 <= Self.longestSilence } ?? false
+        clients[client].map { now - $0 <= Self.longestSilence } ?? false
     }
 
     /// Notes that a process is there.

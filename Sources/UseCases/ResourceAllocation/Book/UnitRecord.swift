@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import LockCore
 import Redlock
 
 /// A unit, as the pool remembers it.
@@ -39,7 +38,7 @@ struct UnitRecord: Hashable, Sendable, Codable {
     /// Whether a claim may begin to use it at this moment, if the unit is kept for it.
     func mayBeUsed(_ now: UnixTime) -> Bool {
         guard restsUntil ?? now <= now else { return false }
-        return isPlanted(.unavailableUnitsGiven) || isInService && reservation.map { $0.until <= now } ?? true
+        return isInService && reservation.map { $0.until <= now } ?? true
     }
 
     /// Whether it can be handed out at this moment, be it to a cleaner.

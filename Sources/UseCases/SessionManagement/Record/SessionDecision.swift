@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import LockCore
 import Redlock
 
 /// Random texts that a request may need, made once: all of them follow from one secret.
@@ -68,7 +67,6 @@ struct SessionDecider {
         try record.merge(changes, configuration)
         record.touch(at: now, configuration)
         record.knownRevocation = session.snapshot.revocation?.identifier
-        if isPlanted(.tokenAdmittedWithChanges), let fencingToken { record.highestFencingToken = fencingToken.rawValue }
         record.recordChange(identifiers.change)
         // The browser gets the cookie of the renewal that came before. Of two new cookies, it could keep that which ends first.
         if changes.transition == .renew, !session.isForwarded { return renewal(of: former, as: record) }
@@ -117,7 +115,6 @@ struct SessionDecider {
             try record.merge(changes, configuration)
         }
         record.signIn(user, device, after: revocation)
-        if isPlanted(.signInForwarded) { return renewal(of: former, as: record) }
         let end = end(of: former, as: .ended(.replacedBySignIn), successor: identifiers.secret.digest)
         let beginning = beginning(of: record, identifiers.secret, after: revocation)
         return SessionDecision(writes: [end, beginning], session: (identifiers.secret, record))

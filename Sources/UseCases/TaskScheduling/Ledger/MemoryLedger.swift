@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import LockCore
 package import Redlock
 import Synchronization
 
@@ -142,9 +141,6 @@ package final class MemoryLedger: LedgerStorage {
             var count = 0
             for key in state.accounts.keys.filter({ $0.scheduler == scheduler }) {
                 count += state.accounts[key]?.removeEntries(endedBefore: time) ?? 0
-            }
-            if isPlanted(.liveRunPurged) {
-                for key in state.records.keys { state.records[key]?.open.removeAll { $0.startTime ?? time < time } }
             }
             return count
         }

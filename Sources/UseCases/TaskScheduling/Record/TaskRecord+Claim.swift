@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import LockCore
 import Redlock
 
 /// What a worker that has the lock of a slot may run.
@@ -30,11 +29,11 @@ extension TaskRecord {
         if let mine = open.first(where: { $0.holder?.attemptIdentifier == holder.attemptIdentifier }) {
             return .run(mine)
         }
-        if let revision, codeRevision ?? 0 < revision, !isPlanted(.outdatedCodeClaims) {
+        if let revision, codeRevision ?? 0 < revision {
             return .outdated(revision: revision)
         }
         let lock = holder.slot ?? -1
-        if let lowest = tokens[lock], holder.token < lowest, !isPlanted(.olderGrantClaims) { return .stale(lowest) }
+        if let lowest = tokens[lock], holder.token < lowest { return .stale(lowest) }
         tokens[lock] = holder.token
         let lost = open.filter { $0.state == .running && $0.slot == holder.slot }
         for run in lost { end(run, as: .lost, at: now) }

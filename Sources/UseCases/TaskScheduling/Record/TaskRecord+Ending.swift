@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import LockCore
 import Redlock
 
 /// How an attempt came to its end.
@@ -65,8 +64,7 @@ extension TaskRecord {
         by timetable: Timetable?
     ) -> Bool {
         let own = open.first { $0.holder?.attemptIdentifier == attemptIdentifier }
-        let successor = isPlanted(.endOfFormerWorkerTaken) ? open.first { $0.state == .running } : nil
-        guard let run = own ?? successor else { return false }
+        guard let run = own else { return false }
         let wasFull = isFull
         end(run, as: ending, at: now)
         if let timetable, wasFull, !isFull, pause == nil { takeOverlapped(by: run, at: now, by: timetable) }

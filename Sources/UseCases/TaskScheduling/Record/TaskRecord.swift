@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import LockCore
 import Redlock
 
 /// All that the ledger knows of a task now.
@@ -164,7 +163,7 @@ extension TaskRecord {
         leaveOut(from: timetable.next(after: cursor), through: lastBefore, reason, timetable)
         leaveOut(from: kept.last.flatMap { timetable.next(after: $0) }, through: last, reason, timetable)
         for position in kept { open.append(RunRecord(occurrence(at: position), due: timetable.due(position))) }
-        if !isPlanted(.cursorLeftBehind) || kept.isEmpty { cursor = last }
+        cursor = last
     }
 
     /// Leaves out all times of the schedule that are due and not decided on.

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import LockCore
 import Redlock
 
 extension CronTimetable {
     /// The place at which all up to a moment is done with, and no more.
     func place(at moment: Moment) -> SchedulePosition {
         let time = UnixTime(milliseconds: moment.instant * 1_000)
-        if isPlanted(.timesToldByInstant) { return SchedulePosition(time: time) }
         let (local, period) = (moment.local, moment.period)
         let shown = moment.instant + period.offset
         var (latest, pending, areRepeated) = (local, 0..<Int64(0), false)

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import FencedStorage
-import LockCore
 import Logging
 import Redlock
 import Synchronization
@@ -213,7 +212,6 @@ extension TaskScheduler {
                     let offset = clockOffset(to: now)
                     let verdict = ClockVerdict(own: offset, all: [offset], tolerance: configuration.clockTolerance)
                     guard verdict == .fit else { throw verdict }
-                    let now = isPlanted(.dueByHostClock) ? UnixTime(milliseconds: runtime.wallTime().milliseconds) : now
                     let answer = record.claim(holder, revision: task.revision, at: now, by: timetable)
                     if case .run(let run) = answer, run.occurrence.origin == .backfill {
                         // A run that is repeated has the work of its own time, and not of all since.
@@ -253,10 +251,7 @@ extension TaskScheduler {
             var hasLock = true
             while true {
                 do {
-                    let ended = try await decide(about: task.name) { [view] record, now, timetable in
-                        if isPlanted(.claimedTimesLeftOut) {
-                            record.cursor = (view.record(of: task.name) ?? record).cursor
-                        }
+                    let ended = try await decide(about: task.name) { record, now, timetable in
                         if record.finish(attempt, as: ending, at: clock.end(now), by: try? timetable()) {
                             return nil as RunRecord?
                         }

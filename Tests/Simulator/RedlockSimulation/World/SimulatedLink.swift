@@ -3,6 +3,7 @@
 internal import DequeModule
 internal import Hiredis
 internal import LockCore
+import MutationSwitch
 internal import RedisTransport
 internal import Redlock
 

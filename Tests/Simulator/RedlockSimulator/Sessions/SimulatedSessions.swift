@@ -3,6 +3,7 @@
 import FencedStorage
 import Hiredis
 import LockCore
+import MutationSwitch
 import Redlock
 import RedlockSimulation
 import SessionManagement

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import LockCore
+import MutationSwitch
 
 /// One exploration of waiting: every order of the steps that its bounds allow, breadth first.
 ///

@@ -41,7 +41,7 @@ final class FenceRestoration {
 
     /// Merges the lists of the sources; a minority of them may fail.
     func start(from sources: NodeSet) {
-        guard !sources.isEmpty, !isPlanted(.raisedFenceForgotten) else { return completion(nil) }
+        guard !sources.isEmpty else { return completion(nil) }
         (openSources, failuresAllowed) = (sources, (sources.count - 1) / 2)
         for source in sources { read(source, from: 0) }
     }

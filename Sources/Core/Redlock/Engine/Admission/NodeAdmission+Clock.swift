@@ -167,7 +167,6 @@ extension NodeAdmission {
 
     func isTooFar(_ milliseconds: Int64) -> Bool {
         milliseconds.magnitude > UInt64(context.configuration.maximumTTL.nanoseconds / 4_000_000)
-            && !isPlanted(.clocksNotCompared)
     }
 
     /// What the clock of a node says by now, in microseconds since 1970; nil while it was not read.

@@ -19,7 +19,7 @@ extension NodeAdmission {
     func quarantineMilliseconds(_ reason: EnrolmentReason, longestTTL: Int64, credit: Int64 = 0) -> Int64 {
         let length: Int64 = usualQuarantineMilliseconds(reason, longestTTL: longestTTL)
         let running: Int64 = quarantineEnd.map { (context.now.nanoseconds(until: $0) + 999_999) / 1_000_000 } ?? 0
-        return max(0, length - credit, isPlanted(.quarantineShortened) ? 0 : running)
+        return max(0, length - credit, running)
     }
 
     private func usualQuarantineMilliseconds(_ reason: EnrolmentReason, longestTTL: Int64) -> Int64 {

@@ -44,7 +44,7 @@ extension NodeAdmission {
     }
 
     func twin(of node: Int) -> Int? {
-        guard let runID = nodes[node].facts?.runID, !isPlanted(.twinOverlooked) else { return nil }
+        guard let runID = nodes[node].facts?.runID else { return nil }
         return nodes.indices.first { $0 != node && nodes[$0].isConnected && nodes[$0].facts?.runID == runID }
     }
 

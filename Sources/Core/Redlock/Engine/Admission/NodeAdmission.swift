@@ -234,7 +234,6 @@ final class NodeAdmission: Electorate, ClockAuditing {
     /// Notes that a node did what makes its votes worthless: it must be enrolled anew before it has a vote again, in
     /// place of the record that it has after the event.
     func distrust(_ node: Int, _ reason: EnrolmentReason) {
-        if isPlanted(.jumpForgiven) { return }
         nodes[node].distrust = Distrust(reason)
         if nodes[node].record != nil { nodes[node].judgement = .enrol(reason) }
         reinspect(node)
@@ -267,7 +266,7 @@ final class NodeAdmission: Electorate, ClockAuditing {
                 recordIDs[node] = record.id
             }
             if standing.countsExtensions, !mayHaveUnsyncedRecord(node) { extendingNodes.insert(node) }
-            if nodes[node].facts?.isDurable == true, !isPlanted(.durabilityNotProbed) { durableNodes.insert(node) }
+            if nodes[node].facts?.isDurable == true { durableNodes.insert(node) }
         }
         for (node, standing) in changed {
             context.reporter.standingChanged(of: node, to: standing, reason: reasonWithoutVote(of: node))

@@ -38,7 +38,7 @@ struct NodeInspection {
     static let versionCommand: [String] = ["EVAL", "return redis.REDIS_VERSION_NUM", "0"]
 
     /// Whether the reply to `versionCommand` shows a server that writes scripts to its files and replicas.
-    static func persistsScripts(_ reply: RESPValue) -> Bool { reply == .null && !isPlanted(.persistedMarkerTrusted) }
+    static func persistsScripts(_ reply: RESPValue) -> Bool { reply == .null }
 
     /// Takes the reply to `persistenceCommand` into the facts.
     static func readPersistence(_ reply: RESPValue, into facts: inout ServerFacts) {

@@ -83,7 +83,7 @@ extension HeldLease {
 
     /// How many tokens are left for hand-overs; where there are none, as many as are named at once.
     private var handOversLeft: Int {
-        guard let lastToken = grant.tokens?.upperBound, let fencingToken, !isPlanted(.handedOverBeyondBlock) else {
+        guard let lastToken = grant.tokens?.upperBound, let fencingToken else {
             return Self.mostSuccessors
         }
         return Int(lastToken - fencingToken.rawValue)
@@ -106,11 +106,11 @@ extension HeldLease {
         }
         guard handOversLeft > 0 else { return nil }
         let least = terms.timing.leastRemainingNanoseconds + next.terms.cancellationMarginNanoseconds
-        guard now.nanoseconds(until: state.validUntil) >= least || isPlanted(.handedOverTooLate) else { return nil }
+        guard now.nanoseconds(until: state.validUntil) >= least else { return nil }
         state.successors.removeFirst()
         let inheritance = Inheritance(
             lock: lock,
-            fencingToken: fencingToken.map { $0.rawValue + (isPlanted(.tokenReusedAtHandOver) ? 0 : 1) },
+            fencingToken: fencingToken.map { $0.rawValue + 1 },
             validUntil: state.validUntil,
             successors: exchange(&state.successors, with: []),
             now: now

@@ -24,7 +24,7 @@ extension LeaseKeeper {
         context.reporter.released(heldNanoseconds: lease.granted.nanoseconds(until: now))
         // Counted first, so that the keeper does not count as idle in between.
         unfinished.releaseCount += 1
-        if !isPlanted(.renewedAfterRelease) { remove(lease) }
+        remove(lease)
         lease.keptUntil = lease.restOfMinimumHold(at: now)
         lease.callEndHandlers()
         lease.observer.releaseBegan(of: lease)
@@ -88,7 +88,6 @@ extension LeaseKeeper {
         remove(lease)
         lease.callEndHandlers()
         next.lease.followExtensions(of: lease)
-        if isPlanted(.releasedAtHandOver) { releaser.release(lease.footprint) }
         keep(next.lease, for: next.operation)
         lease.observer.handedOver(lease, to: next)
         // The link to the next lease, which may have successors of its own, is not needed any more.
@@ -127,7 +126,7 @@ extension LeaseKeeper {
             if last === lease || !state.isReleased { state.loss = reason } else { state.refuseHandOver() }
             return last
         }
-        if !isPlanted(.lossNotTold) { last.canceller?.cancel() }
+        last.canceller?.cancel()
         // Else this lease ended in time. The last lease that the lock went to is lost, and `follow` says so.
         guard last === lease else { return }
         remove(lease)

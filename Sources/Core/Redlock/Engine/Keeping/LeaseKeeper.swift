@@ -67,8 +67,7 @@ final class LeaseKeeper: LeaseKeeping {
 
     private func setTimer(at now: Instant) {
         guard let due = leases.first?.nextDue else { return }
-        let next =
-            isPlanted(.sleepOverlooked) ? due : min(due, now.advanced(byNanoseconds: Self.longestTickNanoseconds))
+        let next = min(due, now.advanced(byNanoseconds: Self.longestTickNanoseconds))
         if let due = timer?.due, due <= next { return }
         timer?.handle.cancel()
         timer = (context.surroundings.schedule(at: next) { [self] in tick() }, next)
@@ -117,7 +116,7 @@ final class LeaseKeeper: LeaseKeeping {
     /// so that clients that started together do not renew together.
     private func renewalInstant(_ lease: HeldLease, from start: Instant) -> Instant {
         // The last stretch of a bounded hold needs no renewal.
-        guard lease.validUntil < lease.holdEnd, !isPlanted(.neverRenewed) else { return .never }
+        guard lease.validUntil < lease.holdEnd else { return .never }
         let third = lease.terms.timing.ttlNanoseconds / 3
         let spacing = third / 16
         let instant = start.advanced(byNanoseconds: third)

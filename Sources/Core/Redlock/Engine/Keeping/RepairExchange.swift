@@ -30,7 +30,7 @@ final class RepairExchange: ScriptReplyReceiver {
                 counterLifeMilliseconds: counterLife
             )
         )
-        if !isPlanted(.repairNotReleased) { footprint.repaired.insert(node) }
+        footprint.repaired.insert(node)
         // From here on its life is that of this TTL, which may be shorter than that of the key which is gone.
         footprint.lastAsked = context.now
         lease.noteExtension(at: node, start: context.now, timing: timing)

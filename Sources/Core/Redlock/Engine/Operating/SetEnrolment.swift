@@ -219,7 +219,7 @@ struct SetEnrolment {
     /// Ends the quorum of the old list before any node gets the new one, so that an interrupted update never leaves two sets.
     private func retireOldList(_ candidates: [Candidate]) async throws -> [Candidate] {
         var candidates: [Candidate] = candidates
-        for (index, candidate) in candidates.enumerated() where !isPlanted(.oldListNotRetired) {
+        for (index, candidate) in candidates.enumerated() {
             guard let record = candidate.record, !record.belongs(to: engine.admission.membership(of: candidate.node))
             else { continue }
             let retired: String = await engine.onLoop {

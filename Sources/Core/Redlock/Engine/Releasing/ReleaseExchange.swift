@@ -38,8 +38,7 @@ final class ReleaseExchange: ScriptReplyReceiver {
     private func command(under ownerToken: OwnerToken) -> NodeCommand {
         let context = releaser.nodes.context
         let keys = context.profile.keys(of: order.lock)
-        if let rest = order.keptUntil.map(context.now.nanoseconds(until:)), rest > 0, !isPlanted(.minimumHoldForgotten)
-        {
+        if let rest = order.keptUntil.map(context.now.nanoseconds(until:)), rest > 0 {
             return .keep(Keep(keys: keys, ownerToken: ownerToken, lifeMilliseconds: (rest + 999_999) / 1_000_000))
         }
         // The heir of several names waits for one of them, to have it alone.

@@ -114,7 +114,6 @@ final class Releaser: Releasing {
     }
 
     func notConfirmed(_ order: ReleaseOrder, by node: Int) {
-        guard !isPlanted(.releaseNotRetried) else { return }
         if ledger.note(order, at: node, surelyExpired: surelyExpired(order.timing)) { retryLater() }
     }
 

@@ -129,7 +129,7 @@ final class NodeSender: CommandSending {
         receivers: some Collection<any ReplyReceiver>
     ) {
         guard let first = receivers.first else { return }
-        let isVote = verifiesVotes && command.isVote && !isPlanted(.votesNotVerified)
+        let isVote = verifiesVotes && command.isVote
         let awaited: Awaited =
             receivers.count == 1
             ? .reply(first, isVote: isVote, isDigest: form == .digest, cost: command.cost)
@@ -230,7 +230,7 @@ extension NodeSender: ReplyReceiver {
 
     private func receivedBatch(_ reply: RESPValue, for receivers: [any ReplyReceiver], isVote: Bool, from node: Int) {
         if case .array(let answers) = reply, answers.count == receivers.count {
-            for (answer, receiver) in zip(isPlanted(.batchAnswersReversed) ? answers.reversed() : answers, receivers) {
+            for (answer, receiver) in zip(answers, receivers) {
                 pass(answer, to: receiver, isVote: isVote, from: node)
             }
             return

@@ -109,7 +109,7 @@ final class AcquireAttempt: ScriptReplyReceiver {
     func abandon() {
         observer = nil
         footprint.isClosed = true
-        if !isPlanted(.givenUpCallNotReleased) { releaser.release(footprint) }
+        releaser.release(footprint)
     }
 
     private func takeUntried(_ node: Int) -> Bool {
@@ -133,7 +133,7 @@ final class AcquireAttempt: ScriptReplyReceiver {
     /// Not any more once a release is on its way: the key would be set behind that.
     func commandToResend(to node: Int) -> NodeCommand? {
         let isReleased = footprint.isClosed || footprint.takenBack.contains(node)
-        return isReleased && !isPlanted(.sentAgainBehindRelease) ? nil : lateCommand
+        return isReleased ? nil : lateCommand
     }
 
     // MARK: Answers
@@ -147,7 +147,6 @@ final class AcquireAttempt: ScriptReplyReceiver {
             }
             if let slot { return countGrant(of: slot, token: token, by: node) }
             count(.granted(token: token), by: node)
-            if isPlanted(.sharerCountedTwice), token == nil { count(.granted(token: nil), by: max(0, node - 1)) }
         case .held(let lifeNanoseconds, let name):
             noteHolder(of: name, lifeNanoseconds: lifeNanoseconds)
             count(.held, by: node)
@@ -158,7 +157,7 @@ final class AcquireAttempt: ScriptReplyReceiver {
             findings.problems[node] = "there are \(agreed) slots, as their holders have agreed"
             findings.agreedSlotCount = slots?.countAgreement(on: agreed)
             count(.held, by: node)
-        case nil where reply.isScriptMissing || isPlanted(.errorCountsAsRefused):
+        case nil where reply.isScriptMissing:
             refuse(node, reply.problem)
         case nil:
             if reply.isAboutForeignData { findings.nodesWithForeignData.insert(node) }
@@ -206,7 +205,7 @@ final class AcquireAttempt: ScriptReplyReceiver {
     /// carries out, it carries out the release behind it.
     private func takeBack(_ node: Int) {
         // A release was sent behind the question already; or the lease was given away, and its token is no longer ours.
-        guard !footprint.isClosed, !isPlanted(.lateVoteNotTakenBack) else { return }
+        guard !footprint.isClosed else { return }
         footprint.takenBack.insert(node)
         let order = ReleaseOrder(
             lock: footprint.lock,
@@ -235,7 +234,7 @@ final class AcquireAttempt: ScriptReplyReceiver {
         guard let (slot, grants) = slots?.takeDecidedGrants(awaited: round.awaited) else { return }
         footprint.lock = footprint.lock.withSlotNumber(slot)
         for grant in grants {
-            if grant.slot == slot || isPlanted(.slotsCountedTogether) {
+            if grant.slot == slot {
                 count(.granted(token: grant.token), by: grant.node)
             } else {
                 takeBack(grant.node)

@@ -98,12 +98,11 @@ extension LineDriver {
     }
 
     private func ownerToken(for operation: AcquireOperation) -> OwnerToken {
-        let reusedBits = isPlanted(.ownerTokenReused) ? operation.begun.nanoseconds.magnitude : nil
         let (terms, surroundings) = (operation.terms, context.surroundings)
         let now = surroundings.wallMicroseconds / 1_000
         return OwnerToken(
-            highBits: reusedBits ?? surroundings.randomBits(),
-            lowBits: reusedBits ?? surroundings.randomBits(),
+            highBits: surroundings.randomBits(),
+            lowBits: surroundings.randomBits(),
             label: terms.label,
             note: terms.note,
             identity: surroundings.identity,
@@ -118,9 +117,8 @@ extension LineDriver {
     /// checks them. Nor what the client knows of the nodes' clocks if it stood still meanwhile, so that a node takes its
     /// own time where the other is apart by more than an answer may take.
     private func seeding(lifeMilliseconds: Int64) -> TokenCounter.Seeding {
-        var proposal = room.nodes.electorate.nodeMicroseconds ?? 0
-        if isPlanted(.seededByWallClock) { proposal = context.surroundings.wallMicroseconds }
-        let tolerance = context.nodeTimeoutNanoseconds / 1_000 * (isPlanted(.seededByWallClock) ? 50 : 1)
+        let proposal = room.nodes.electorate.nodeMicroseconds ?? 0
+        let tolerance = context.nodeTimeoutNanoseconds / 1_000
         return TokenCounter.Seeding(
             proposedMicroseconds: proposal,
             toleranceMicroseconds: tolerance,
