@@ -24,7 +24,9 @@ DESTDIR ?=
 SUDO ?=
 
 # The build of the tests: everything, for debugging, with what simulated worlds consist of optimised.
-TEST_FLAGS = $(ALL_GUARDS) $(SWIFT_FLAGS)
+# It has no index, and only as much debug information as a backtrace needs.
+TEST_OPTIONS = $(ALL_GUARDS) --disable-index-store -debug-info-format none -Xswiftc -gline-tables-only
+TEST_FLAGS = $(TEST_OPTIONS) $(SWIFT_FLAGS)
 TEST_BUILD = REDLOCK_TEST_BUILD=1 swift build $(TEST_FLAGS)
 TEST_PROGRAMS = "$$($(TEST_BUILD) --show-bin-path)"
 
@@ -62,7 +64,7 @@ export SWIFT_FLAGS
 export SWIFT_DETERMINISTIC_HASHING = 1
 
 .NOTPARALLEL:
-.PHONY: help build release install uninstall deb test test-full lint check format docs examples demo shop report benchmarks bench burst-bench instructions timetables schedule-bench session-bench stock-bench pool-bench saga-bench trials election-trial schedule-trial session-trial stock-trial pool-trial saga-trial simulator simulate mutated-simulator mutants mutant-controls quickstart necessity model soak clean
+.PHONY: help build release install uninstall deb test test-only test-full lint check format docs examples demo shop report benchmarks bench burst-bench instructions timetables schedule-bench session-bench stock-bench pool-bench saga-bench trials election-trial schedule-trial session-trial stock-trial pool-trial saga-trial simulator simulate mutated-simulator mutants mutant-controls quickstart necessity model soak clean
 .PHONY: requirements requirements-for-simulator requirements-for-tests
 
 help: ## Lists these targets (the default)
@@ -85,10 +87,14 @@ deb: release ## Makes a package for Debian and Ubuntu, and prints where it is
 	@.scripts/package $(COMMAND) .build
 
 test: requirements-for-tests lint check ## Runs everything CI runs: lint, layers, all tests, the demo, simulated worlds
-	@.scripts/test $(ALL_GUARDS)
+	@.scripts/test $(TEST_OPTIONS)
 
 test-full: requirements-for-tests lint check ## Runs all of it as often as it ever is, and the benchmarks (an hour)
-	@REDLOCK_TEST_FULL=1 .scripts/test $(ALL_GUARDS)
+	@REDLOCK_TEST_FULL=1 .scripts/test $(TEST_OPTIONS)
+
+# make test-only FILTER=IntegrationTests.LockTests
+test-only: requirements-for-tests ## Runs the tests that match FILTER, in the build of make test
+	REDLOCK_TEST_BUILD=1 swift test --no-parallel $(TEST_FLAGS) --filter '$(or $(FILTER),.)'
 
 lint: ## Checks the formatting and the style of the sources
 	swift format lint --strict --recursive $(SOURCES)
@@ -107,6 +113,13 @@ examples: requirements
 	swift build $(RELEASE_FLAGS) --product redlock
 	swift build $(RELEASE_FLAGS) --product SagaDemo
 	swift build $(RELEASE_FLAGS) --product ExampleShop
+
+# Unoptimised, and without TLS, databases and the web server.
+QUICK_FLAGS = --scratch-path .build/quickstart --disable-default-traits --disable-index-store -debug-info-format none $(SWIFT_FLAGS)
+
+quickstart: requirements ## Builds a minimal command, and runs jobs under a lock while a private server is killed
+	swift build $(QUICK_FLAGS) --product redlock
+	@Examples/Demo/demo "$$(swift build $(QUICK_FLAGS) --show-bin-path)/redlock" lock
 
 # make demo ACT=sagas    make demo DEMO_PAGE=1
 demo: examples ## Shows the lock and each use case at work while things fail (about a minute once built); one with ACT=sagas
