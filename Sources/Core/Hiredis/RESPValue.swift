@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// One reply of a Redis server, as RESP2 knows them.
-@nonexhaustive public enum RESPValue: Hashable, Sendable {
+@nonexhaustive(warn) public enum RESPValue: Hashable, Sendable {
     /// A status such as `OK`. Bytes that are not UTF-8 are replaced by U+FFFD.
     case simpleString(String)
 

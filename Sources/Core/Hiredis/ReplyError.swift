@@ -4,9 +4,9 @@
 ///
 /// The connection it came from must be closed: what follows in the
 /// stream can no longer be told apart from the reply that failed.
-package struct ReplyError: Error, Sendable, Hashable, CustomStringConvertible {
+public struct ReplyError: Error, Sendable, Hashable, CustomStringConvertible {
     /// The kinds of failure.
-    package enum Code: Sendable, Hashable {
+    public enum Code: Sendable, Hashable {
         /// The bytes are not RESP2.
         case protocolViolation
 
@@ -18,13 +18,13 @@ package struct ReplyError: Error, Sendable, Hashable, CustomStringConvertible {
     }
 
     /// The kind of failure.
-    package let code: Code
+    public let code: Code
 
     /// What happened, safe to log: control characters are escaped, and text of the server is cut short.
-    package let message: String
+    public let message: String
 
     /// The same as ``message``.
-    package var description: String { message }
+    public var description: String { message }
 
     init(_ code: Code, _ message: String) {
         self.code = code

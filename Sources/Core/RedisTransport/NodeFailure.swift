@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// Why a node does not answer: what happened, and whether trying again soon can help.
-package struct NodeFailure: Error, Hashable, Sendable, CustomStringConvertible {
+public struct NodeFailure: Error, Hashable, Sendable, CustomStringConvertible {
     /// What kind of failure it is.
-    package enum Kind: String, Hashable, Sendable {
+    public enum Kind: String, Hashable, Sendable {
         /// There is no connection yet.
         case connecting
         /// The connection could not be made: refused, no route, name not resolved.
@@ -25,19 +25,19 @@ package struct NodeFailure: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     /// What kind of failure it is.
-    package let kind: Kind
+    public let kind: Kind
 
     /// What happened, in words that may be logged.
-    package let message: String
+    public let message: String
 
     /// A failure of the given kind.
-    package init(_ kind: Kind, _ message: String) {
+    public init(_ kind: Kind, _ message: String) {
         self.kind = kind
         self.message = message
     }
 
     /// Whether the same attempt fails again until the configuration is changed: a wrong password, a wrong port.
-    package var isPermanent: Bool {
+    public var isPermanent: Bool {
         switch kind {
         case .authentication, .permission, .protocolViolation, .tls: true
         case .connecting, .unreachable, .timedOut, .closed, .notServing: false
@@ -48,5 +48,5 @@ package struct NodeFailure: Error, Hashable, Sendable, CustomStringConvertible {
     package var isTransient: Bool { !isPermanent && kind != .unreachable }
 
     /// What happened.
-    package var description: String { message }
+    public var description: String { message }
 }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Hiredis
-package import Logging
-package import NIOCore
+public import Hiredis
+public import Logging
+public import NIOCore
 internal import NIOPosix
 
 /// Who sent a command and is told its reply, on the event loop of the link.
-package protocol ReplyReceiver: AnyObject {
+public protocol ReplyReceiver: AnyObject {
     /// The node answered.
     func received(_ reply: RESPValue, from node: Int)
 
@@ -18,7 +18,7 @@ package protocol ReplyReceiver: AnyObject {
 }
 
 /// Who is told when a node can be used and when not, on the event loop of the link.
-package protocol NodeLinkDelegate: AnyObject {
+public protocol NodeLinkDelegate: AnyObject {
     /// Every step of the handshake succeeded; commands can be sent. The replies are those to the delegate's own
     /// handshake commands.
     func linkBecameReady(_ node: Int, handshakeReplies: [RESPValue])
@@ -31,26 +31,27 @@ package protocol NodeLinkDelegate: AnyObject {
 }
 
 extension NodeLinkDelegate {
-    package func linkAdaptedTimeout(_ node: Int, nanoseconds: Int64) {}
+    /// Does nothing.
+    public func linkAdaptedTimeout(_ node: Int, nanoseconds: Int64) {}
 }
 
 /// The way to one node: connects, shakes hands, sends, and connects again, with growing delays, as often as it must.
 ///
 /// Lives on one event loop: every call, and every call to its delegate, happens there. A link that was started is there
 /// until it is closed.
-package final class NodeLink {
+public final class NodeLink {
     /// The times and names that a link works with.
-    package struct Configuration: Sendable {
+    public struct Configuration: Sendable {
         /// How long an attempt to connect may take: name, TCP, TLS and handshake together.
-        package var connectTimeout: TimeAmount
+        public var connectTimeout: TimeAmount
         /// How long each reply may take.
-        package var replyTimeout: TimeAmount
+        public var replyTimeout: TimeAmount
         /// The name that the server shows for the connection.
-        package var connectionName: String
+        public var connectionName: String
         /// What else to ask in the handshake.
-        package var handshakeCommands: [[String]]
+        public var handshakeCommands: [[String]]
         /// How much a reply may hold; a server that exceeds it is not listened to any more.
-        package var replyLimits: ReplyLimits
+        public var replyLimits: ReplyLimits
         /// Whether the reply timeout grows with the measured round trip.
         package var adaptsToLatency: Bool = false
         /// Appended to the message of a reply timeout, to name its option.
@@ -59,7 +60,7 @@ package final class NodeLink {
         package var connectTimeoutHint: String = ""
 
         /// A configuration of the given values.
-        package init(
+        public init(
             connectTimeout: TimeAmount,
             replyTimeout: TimeAmount,
             connectionName: String,
@@ -90,16 +91,16 @@ package final class NodeLink {
     }
 
     /// Why the link cannot be used now; nil when it can.
-    @exclusivity(unchecked) package private(set) var failure: NodeFailure?
+    @exclusivity(unchecked) public private(set) var failure: NodeFailure?
 
     /// Whether commands can be sent now.
-    package var isUsable: Bool { if case .none = failure { true } else { false } }
+    public var isUsable: Bool { if case .none = failure { true } else { false } }
 
     /// The place of the node in the client's list.
-    package let node: Int
+    public let node: Int
 
     /// Where the node is.
-    package let endpoint: RedisEndpoint
+    public let endpoint: RedisEndpoint
 
     /// Who is told the messages of channels that the handshake subscribes to; to be set before the link is started.
     weak var messageReceiver: (any MessageReceiver)?
@@ -122,7 +123,7 @@ package final class NodeLink {
     /// A link that does nothing yet.
     ///
     /// - Throws: `NodeFailure` for an address that no connection can be made to, or TLS settings that cannot be used.
-    package init(
+    public init(
         node: Int,
         endpoint: RedisEndpoint,
         configuration: Configuration,
@@ -158,7 +159,7 @@ package final class NodeLink {
     ///
     /// - Parameter inheritsDeadline: whether the command stands in for the one whose reply is being handed out, so that
     ///   its own reply is due when that one was.
-    package func append(
+    public func append(
         _ command: UnsafeRawBufferPointer,
         receiver: any ReplyReceiver,
         inheritsDeadline: Bool = false
@@ -176,20 +177,20 @@ package final class NodeLink {
     }
 
     /// Writes what was appended since the last flush, in one write.
-    package func flush() {
+    public func flush() {
         ready?.flush()
     }
 
     // MARK: Connecting
 
     /// Begins to connect.
-    package func start() {
+    public func start() {
         guard case .idle = state else { return }
         connect()
     }
 
     /// Ends the connection and tries no more.
-    package func close() {
+    public func close() {
         let before = state
         let end = NodeFailure(.closed, "the client was shut down")
         state = .closed

@@ -8,7 +8,7 @@
 /// for the node may follow behind `#`, percent-encoded as well.
 public struct RedisEndpoint: Hashable, Sendable {
     /// The ways to reach a server.
-    @nonexhaustive public enum Address: Hashable, Sendable {
+    @nonexhaustive(warn) public enum Address: Hashable, Sendable {
         /// A host name or IP address, and a TCP port.
         case host(String, port: Int)
         /// The path of a Unix domain socket.

@@ -3,7 +3,7 @@
 package import LockCore
 
 /// What the promises of this package rest on, for one node or for the client.
-@nonexhaustive public enum Assumption: String, Hashable, Sendable, CaseIterable {
+@nonexhaustive(warn) public enum Assumption: String, Hashable, Sendable, CaseIterable {
     // Of nodes.
     /// Every node of the list is a server of its own.
     case distinctServers
@@ -65,7 +65,7 @@ package import LockCore
 /// Whether the votes of the nodes count, and what that rests on.
 public struct Diagnosis: Hashable, Sendable {
     /// What is known of an assumption.
-    @nonexhaustive public enum Verdict: String, Hashable, Sendable {
+    @nonexhaustive(warn) public enum Verdict: String, Hashable, Sendable {
         /// It holds, as far as can be seen.
         case pass
         /// It does not hold.

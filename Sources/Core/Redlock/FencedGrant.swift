@@ -6,7 +6,7 @@ internal import RedisTransport
 ///
 /// An exclusive lease is one, however it was obtained; a shared lease has no token and is none, by its type. A service that
 /// is told the token by another, for example in a header, makes a ``ReceivedGrant`` of it.
-public protocol FencedGrant: Sendable {
+public protocol FencedGrant: Sendable, StringKeyedGrant {
     /// What the token is compared for.
     ///
     /// Where several resources were locked at once, the token is that of each, and a store compares it for all of them.

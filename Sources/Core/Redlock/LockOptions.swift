@@ -3,7 +3,7 @@
 internal import RedisTransport
 
 /// How long to wait for a lock that others hold.
-@nonexhaustive public enum WaitPolicy: Hashable, Sendable {
+@nonexhaustive(warn) public enum WaitPolicy: Hashable, Sendable {
     /// Never: one attempt, and none if tasks of this client wait for the lock already, which would get it first. Where
     /// clients that ask at the same moment divide the nodes between them, so that none gets the lock, each tries again, up
     /// to five times within about a third of a second.
@@ -19,7 +19,7 @@ internal import RedisTransport
 }
 
 /// Who keeps a lease alive.
-@nonexhaustive public enum Renewal: Hashable, Sendable {
+@nonexhaustive(warn) public enum Renewal: Hashable, Sendable {
     /// The holder, by calling `extend`.
     case manual
     /// The client, at a third of the TTL, until the lease is released, lost or forgotten.

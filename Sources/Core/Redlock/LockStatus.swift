@@ -48,7 +48,7 @@ public struct LockStatus: Hashable, Sendable {
     }
 
     /// What one node says.
-    @nonexhaustive public enum NodeState: Hashable, Sendable {
+    @nonexhaustive(warn) public enum NodeState: Hashable, Sendable {
         /// The key is not there.
         case free
         /// The key is there. Equal numbers mean equal owner tokens; the number tells nothing else.

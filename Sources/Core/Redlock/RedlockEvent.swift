@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// Something that happened to the locks or the nodes of a client.
-@nonexhaustive public enum RedlockEvent: Hashable, Sendable {
+@nonexhaustive(warn) public enum RedlockEvent: Hashable, Sendable {
     /// A lock was granted to this client; the token is nil in the compatible profile.
     case granted(resource: String, fencingToken: FencingToken?, waited: Duration)
     /// An attempt found the lock held by others.

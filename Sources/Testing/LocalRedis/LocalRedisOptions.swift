@@ -38,7 +38,7 @@ public struct LocalRedisOptions: Sendable {
 }
 
 /// What a server remembers when it is killed.
-@nonexhaustive public enum LocalRedisPersistence: String, Sendable, Codable, CaseIterable {
+@nonexhaustive(warn) public enum LocalRedisPersistence: String, Sendable, Codable, CaseIterable {
     /// Nothing is written: a restart is empty.
     case off = "none"
     /// An append-only file, synchronised before every answer: whatever was answered survives.
@@ -46,7 +46,7 @@ public struct LocalRedisOptions: Sendable {
 }
 
 /// How long servers live.
-@nonexhaustive public enum LocalRedisLifetime: Sendable {
+@nonexhaustive(warn) public enum LocalRedisLifetime: Sendable {
     /// The servers end with the process that started them, on Linux also when it is killed with KILL.
     /// On macOS, which has no parent-death signal, they then stay behind.
     case boundToThisProcess
@@ -55,7 +55,7 @@ public struct LocalRedisOptions: Sendable {
 }
 
 /// Where servers listen on 127.0.0.1.
-@nonexhaustive public enum LocalRedisPorts: Sendable {
+@nonexhaustive(warn) public enum LocalRedisPorts: Sendable {
     /// Any free ports. They are taken below the range from which systems choose the ports of outgoing connections:
     /// otherwise a client that reconnects to a killed server could take the server's own port, and talk to itself.
     case free
@@ -93,7 +93,7 @@ public struct LocalRedisTLS: Sendable, Codable {
 /// Why a local server or set could not do what was asked.
 public struct LocalRedisError: Error, Sendable, CustomStringConvertible {
     /// The kind of failure.
-    @nonexhaustive public enum Code: Sendable {
+    @nonexhaustive(warn) public enum Code: Sendable {
         /// The program redis-server was not found.
         case notInstalled
         /// A server did not come up, or not in time.

@@ -7,7 +7,7 @@ import Synchronization
 /// Operations on different servers may overlap; those that start or end the same server are to follow one another.
 public final class LocalRedisServer: Sendable {
     /// What a server is doing.
-    @nonexhaustive public enum State: String, Sendable {
+    @nonexhaustive(warn) public enum State: String, Sendable {
         /// The process runs.
         case running
         /// The process is stopped (STOP): connections stay open, nothing answers.
@@ -17,7 +17,7 @@ public final class LocalRedisServer: Sendable {
     }
 
     /// What a restarted server finds of its data.
-    @nonexhaustive public enum Data: Sendable {
+    @nonexhaustive(warn) public enum Data: Sendable {
         /// What its persistence kept.
         case kept
         /// Nothing, as after a lost disk.

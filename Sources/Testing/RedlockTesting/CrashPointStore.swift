@@ -16,7 +16,7 @@ internal import Synchronization
 /// Only writing transactions fail; reads always reach the database. The transactions of a scenario come one after the other.
 public final class CrashPointStore: SQLDatabase {
     /// How a transaction fails.
-    @nonexhaustive public enum Fault: Hashable, Sendable, CaseIterable {
+    @nonexhaustive(warn) public enum Fault: Hashable, Sendable, CaseIterable {
         /// The database is not reached: the body does not run.
         case beforeBody
         /// The connection ends behind the body: nothing of it stays.

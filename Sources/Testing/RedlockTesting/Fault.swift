@@ -15,7 +15,7 @@ public enum FaultDirection: Sendable, Hashable, CaseIterable {
 /// What a ``FaultProxy`` does with the bytes that travel in one direction.
 ///
 /// A fault holds for every open connection and for those to come, until another one replaces it.
-@nonexhaustive public enum Fault: Sendable, Hashable {
+@nonexhaustive(warn) public enum Fault: Sendable, Hashable {
     /// Everything passes at once: a healthy network. Bytes that an earlier fault held are released first, in order.
     case pass
 
@@ -54,7 +54,7 @@ public enum FaultDirection: Sendable, Hashable, CaseIterable {
 
 extension FaultProxy {
     /// What becomes of clients that connect.
-    @nonexhaustive public enum NewConnections: Sendable, Hashable {
+    @nonexhaustive(warn) public enum NewConnections: Sendable, Hashable {
         /// They are accepted and connected to the server.
         case accepted
         /// They are refused by the kernel (`ECONNREFUSED`): the server process is down. The port stays reserved.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// Why a ``FaultProxy`` could not be started or healed.
-@nonexhaustive public enum FaultProxyError: Error, Hashable, CustomStringConvertible, Sendable {
+@nonexhaustive(warn) public enum FaultProxyError: Error, Hashable, CustomStringConvertible, Sendable {
     /// The target is not an IP address: host names are not resolved, a test should know where its server is.
     case hostIsNotAnAddress(String)
     /// The proxy has been stopped.

@@ -12,7 +12,7 @@ public struct ScriptedBehaviour: Sendable {
     }
 
     /// One step of a script.
-    @nonexhaustive public enum Step: Sendable {
+    @nonexhaustive(warn) public enum Step: Sendable {
         /// Waits for a command.
         case receive
         /// Sends text as it is.

@@ -3,7 +3,7 @@
 import NIOCore
 
 /// Why a script on a ``ScriptedServer`` cannot go on.
-@nonexhaustive public enum ScriptedConnectionError: Error, Hashable, CustomStringConvertible, Sendable {
+@nonexhaustive(warn) public enum ScriptedConnectionError: Error, Hashable, CustomStringConvertible, Sendable {
     /// The client, or the script itself, has closed the connection.
     case closed
     /// The client sent what is no Redis command.

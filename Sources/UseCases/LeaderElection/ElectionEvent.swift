@@ -3,7 +3,7 @@
 public import Redlock
 
 /// Something that happened to a candidate.
-@nonexhaustive public enum ElectionEvent: Sendable {
+@nonexhaustive(warn) public enum ElectionEvent: Sendable {
     /// It campaigns.
     case campaigning
     /// It leads from now on.

@@ -25,7 +25,7 @@ internal import Synchronization
 /// the guards of `FencedStorage`, or to any store that compares its number.
 public final class LeaderElector: Sendable {
     /// What a candidate does.
-    @nonexhaustive public enum Status: Sendable {
+    @nonexhaustive(warn) public enum Status: Sendable {
         /// It does not campaign: neither `run` nor `withLeadership` is under way.
         case idle
         /// It is to campaign, and is not fit to lead now.
@@ -197,7 +197,7 @@ public final class LeaderElector: Sendable {
 
     /// Whether what a campaign or a term ended with is followed by another campaign, as ``run(_:)`` has it: the end of the
     /// term, and an outage of the nodes; not what befell a lock of another name, which what leads wanted.
-    package func mayCampaignAgain(after error: any Error) -> Bool {
+    public func mayCampaignAgain(after error: any Error) -> Bool {
         switch error {
         case let error as RedlockError: error.resource == name && (error.code == .lost || error.code.isOutage)
         case let error as ElectionError: [.resigned, .handedOver, .notEligible, .termEnds].contains(error.code)

@@ -3,7 +3,7 @@
 public import Redlock
 
 /// Who leads, as seen from outside.
-@nonexhaustive public enum Leadership: Hashable, Sendable {
+@nonexhaustive(warn) public enum Leadership: Hashable, Sendable {
     /// A candidate leads.
     case led(Leader)
     /// No candidate leads.

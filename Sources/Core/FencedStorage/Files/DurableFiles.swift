@@ -39,7 +39,11 @@ func lockFile(
         if isCancelled() { throw CancellationError() }
         if try tryLock(file, path) { return }
         guard ContinuousClock.now < deadline else {
-            throw StorageError(.timedOut, "\(path): others have had it locked all the time; was one of them stopped?")
+            throw StorageError(
+                .timedOut,
+                file: path,
+                "others have had it locked all the time; was one of them stopped?"
+            )
         }
         usleep(pause)
         pause = min(2 * pause, 3_200)
@@ -62,7 +66,7 @@ func resolvingLinks(_ path: String) throws(StorageError) -> String {
         let text = String(decoding: target[..<count].map { UInt8(bitPattern: $0) }, as: UTF8.self)
         path = text.hasPrefix("/") ? text : place + "/" + text
     }
-    throw StorageError(.refused, "\(path): too many symbolic links lead in a circle")
+    throw StorageError(.refused, file: path, "too many symbolic links lead in a circle")
 }
 
 /// Opens a file that no child process gets to see; not the one behind a symbolic link.
@@ -157,7 +161,7 @@ private func putOnDisk(_ file: Int32, _ path: String) throws(StorageError) {
 extension StorageError {
     /// What the last call to the system said.
     fileprivate static func ofSystem(_ path: String, cannot action: String) -> StorageError {
-        StorageError(.refused, "\(path): cannot \(action): \(String(cString: strerror(errno)))")
+        StorageError(.refused, file: path, "cannot \(action): \(String(cString: strerror(errno)))")
     }
 }
 

@@ -79,7 +79,8 @@ struct KeptTokens {
         guard let tokens = KeptTokens(bytes) else {
             throw StorageError(
                 .refused,
-                "\(place): it was changed by something else, and what it guards is not written any more"
+                file: place,
+                "it was changed by something else, and what it guards is not written any more"
             )
         }
         self = tokens

@@ -139,7 +139,7 @@ public final class RedisGuard: FencedStore {
 }
 
 /// What a ``RedisGuard`` runs on its server.
-@nonexhaustive public enum RedisWrite: Sendable {
+@nonexhaustive(warn) public enum RedisWrite: Sendable {
     /// One command and its arguments.
     case command([String])
     /// A script in Lua, with its keys and arguments in `KEYS` and `ARGV` as for `EVAL`.

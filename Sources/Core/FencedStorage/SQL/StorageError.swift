@@ -47,6 +47,8 @@ public struct StorageError: Error, Hashable, Sendable, CustomStringConvertible {
     /// What happened: of the words of the database only the message itself, without the details, which may show data.
     public let message: String
 
+    private(set) var file: String?
+
     /// What happened, with the code of the server.
     public var description: String {
         sqlState.map { "\(message) (SQLSTATE \($0))" } ?? message
@@ -57,6 +59,11 @@ public struct StorageError: Error, Hashable, Sendable, CustomStringConvertible {
         self.code = code
         self.sqlState = sqlState
         self.message = message
+    }
+
+    init(_ code: Code, file: String, _ message: String) {
+        self.init(code, "\(file): \(message)")
+        self.file = file
     }
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// What became of a lock, or of a node, from one look to the next; see `RedlockClient.changes(matching:every:)`.
-@nonexhaustive public enum LockChange: Hashable, Sendable {
+@nonexhaustive(warn) public enum LockChange: Hashable, Sendable {
     // Of locks.
     /// The lock is held already when the watching begins.
     case held(LockStatus)
