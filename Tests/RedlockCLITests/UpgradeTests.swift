@@ -16,11 +16,16 @@
     struct UpgradeTests {
         enum Store: String, CaseIterable { case sqlite, postgresql, redis }
 
-        @Test
-        func nodes() async throws {
+        /// The folders of fixtures: earlier commits, and 878f949.
+        static let versions = [".", "0.2.0"]
+
+        @Test(arguments: versions)
+        func nodes(of version: String) async throws {
             try await withLocalRedis(nodes: 3, options: LocalRedisOptions(persistence: .appendOnlyAlways)) { redis in
-                let first = try Fixture("node-1.redis.json")
-                for index in 0..<3 { try Fixture("node-\(index + 1).redis.json", with: first).load(into: redis[index]) }
+                let first = try Fixture("\(version)/node-1.redis.json")
+                for index in 0..<3 {
+                    try Fixture("\(version)/node-\(index + 1).redis.json", with: first).load(into: redis[index])
+                }
                 // They are known by the names that they were enrolled under.
                 let urls = (0..<3).map { "\(redis[$0].url)#127.0.0.1:740\($0 + 1)" }
                 func output(_ words: String) async throws -> String {
@@ -40,9 +45,9 @@
             }
         }
 
-        @Test(arguments: Store.allCases)
-        func ledger(in store: Store) async throws {
-            try await withStore(store, "ledger") { url, folder in
+        @Test(arguments: Store.allCases, versions)
+        func ledger(in store: Store, of version: String) async throws {
+            try await withStore(store, "\(version)/ledger") { url, folder in
                 try await withEnrolledRedis(nodes: 1) { (redis) async throws in
                     let environment = ["REDLOCK_LEDGER": url, "REDLOCK_REDIS": redis[0].url]
                     let list = try await run("schedule list", environment).output
@@ -64,9 +69,9 @@
             }
         }
 
-        @Test(arguments: Store.allCases)
-        func sessions(in store: Store) async throws {
-            try await withStore(store, "sessions") { url, _ in
+        @Test(arguments: Store.allCases, versions)
+        func sessions(in store: Store, of version: String) async throws {
+            try await withStore(store, "\(version)/sessions") { url, _ in
                 let opened: SessionStore =
                     switch store {
                     case .sqlite: try await .sql(SQLiteDatabase(path: String(url.dropFirst(7))))
@@ -75,7 +80,9 @@
                     }
                 let sessions = try SessionManager(store: opened)
                 func addToCart(_ user: String) async throws -> String {
-                    try await sessions.withSession(cookieHeaders: [Fixture.cookie(of: user, in: store.rawValue)]) {
+                    try await sessions.withSession(cookieHeaders: [
+                        Fixture.cookie(of: user, in: store.rawValue, version: version)
+                    ]) {
                         session in
                         let cart = SessionKey("cart", default: 0, .counter)
                         try session.update(cart) { $0 += 1 }
@@ -88,9 +95,9 @@
             }
         }
 
-        @Test(arguments: [Store.sqlite, .postgresql])
-        func stock(in store: Store) async throws {
-            try await withStore(store, "stock") { (url, _) async throws in
+        @Test(arguments: [Store.sqlite, .postgresql], versions)
+        func stock(in store: Store, of version: String) async throws {
+            try await withStore(store, "\(version)/stock") { (url, _) async throws in
                 let environment = ["REDLOCK_STOCK": url]
                 #expect(try await run("stock levels", environment).output.contains(/berlin +8 +3 +5/))
                 #expect(try await run("stock commit held", environment).exitCode == 0)
@@ -104,9 +111,9 @@
             }
         }
 
-        @Test(arguments: [Store.sqlite, .postgresql])
-        func pools(in store: Store) async throws {
-            try await withStore(store, "pools") { url, _ in
+        @Test(arguments: [Store.sqlite, .postgresql], versions)
+        func pools(in store: Store, of version: String) async throws {
+            try await withStore(store, "\(version)/pools") { url, _ in
                 try await withEnrolledRedis(nodes: 1) { (redis) async throws in
                     let environment = ["REDLOCK_POOL_STORE": url, "REDLOCK_REDIS": redis[0].url]
                     #expect(try await run("pool list", environment).output.contains("smoke"))
@@ -117,6 +124,40 @@
                     #expect(try await run("pool history board-1", environment).output.contains(/(?s)bob.*ann/))
                     #expect(try await !run("pool history board-1 --limit 1", environment).output.contains("ann"))
                 }
+            }
+        }
+
+        @Test(arguments: Store.allCases)
+        func guardBarrierAndUnfinishedSaga(in store: Store) async throws {
+            try await withStore(store, "0.2.0/sagas") { url, _ in
+                try await withEnrolledRedis(nodes: 1) { redis in
+                    let result = try await Executable.Running(
+                        program: BuiltProgram.path("ClientOfRelease2"),
+                        ["sagas", "01a2aefc-bf7f-7bf0-b6d5-85e58205d9cc"],
+                        environment: Executable.environment(redis.urls, ["REDLOCK_SAGAS": url])
+                    ).result()
+                    #expect(
+                        result.output == "41\nduplicate\n" + (store == .redis ? "" : "known\nship\ncompleted\n"),
+                        "\(result)"
+                    )
+                }
+            }
+        }
+
+        @Test
+        func guardedFile() async throws {
+            try await withFolder { folder in
+                for name in ["guarded.txt", "guarded.txt.fence"] {
+                    try FileManager.default.copyItem(
+                        at: Fixture.folder.appending(path: "0.2.0/\(name)"),
+                        to: folder.appending(path: name)
+                    )
+                }
+                let store = FileGuard(path: folder.path + "/guarded.txt")
+                let error = await #expect(throws: StaleGrantError.self) {
+                    try await store.write(ReceivedGrant("report", FencingToken(rawValue: 40)), [1])
+                }
+                #expect(error?.highestToken.rawValue == 41)
             }
         }
 
@@ -218,7 +259,7 @@
 
     /// A file of `Tests/Support/Fixtures`, as if it had been written a moment ago.
     private struct Fixture {
-        private static let folder = URL(filePath: #filePath).deletingLastPathComponent().appending(
+        static let folder = URL(filePath: #filePath).deletingLastPathComponent().appending(
             path: "../Support/Fixtures"
         )
 
@@ -240,10 +281,10 @@
             self.text = text.replacing(times) { "\($0.1)\((Int64($0.2) ?? 0) + shift)\($0.3 ?? "")" }
         }
 
-        static func cookie(of user: String, in store: String) throws -> String {
+        static func cookie(of user: String, in store: String, version: String) throws -> String {
             let cookies = try JSONDecoder().decode(
                 [String: [String: String]].self,
-                from: Data(contentsOf: folder.appending(path: "cookies.json"))
+                from: Data(contentsOf: folder.appending(path: "\(version)/cookies.json"))
             )
             return try #require(cookies[store]?[user])
         }
