@@ -65,7 +65,7 @@ export SWIFT_DETERMINISTIC_HASHING = 1
 
 .NOTPARALLEL:
 .PHONY: help build release install uninstall deb test test-only test-full lint check format docs examples demo shop report benchmarks bench burst-bench instructions timetables schedule-bench session-bench stock-bench pool-bench saga-bench trials election-trial schedule-trial session-trial stock-trial pool-trial saga-trial simulator simulate mutated-simulator mutants mutant-controls quickstart necessity model soak clean
-.PHONY: requirements requirements-for-simulator requirements-for-tests
+.PHONY: requirements python-packages requirements-for-simulator requirements-for-tests
 
 help: ## Lists these targets (the default)
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' Makefile
@@ -93,10 +93,10 @@ test-full: requirements-for-tests lint check ## Runs all of it as often as it ev
 	@REDLOCK_TEST_FULL=1 .scripts/test $(TEST_OPTIONS)
 
 # make test-only FILTER=IntegrationTests.LockTests
-test-only: requirements-for-tests ## Runs the tests that match FILTER, in the build of make test
+test-only: requirements-for-tests python-packages ## Runs the tests that match FILTER, in the build of make test
 	REDLOCK_TEST_BUILD=1 swift test --no-parallel $(TEST_FLAGS) --filter '$(or $(FILTER),.)'
 
-lint: ## Checks the formatting and the style of the sources
+lint: python-packages ## Checks the formatting and the style of the sources
 	swift format lint --strict --recursive $(SOURCES)
 	@.scripts/lint-scripts
 
@@ -234,3 +234,8 @@ requirements-for-simulator:
 
 requirements-for-tests:
 	@.scripts/install-requirements test
+
+python-packages:
+	@cmp -s .scripts/requirements.txt .build/python/requirements.txt || { python3 -m venv --clear .build/python && \
+		.build/python/bin/pip install --quiet --disable-pip-version-check --requirement .scripts/requirements.txt && \
+		cp .scripts/requirements.txt .build/python; }

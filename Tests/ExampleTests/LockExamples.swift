@@ -4,6 +4,7 @@ import Foundation
 import LocalRedis
 import RedisTransport
 import Redlock
+import TestSupport
 import Testing
 
 /// The examples of the articles about locks, but for "Hold, extend and release a lock".
@@ -11,10 +12,14 @@ import Testing
 struct LockExamples {
     /// Runs the body with a client of three private servers.
     static func withClient(_ body: (RedlockClient) async throws -> Void) async throws {
+        try await withServers { redlock, _ in try await body(redlock) }
+    }
+
+    private static func withServers(_ body: (RedlockClient, LocalRedisSet) async throws -> Void) async throws {
         try await withLocalRedis(nodes: 3) { servers in
             try await RedlockClient.enrolNewSet(nodes: servers.urls)
             let redlock = try RedlockClient(nodes: servers.urls)
-            try await body(redlock)
+            try await body(redlock, servers)
             await redlock.shutdown()
         }
     }
@@ -131,6 +136,8 @@ struct LockExamples {
     @Test
     func handlesErrors() async throws {
         try await Self.withClient { redlock in
+            var printed: [String] = []
+            func print(_ value: some Any) { printed.append("\(value)") }
             let lease = try await redlock.acquire("invoices/42")
             let options = LockOptions(wait: .atMost(.milliseconds(200)))
             do {
@@ -142,6 +149,7 @@ struct LockExamples {
             } catch let error as RedlockError where error.code == .quorumUnavailable {
                 for report in error.nodes { print(report) }
             }
+            #expect(printed.count == 1 && printed[0].hasPrefix("held by "))
             await lease.release()
         }
     }
@@ -150,13 +158,22 @@ struct LockExamples {
 
     @Test
     func listensToEvents() async throws {
-        try await Self.withClient { redlock in
+        try await Self.withServers { redlock, servers in
+            let alerts = Shared<[String]>([])
+            @Sendable func alert(_ text: String) { alerts.change { $0.append(text) } }
             let listening = Task {
                 for await event in redlock.events {
                     if case .nodeRefused(let node, let reason) = event { alert("\(node): \(reason)") }
                 }
             }
-            try await redlock.withLock("invoices/42") { _ in try await sendInvoice() }
+            // Repeated, because the task may subscribe after the first event.
+            try await eventually {
+                try await servers[0].restart(.emptied)
+                try await redlock.withLock("invoices/42") { _ in try await sendInvoice() }
+                try await eventually { try await servers[0].send("EXISTS", "redlock:node") == "1" }
+                return !alerts.value.isEmpty
+            }
+            #expect(alerts.value.first?.hasPrefix("127.0.0.1:\(servers[0].port): ") == true)
             listening.cancel()
             _ = await listening.result
         }
@@ -164,13 +181,25 @@ struct LockExamples {
 
     @Test
     func watchesLocks() async throws {
-        try await Self.withClient { redlock in
+        try await Self.withServers { redlock, servers in
+            let alerts = Shared<[String]>([])
+            @Sendable func alert(_ text: String) { alerts.change { $0.append(text) } }
+            for server in servers.servers {
+                try await server.send("SET", "redlock:lock:invoices/42", "holder", "PX", "300000")
+                try await server.send("CONFIG", "RESETSTAT")
+            }
             let watching = Task {
                 for await change in try redlock.changes(matching: "invoices/*", every: .seconds(2)) {
                     if case .lost(let status, _) = change { alert("the holder lost \(status.resource)") }
                 }
             }
-            try await redlock.withLock("invoices/42") { _ in try await sendInvoice() }
+            // The second scan begins after the first poll has seen the holder.
+            try await eventually {
+                try await servers[0].send("INFO", "commandstats")?.contains(/cmdstat_scan:calls=([2-9]|\d\d)/) == true
+            }
+            for server in servers.servers.prefix(2) { try await server.send("DEL", "redlock:lock:invoices/42") }
+            try await eventually { !alerts.value.isEmpty }
+            #expect(alerts.value == ["the holder lost invoices/42"])
             watching.cancel()
             _ = await watching.result
         }
@@ -203,8 +232,4 @@ private func bookOrder(under token: FencingToken) async throws {
 
 private func train(onGPU number: Int) async throws {
     #expect((0..<4).contains(number))
-}
-
-private func alert(_ text: String) {
-    print(text)
 }

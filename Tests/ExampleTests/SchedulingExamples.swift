@@ -206,7 +206,14 @@ import UnixSignals
         @Test("Events tell what needs an operator")
         func tellsOfTrouble() async throws {
             try await withScheduler { scheduler, ledger, _ in
-                try scheduler.add(ScheduledTask("invoices", schedule: .every(.seconds(3_600))) { _ in })
+                let alerts = Shared<[String]>([])
+                @Sendable func alert(_ text: String) { alerts.change { $0.append(text) } }
+                // The body ignores the cancellation at its time limit until the alert arrives.
+                try scheduler.add(
+                    ScheduledTask("invoices", schedule: .every(.seconds(3_600)), timeLimit: .milliseconds(200)) { _ in
+                        try await Task { try await eventually { !alerts.value.isEmpty } }.value
+                    }
+                )
                 let watch = Task {
                     for await event in scheduler.events {
                         switch event {
@@ -216,6 +223,7 @@ import UnixSignals
                     }
                 }
                 try await run(scheduler) { try await runOnce("invoices", ledger) }
+                #expect(alerts.value.count == 1 && alerts.value[0].contains("invoices"))
                 watch.cancel()
                 await watch.value
             }
@@ -297,9 +305,5 @@ import UnixSignals
     private func makeReport(of day: Date) async throws {}
 
     private func cleanUp() async throws {}
-
-    private func alert(_ text: String) {
-        Issue.record("\(text)")
-    }
 
 #endif

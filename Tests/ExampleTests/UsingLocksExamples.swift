@@ -30,12 +30,18 @@ struct UsingLocksExamples {
     @Test
     func stopsItsOwnWorkAtALoss() async throws {
         try await LockExamples.withClient { redlock in
-            let lease = try await redlock.acquire("invoices/42", renewal: .automatic)
-            let work = Task { try await sendInvoice() }
-            Task { if await lease.ended() { work.cancel() } }
-            let result = await work.result
-            await lease.release()
-            try result.get()
+            @Sendable func sendInvoice() async throws {
+                _ = try await redlock.releaseByForce(redlock.inspect("invoices/42"))
+                try await Task.sleep(for: .seconds(120))
+            }
+            await #expect(throws: CancellationError.self) {
+                let lease = try await redlock.acquire("invoices/42", renewal: .automatic)
+                let work = Task { try await sendInvoice() }
+                Task { if await lease.ended() { work.cancel() } }
+                let result = await work.result
+                await lease.release()
+                try result.get()
+            }
         }
     }
 

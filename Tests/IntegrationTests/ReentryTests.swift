@@ -30,12 +30,18 @@ struct ReentryTests {
     @Test
     func anotherTaskWaits() async throws {
         try await Layout.three.withClient { client, _ in
-            let other = try await client.withLock("a") { _ in
+            let (other, token) = try await client.withLock("a") { lease in
                 let other = Task.detached { try await client.acquire("a") }
-                try await Task.sleep(for: .milliseconds(100))
-                return other
+                let impatient = Task.detached {
+                    try await client.acquire("a", options: LockOptions(wait: .atMost(.milliseconds(100))))
+                }
+                let error = await #expect(throws: RedlockError.self) { try await impatient.value }
+                #expect(error?.code == .timedOut)
+                return (other, lease.fencingToken)
             }
-            await (try await other.value).release()
+            let next = try await other.value
+            #expect(next.fencingToken > token)
+            await next.release()
         }
     }
 

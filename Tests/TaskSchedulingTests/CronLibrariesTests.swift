@@ -8,8 +8,8 @@ import Testing
 
 /// Compares plain expressions with what two Python libraries find.
 ///
-/// They are looked for in the first `python3` of `PATH`, which may be that of a virtual environment.
-@Suite(.enabled(if: LibraryReading.isAvailable, "needs the Python packages croniter and cronsim"))
+/// `make test` installs them into `.build/python`.
+@Suite
 struct CronLibrariesTests {
     @Test
     func findsWhatCroniterAndCronsimFind() throws {
@@ -38,16 +38,10 @@ private struct LibraryReading: Decodable {
         return timetable.times(after: start, instants.count).map(\.time.second)
     }
 
-    static let isAvailable: Bool = {
-        let program = """
-            import importlib.util, sys
-            sys.exit(not all(map(importlib.util.find_spec, ["croniter", "cronsim"])))
-            """
-        return (try? PythonZone.run(["-c", program])) != nil
-    }()
+    private static let python = URL(filePath: #filePath + "/../../../.build/python/bin/python3").standardized.path
 
     static func read() throws -> [LibraryReading] {
-        try JSONDecoder().decode([LibraryReading].self, from: PythonZone.run(["-c", program]))
+        try JSONDecoder().decode([LibraryReading].self, from: PythonZone.run(["-c", program], python: python))
     }
 
     /// Only cronsim is asked about days on which clocks are set, and only for expressions that repeat.

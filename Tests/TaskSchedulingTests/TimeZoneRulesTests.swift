@@ -339,10 +339,10 @@ struct PythonZone: Decodable {
     }
 
     /// What Python writes.
-    static func run(_ arguments: [String]) throws -> Data {
+    static func run(_ arguments: [String], python: String = "python3") throws -> Data {
         let (process, output) = (Process(), Pipe())
         process.executableURL = URL(filePath: "/usr/bin/env")
-        process.arguments = ["python3"] + arguments
+        process.arguments = [python] + arguments
         process.standardOutput = output
         try process.run()
         let data = try output.fileHandleForReading.readToEnd() ?? Data()
