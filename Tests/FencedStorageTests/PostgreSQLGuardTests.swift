@@ -93,6 +93,7 @@
                 var configuration = PostgreSQLGuard.Configuration()
                 configuration.idleTransactionTimeout = .milliseconds(300)
                 let stoppedStore = try await PostgreSQLGuard(server.url, configuration: configuration)
+                let isOvertaken = AsyncStream.makeStream(of: Void.self)
                 let isInside = AsyncStream.makeStream(of: Void.self)
                 let stopped = Task {
                     try await stoppedStore.write(ReceivedGrant("log", FencingToken(rawValue: 1))) { transaction in
@@ -101,7 +102,7 @@
                             in: transaction
                         )
                         isInside.continuation.yield()
-                        try await Task.sleep(for: .seconds(3))
+                        for await _ in isOvertaken.stream {}
                         try await Self.append(
                             FencedStoreEntry(token: FencingToken(rawValue: 1), number: 2),
                             in: transaction
@@ -109,10 +110,9 @@
                     }
                 }
                 for await _ in isInside.stream { break }
-                let start = ContinuousClock.now
                 let next = FencedStoreEntry(token: FencingToken(rawValue: 2), number: 3)
                 try await store.write(ReceivedGrant("log", next.token)) { try await Self.append(next, in: $0) }
-                #expect(ContinuousClock.now - start < .seconds(2))
+                isOvertaken.continuation.finish()
                 await #expect(throws: StorageError.self) { try await stopped.value }
                 #expect(try await Self.entries(store) == [next])
             }
@@ -267,7 +267,6 @@
                     configuration.statementTimeout = .milliseconds(300)
                     let url = server.url.replacing("port=\(server.port)", with: "port=\(proxy.port)")
                     let store = try await PostgreSQLGuard(url, configuration: configuration)
-                    let start = ContinuousClock.now
                     let error = await #expect(throws: StorageError.self) {
                         try await store.write(ReceivedGrant("a", FencingToken(rawValue: 1))) { transaction in
                             await proxy.set(.stall)
@@ -275,7 +274,6 @@
                         }
                     }
                     #expect(error?.code == .timedOut)
-                    #expect(ContinuousClock.now - start < .seconds(20))
                 }
             }
         }

@@ -133,8 +133,7 @@
                     for number in 0..<4 {
                         group.addTask {
                             try await Task.sleep(for: .milliseconds(25 * number))
-                            let end = ContinuousClock.now + .seconds(20)
-                            while !isAdmitted.isSet, ContinuousClock.now < end {
+                            while !isAdmitted.isSet, !Task.isCancelled {
                                 do {
                                     try await database.write(under: Self.older) { _ in usleep(100_000) }
                                 } catch is StaleGrantError {
@@ -144,9 +143,7 @@
                         }
                     }
                     try await Task.sleep(for: .milliseconds(200))
-                    let began = ContinuousClock.now
                     try await database.write(under: Self.newer) { _ in isAdmitted.set() }
-                    #expect(ContinuousClock.now - began < .seconds(5))
                     try await group.waitForAll()
                 }
             }

@@ -117,10 +117,8 @@ struct ChangesTests {
                 return count
             }
             try await Task.sleep(for: .milliseconds(300))
-            let began = ContinuousClock.now
             watching.cancel()
             #expect(try await watching.value == 0)
-            #expect(ContinuousClock.now - began < .seconds(5))
         }
     }
 

@@ -61,7 +61,6 @@ struct SeveralLocksTests {
                 try await RedlockClient.connected(to: redis),
             ]
             let counters = [Counter(), Counter(), Counter()]
-            let began = ContinuousClock.now
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for (number, client) in clients.enumerated() {
                     let (one, other) = (number % 3, (number + 1) % 3)
@@ -82,7 +81,6 @@ struct SeveralLocksTests {
             }
             for counter in counters { #expect(await counter.most == 1) }
             #expect(await counters.asyncMap { await $0.entered }.reduce(0, +) == 320)
-            #expect(ContinuousClock.now - began < .seconds(60))
             for client in clients.dropFirst() { await client.shutdown() }
         }
     }

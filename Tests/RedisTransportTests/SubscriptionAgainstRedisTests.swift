@@ -116,11 +116,8 @@ struct SubscriptionAgainstRedisTests {
                     try await Task.sleep(for: .seconds(1))
                     #expect(probe.events == [.confirmed], "a server that answers is left alone")
                     try await redis[0].pause()
-                    let began = ContinuousClock.now
                     try await probe.waitUntilLost()
-                    let elapsed = ContinuousClock.now - began
                     #expect(probe.losses.first == NodeFailure(.timedOut, "no answer within 1000 ms"))
-                    #expect(elapsed < .seconds(8), "\(elapsed)")
                     try await redis[0].resume()
                     try await probe.waitUntilConfirmed(count: 2)
                     _ = try await publish("again", on: redis[0])

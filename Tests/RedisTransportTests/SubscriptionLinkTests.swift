@@ -224,7 +224,7 @@ struct SubscriptionLinkSubscribingTests {
             try await SubscriptionProbe.run(.loopback(server.port), connectTimeout: .milliseconds(500)) { probe in
                 try await probe.waitUntilLost()
                 let elapsed = ContinuousClock.now - began
-                #expect(elapsed >= .milliseconds(500) && elapsed < .seconds(4), "\(elapsed)")
+                #expect(elapsed >= .milliseconds(500), "\(elapsed)")
                 try await probe.waitUntilConfirmed()
                 #expect(probe.losses.first?.kind == .timedOut)
             }

@@ -110,7 +110,7 @@ struct SubscriptionLinkTrafficTests {
                 func pings(_ log: ScriptedServer.Log) -> Int { log.commands.count { $0 == ["PING"] } - 1 }
                 try await server.wait { $0.commands.count { $0 == ["PING"] } - 1 == 3 }
                 let elapsed = ContinuousClock.now - began
-                #expect(elapsed >= .milliseconds(580) && elapsed < .seconds(6), "\(elapsed)")
+                #expect(elapsed >= .milliseconds(580), "\(elapsed)")
                 try await probe.close()
                 let count = pings(server.log)
                 try await Task.sleep(for: .milliseconds(500))

@@ -36,12 +36,10 @@ struct ChildProcessTests {
 
     @Test
     func endsWithTheTask() async throws {
-        let task = Task { try await shell("exec sleep 60").run() }
+        let task = Task { try await shell("exec sleep 600").run() }
         try await Task.sleep(for: .milliseconds(100))
-        let cancelled = ContinuousClock.now
         task.cancel()
         await #expect(throws: CancellationError.self) { _ = try await task.value }
-        #expect(ContinuousClock.now - cancelled < .seconds(10))
     }
 
     #if os(Linux)

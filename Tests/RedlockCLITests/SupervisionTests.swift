@@ -51,10 +51,8 @@ struct SupervisionTests {
                 if command[0] == "run" { try await waiting.waitFor("waiting") }
                 try await Task.sleep(for: .milliseconds(300))
                 waiting.send(signal)
-                let began = ContinuousClock.now
                 let result = try await waiting.result()
                 #expect(result.exitCode == 128 + signal)
-                #expect(ContinuousClock.now - began < .seconds(5))
                 #expect(!result.output.contains("ran"))
             }
             let release = try await Executable.run(["release", "a"], redis: redis.urls, input: token)

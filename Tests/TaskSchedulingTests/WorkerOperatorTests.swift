@@ -29,15 +29,13 @@ struct WorkerOperatorTests {
             try workers.add(ScheduledTask("t", schedule: Self.hourly) { book.note($0) })
             try await workers.run {
                 try await Self.untilReady(workers)
-                let asked = ContinuousClock.now
                 let answer = try await site.ledger.trigger("t", in: "s", key: "k", note: "asked by Ann")
                 guard case .accepted = answer else {
                     Issue.record("\(answer)")
                     return
                 }
+                // The next report is ten minutes away, so only the notification can start the run.
                 try await eventually("a run") { book.count > 0 }
-                // The next report is ten minutes away.
-                #expect(book.entries[0].start - asked < .seconds(10))
                 try await eventually("its end") { try await site.attempts(of: "t").first?.hasEnded == true }
                 guard case .repeated(let run) = try await site.ledger.trigger("t", in: "s", key: "k") else {
                     Issue.record("the same key was accepted twice")

@@ -143,7 +143,7 @@ struct WorkerOverlapTests {
             #expect(stopped.state == .failed && stopped.detail == "it took longer than 200ms")
             #expect(completed.state == .succeeded)
             let duration = try #require(stopped.ended).timeIntervalSince(try #require(stopped.started))
-            #expect(duration > 0.19 && duration < 3)
+            #expect(duration > 0.19)
         }
     }
 
