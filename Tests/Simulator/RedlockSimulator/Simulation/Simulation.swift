@@ -311,8 +311,8 @@ final class Simulation: @unchecked Sendable {
         for member in members { end(member.client) }
         world.run(until: world.now + 1_000 * .second) { [unowned self] in openTasks == 0 }
         if openTasks > 0 { judge.violated(.overdue, "\(openTasks) calls never end") }
-        // Workers leave tasks behind that end by themselves, and would hold on to the world.
-        if !storeHosts.isEmpty {
+        // Workers and killed commands leave tasks behind that end by themselves, and would hold on to the world.
+        if !storeHosts.isEmpty || scenario.hasOperator {
             world.run(until: world.now + 100 * .second)
         }
         // Each finds the stock that has it.
