@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Compares the Swift API with that of 0.2.0, and compiles a client of each release.
 
-    api.py BUILD            BUILD is the folder with the programs of the test build
-    api.py BUILD --record   writes the baseline, from the test build of a release
+api.py BUILD            BUILD is the folder with the programs of the test build
+api.py BUILD --record   writes the baseline, from the test build of a release
 """
 
 import json
@@ -24,7 +24,11 @@ MODULES = """Hiredis RedisTransport Redlock FencedStorage LeaderElection TaskSch
 def import_flags(build):
     """The search paths and module maps of a target that imports every product."""
     commands = json.loads((build / "description.json").read_text())["swiftCommands"]
-    [words] = [c["otherArguments"] for c in commands.values() if c["moduleName"] == "ExampleTests"]
+    [words] = [
+        c["otherArguments"]
+        for c in commands.values()
+        if c["moduleName"] == "ExampleTests"
+    ]
     flags = ["-I", build / "Modules"]
     for word, value in zip(words, words[1:]):
         if word in ("-Xcc", "-sdk", "-target", "-module-cache-path"):
@@ -52,24 +56,43 @@ def breakages(digester, old, new, folder):
 def public_api(node):
     """Drops imports and package declarations from a node of the dump."""
     if "children" in node:
-        node["children"] = [c for c in node["children"] if not c.get("isInternal") and c["kind"] != "Import"]
+        node["children"] = [
+            c
+            for c in node["children"]
+            if not c.get("isInternal") and c["kind"] != "Import"
+        ]
     node.pop("tool_arguments", None)
     return node
 
 
 def without_a_conformance(node):
     if node.get("name") == "SagaID" and "conformances" in node:
-        node["conformances"] = [c for c in node["conformances"] if c["name"] != "Comparable"]
+        node["conformances"] = [
+            c for c in node["conformances"] if c["name"] != "Comparable"
+        ]
     return node
 
 
 def main(build, folder):
     flags = import_flags(build)
-    resources = json.loads(run("swiftc", "-print-target-info"))["paths"]["runtimeResourcePath"]
+    resources = json.loads(run("swiftc", "-print-target-info"))["paths"][
+        "runtimeResourcePath"
+    ]
     digester = Path(resources).parents[1] / "bin/swift-api-digester"
     modules = [word for module in MODULES for word in ("-module", module)]
-    run(digester, "-dump-sdk", "-abort-on-module-fail", "-avoid-location", *modules, *flags, "-o", folder / "dump")
-    current = json.dumps(json.loads((folder / "dump").read_text(), object_hook=public_api))
+    run(
+        digester,
+        "-dump-sdk",
+        "-abort-on-module-fail",
+        "-avoid-location",
+        *modules,
+        *flags,
+        "-o",
+        folder / "dump",
+    )
+    current = json.dumps(
+        json.loads((folder / "dump").read_text(), object_hook=public_api)
+    )
     if "--record" in sys.argv:
         BASELINE.write_bytes(lzma.compress(current.encode()))
         return
@@ -82,7 +105,9 @@ def main(build, folder):
         sys.exit("The digester does not detect a removed conformance.")
     # Compiled outside the package, where package declarations are invisible.
     for client in sorted(HERE.glob("ClientOfRelease*")):
-        options = "-typecheck -wmo -parse-as-library -swift-version 6 -DSQLite -DPostgreSQL"
+        options = (
+            "-typecheck -wmo -parse-as-library -swift-version 6 -DSQLite -DPostgreSQL"
+        )
         run("swiftc", *options.split(), *flags, *client.glob("*.swift"))
     print("the API of 0.2.0 is intact, and the client of each release compiles")
 

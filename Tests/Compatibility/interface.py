@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Checks that no released flag, JSON field, metric, route, variable or trait is gone.
 
-    interface.py BUILD                     BUILD is the folder with the programs of the test build
-    interface.py BUILD --record CHECKOUT   adds the interface of a release to the baseline
+interface.py BUILD                     BUILD is the folder with the programs of the test build
+interface.py BUILD --record CHECKOUT   adds the interface of a release to the baseline
 """
 
 import json
@@ -53,19 +53,39 @@ def dashboard(site):
         address = json.loads(server.stdout.readline())["address"]
 
         def get(route):
-            return retrying(lambda: build_opener(ProxyHandler({})).open(address + route).read().decode())
+            return retrying(
+                lambda: build_opener(ProxyHandler({}))
+                .open(address + route)
+                .read()
+                .decode()
+            )
 
         for route in [f"json/{part}" for part in PARTS] + ["json"]:
             yield from fields(json.loads(get(route)), f"route /{route} $")
-        for name, labels in re.findall(r"^(redlock_\w+)(.*)", get("metrics"), re.MULTILINE):
-            yield from ((f"metric {name}", label) for label in ["-", *re.findall(r'(\w+)="', labels)])
+        for name, labels in re.findall(
+            r"^(redlock_\w+)(.*)", get("metrics"), re.MULTILINE
+        ):
+            yield from (
+                (f"metric {name}", label)
+                for label in ["-", *re.findall(r'(\w+)="', labels)]
+            )
 
 
 def interface(build, checkout):
     with site_of(build) as site:
-        yield from flags(json.loads(site.call("redlock", "--experimental-dump-help")[0])["command"], "flag of")
+        yield from flags(
+            json.loads(site.call("redlock", "--experimental-dump-help")[0])["command"],
+            "flag of",
+        )
         site.use("sqlite:store.db")
-        for step in (site.ledger, site.sessions, site.sagas, site.stock, site.pools, site.locks):
+        for step in (
+            site.ledger,
+            site.sessions,
+            site.sagas,
+            site.stock,
+            site.pools,
+            site.locks,
+        ):
             step()
         site.run("run", "deploy -n -c true", status=1)
         yield from dashboard(site)
@@ -78,10 +98,17 @@ def interface(build, checkout):
                     yield from fields(value, f"field of {command} $")
     for path in checkout.glob("Sources/**/*.swift"):
         # Up to 0.2.0, tools and examples were in Sources.
-        if not re.search("Simulat|RedlockBenchmarks|ExampleShop|SagaDemo", str(path.relative_to(checkout))):
+        if not re.search(
+            "Simulat|RedlockBenchmarks|ExampleShop|SagaDemo",
+            str(path.relative_to(checkout)),
+        ):
             for kind, pattern in LITERALS.items():
-                yield from ((kind, name) for name in re.findall(pattern, path.read_text()))
-    yield from re.findall(r'\.(trait|library)\(\s*name: "(\w+)"', (checkout / "Package.swift").read_text())
+                yield from (
+                    (kind, name) for name in re.findall(pattern, path.read_text())
+                )
+    yield from re.findall(
+        r'\.(trait|library)\(\s*name: "(\w+)"', (checkout / "Package.swift").read_text()
+    )
 
 
 def main(build, record=None, checkout=HERE.parents[1]):
@@ -92,9 +119,13 @@ def main(build, record=None, checkout=HERE.parents[1]):
         groups = {}
         for owner, name in sorted(released | current):
             groups.setdefault(owner, []).append(name)
-        BASELINE.write_text("".join(f"{owner}: {' '.join(names)}\n" for owner, names in groups.items()))
+        BASELINE.write_text(
+            "".join(f"{owner}: {' '.join(names)}\n" for owner, names in groups.items())
+        )
     elif missing := released - current:
-        sys.exit("\n".join(f"missing {owner}: {name}" for owner, name in sorted(missing)))
+        sys.exit(
+            "\n".join(f"missing {owner}: {name}" for owner, name in sorted(missing))
+        )
     else:
         print(f"all {len(released)} released names are present")
 

@@ -19,12 +19,21 @@ class Site:
 
     def __init__(self, programs, folder):
         self.programs, self.folder = Path(programs).resolve(), folder
-        self.environment = {k: v for k, v in os.environ.items() if not k.startswith("REDLOCK")}
+        self.environment = {
+            k: v for k, v in os.environ.items() if not k.startswith("REDLOCK")
+        }
         self.transcript = []
 
     def start(self, program, line):
-        return subprocess.Popen([self.programs / program, *shlex.split(line)], cwd=self.folder, env=self.environment,
-            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        return subprocess.Popen(
+            [self.programs / program, *shlex.split(line)],
+            cwd=self.folder,
+            env=self.environment,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            text=True,
+        )
 
     def call(self, program, line, status=0):
         process = self.start(program, line)
@@ -87,7 +96,9 @@ class Site:
         self.run("stock reserve", "mug 3 --for 1h --key held")
 
     def pools(self):
-        (self.folder / "lab.pool").write_text("[board]\nboard-1\nboard-2\n")
+        (self.folder / "lab.pool").write_text(
+            "[board] process-group\nboard-1\nboard-2\n"
+        )
         self.run("pool define", "lab.pool")
         self.run("pool bench", "board-2 --note smoke")
         self.run("claim", "board --label ann -c true")

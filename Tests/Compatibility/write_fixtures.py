@@ -19,7 +19,9 @@ from scenario import site_of
 
 
 def redis(url, *command):
-    return json.loads(subprocess.check_output(["redis-cli", "-2", "--json", "-u", url, *command]))
+    return json.loads(
+        subprocess.check_output(["redis-cli", "-2", "--json", "-u", url, *command])
+    )
 
 
 def dump_redis(url):
@@ -27,8 +29,11 @@ def dump_redis(url):
     for key in sorted(redis(url, "KEYS", "*")):
         kind = redis(url, "TYPE", key)
         write, read, *arguments = {
-            "string": "SET MGET", "hash": "HSET HGETALL", "set": "SADD SMEMBERS",
-            "list": "RPUSH LRANGE 0 -1", "zset": "ZADD ZRANGE 0 -1 WITHSCORES",
+            "string": "SET MGET",
+            "hash": "HSET HGETALL",
+            "set": "SADD SMEMBERS",
+            "list": "RPUSH LRANGE 0 -1",
+            "zset": "ZADD ZRANGE 0 -1 WITHSCORES",
         }[kind].split()
         values = redis(url, read, key, *arguments)
         commands.append([write, key, *(values[::-1] if kind == "zset" else values)])
@@ -53,8 +58,13 @@ def main(build, folder, postgresql):
             (folder / f"{module}.sqlite.sql").write_text("\n".join(lines) + "\n")
             subprocess.check_call(["createdb", "--maintenance-db", postgresql, module])
             fill(module, "postgresql", f"{postgresql}/{module}")
-            dump = subprocess.check_output(["pg_dump", "--inserts", "--no-owner", f"{postgresql}/{module}"], text=True)
-            (folder / f"{module}.postgresql.sql").write_text(re.sub(r"(?m)^(--.*|\\.*)?\n", "", dump))
+            dump = subprocess.check_output(
+                ["pg_dump", "--inserts", "--no-owner", f"{postgresql}/{module}"],
+                text=True,
+            )
+            (folder / f"{module}.postgresql.sql").write_text(
+                re.sub(r"(?m)^(--.*|\\.*)?\n", "", dump)
+            )
             if module not in ("stock", "pools"):
                 redis(data, "FLUSHALL")
                 fill(module, "redis", data)
@@ -65,7 +75,9 @@ def main(build, folder, postgresql):
             shutil.copyfile(site.folder / name, folder / name)
         for node in site.nodes:
             redis(node, "FLUSHALL")
-        named = [f"{node}#127.0.0.1:740{number}" for number, node in enumerate(site.nodes, 1)]
+        named = [
+            f"{node}#127.0.0.1:740{number}" for number, node in enumerate(site.nodes, 1)
+        ]
         site.environment["REDLOCK_REDIS"] = ",".join(named)
         site.run("init", "--max-ttl 1h")
         site.locks("--ttl 1h --max-ttl 1h")
