@@ -13,10 +13,11 @@ let commit: String? = Context.environment["REDLOCK_COMMIT"]
 let base: [SwiftSetting] =
     [
         .swiftLanguageMode(.v6), .enableUpcomingFeature("ExistentialAny"),
-        .enableUpcomingFeature("MemberImportVisibility"),
+
     ] + (isTestBuild ? [.treatAllWarnings(as: .error)] : [])
 /// Keeps dependencies out of the API of a module. The parts of the command have no API, and do without it.
-let strict: [SwiftSetting] = base + [.enableUpcomingFeature("InternalImportsByDefault")]
+let strict: [SwiftSetting] =
+    base + [.enableUpcomingFeature("InternalImportsByDefault"), .enableUpcomingFeature("MemberImportVisibility")]
 let optimised: [SwiftSetting] = strict + (isTestBuild ? [.unsafeFlags(["-O"])] : [])
 /// The model checker consists of small generic values. Optimised file by file, it is ten times slower.
 let wholeModule: [SwiftSetting] =

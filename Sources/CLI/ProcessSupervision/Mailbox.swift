@@ -13,6 +13,8 @@ package final class Mailbox<Message: Sendable>: Sendable {
     private let messages = Mutex<[Message]>([])
     private let wakeUp = WakeUpPipe()
 
+    package init() {}
+
     package func post(_ message: Message) {
         messages.withLock { $0.append(message) }
         wakeUp.signal()
@@ -78,6 +80,8 @@ package final class Gate: Sendable {
     }
 
     private let state = Mutex(State.closed([]))
+
+    package init() {}
 
     package func open() {
         let waiting = state.withLock { state -> [CheckedContinuation<Void, Never>] in

@@ -26,7 +26,7 @@ extension FencedGrant {
     public var endOfValidity: ContinuousClock.Instant? { nil }
 }
 
-extension Lease: FencedGrant where Fencing == Fenced {
+extension Lease: FencedGrant, StringKeyedGrant where Fencing == Fenced {
     /// All that is locked.
     public var fencedResources: [FencedResource] { resources.map { FencedResource($0, slot: slot) } }
 

@@ -49,10 +49,10 @@ package enum LossReason: String, Sendable {
 
 /// Writes reports to standard error: for people or as one JSON object per line.
 package struct Reporter: Sendable {
-    enum Verbosity: Int, Comparable, Sendable {
+    package enum Verbosity: Int, Comparable, Sendable {
         case quiet, normal, verbose
 
-        static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
+        package static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
     }
 
     var verbosity: Verbosity

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Dispatch
-package import Redlock
+import Redlock
 
 #if canImport(Glibc)
     import Glibc

@@ -32,7 +32,13 @@ package struct Crontab: Sendable {
         /// The time zone of this machine; nil if the machine does not tell its name.
         package var timeZone: String?
         /// Whether a word is the name of a user, and no command in the folders of `PATH`, which follow.
-        var isUser: @Sendable (_ word: String, _ path: String?) -> Bool = { _, _ in false }
+        var isUser: @Sendable (_ word: String, _ path: String?) -> Bool
+
+        package init(timeZone: String? = nil, isUser: @escaping @Sendable (String, String?) -> Bool = { _, _ in false })
+        {
+            self.timeZone = timeZone
+            self.isUser = isUser
+        }
     }
 
     package let entries: [Entry]

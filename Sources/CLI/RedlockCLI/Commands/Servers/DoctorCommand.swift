@@ -60,7 +60,7 @@ struct DoctorCommand: ParsableCommand {
             if checksNamedStores || !urls.isEmpty {
                 for warning in settings.warnings { reporter.report(.warning(warning)) }
                 let stores = try checksNamedStores ? settings.stores(and: urls) : urls.map { try StoreURL($0) }
-                return try await Self.check(stores, beside: settings.lockNodes, printsJSON: printsJSON)
+                return try await Self.check(stores, beside: settings, printsJSON: printsJSON)
             }
             let client = try settings.makeStandardClient(for: "doctor", reporter)
             let diagnosis = try await settings.calling { try await client.diagnose() }
