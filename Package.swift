@@ -15,11 +15,11 @@ let base: [SwiftSetting] =
         .swiftLanguageMode(.v6), .enableUpcomingFeature("ExistentialAny"),
 
     ] + (isTestBuild ? [.treatAllWarnings(as: .error)] : [])
-/// Keeps dependencies out of the API of a module. The parts of the command have no API, and do without it.
+/// Keeps dependencies out of the API of a module; the parts of the command have no API, and do without it.
 let strict: [SwiftSetting] =
     base + [.enableUpcomingFeature("InternalImportsByDefault"), .enableUpcomingFeature("MemberImportVisibility")]
 let optimised: [SwiftSetting] = strict + (isTestBuild ? [.unsafeFlags(["-O"])] : [])
-/// The model checker consists of small generic values. Optimised file by file, it is ten times slower.
+/// The model checker consists of small generic values: optimised file by file, it is ten times slower.
 let wholeModule: [SwiftSetting] =
     isTestBuild ? [.unsafeFlags(["-disable-batch-mode", "-whole-module-optimization", "-num-threads", "2"])] : []
 

@@ -122,6 +122,10 @@ func events(of elector: LeaderElector) -> EventSequence<ElectionEvent> {
 
 func reserve(_ stock: Inventory, under redlock: RedlockClient) async throws {
     try await redlock.withLock("mugs", options: LockOptions(wait: .never, isFair: true)) { _ in
-        _ = try await stock.reserve([StockLine("mug", 1)], for: .seconds(60), key: IdempotencyKey("order", created: Date()))
+        _ = try await stock.reserve(
+            [StockLine("mug", 1)],
+            for: .seconds(60),
+            key: IdempotencyKey("order", created: Date())
+        )
     }
 }

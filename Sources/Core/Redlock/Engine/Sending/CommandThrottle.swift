@@ -48,7 +48,7 @@ final class CommandThrottle {
     private(set) var hasQuorum: Bool = false
     /// While this is set, only renewals start.
     private var pause: (any LoopTimer)?
-    /// Whether a burst has lost its quorum. Its retries are then queued too, although nothing is in flight.
+    /// Whether a burst has lost its quorum; its retries are then queued too, although nothing is in flight.
     @exclusivity(unchecked) private(set) var isBurstStranded: Bool = false
 
     init(nodeCount: Int, configuration: RedlockConfiguration, surroundings: any Surroundings) {
