@@ -280,6 +280,10 @@ import UnixSignals
         }
     }
 
+    private func alert(_ text: String) {
+        Issue.record("\(text)")
+    }
+
     /// Has a worker run until the body returns.
     private func run(_ scheduler: TaskScheduler, _ body: () async throws -> Void) async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
