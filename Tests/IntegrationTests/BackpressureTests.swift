@@ -11,7 +11,9 @@ import Testing
 struct BackpressureTests {
     @Test
     func burstIsGrantedBesideAHeldLease() async throws {
-        try await Layout.three.withClient { client, _ in
+        try await Layout.three.withClient { _, redis in
+            // Without the trace: its file lock blocks the event loop once for each grant.
+            let client = try RedlockClient(nodes: redis.urls)
             try await client.withLock("unrelated", options: LockOptions(ttl: .seconds(3))) { _ in
                 let grantedCount = try await withThrowingTaskGroup(of: Int.self) { group in
                     for index in 0..<20_000 {
@@ -25,6 +27,7 @@ struct BackpressureTests {
                 }
                 #expect(grantedCount == 20_000)
             }
+            await client.shutdown()
         }
     }
 
