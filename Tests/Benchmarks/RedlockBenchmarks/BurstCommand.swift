@@ -41,18 +41,18 @@ struct BurstCommand: AsyncParsableCommand {
         try await BenchmarkServers.with(nodes: nodes, isDurable: false) { servers in
             var configuration: RedlockConfiguration = RedlockConfiguration()
             (configuration.nodeTimeout, configuration.commandWindow) = (.seconds(3), 1_000)
-            try await BenchmarkNodes(servers: servers.redis.servers, configuration: configuration, subject: .standard)
-                .withClient { (client: RedlockClient) in
-                    for server in servers.redis.servers { _ = try await server.send("CLIENT", "PAUSE", "2500") }
-                    let before: Int = ProcessUsage.now.peakMemoryBytes
-                    async let leases: [Lease<Fenced>] = BurstWorkload(client: client).acquire(
-                        count: count,
-                        ttl: .seconds(30)
-                    )
-                    try await Task.sleep(for: .seconds(2))
-                    bytes = (ProcessUsage.now.peakMemoryBytes - before) / count
-                    _ = await BurstWorkload.release(leases)
-                }
+            let client: RedlockClient = try RedlockClient(nodes: servers.redis.urls, configuration: configuration)
+            try await client.acquire("warm-up", options: LockOptions(ttl: .seconds(30))).release()
+            for server in servers.redis.servers { _ = try await server.send("CLIENT", "PAUSE", "2500") }
+            let before: Int = ProcessUsage.now.peakMemoryBytes
+            async let leases: [Lease<Fenced>] = BurstWorkload(client: client).acquire(
+                count: count,
+                ttl: .seconds(30)
+            )
+            try await Task.sleep(for: .seconds(2))
+            bytes = (ProcessUsage.now.peakMemoryBytes - before) / count
+            _ = await BurstWorkload.release(leases)
+            await client.shutdown()
         }
         print("\(bytes) bytes for each of \(count) queued calls, task included; at most \(Self.maximumBytesPerCall)")
         return bytes <= Self.maximumBytesPerCall
