@@ -24,8 +24,8 @@ DESTDIR ?=
 SUDO ?=
 
 # The build of the tests: everything, for debugging, with what simulated worlds consist of optimised.
-# It has no index, and only as much debug information as a backtrace needs.
-TEST_OPTIONS = $(ALL_GUARDS) --disable-index-store -debug-info-format none -Xswiftc -gline-tables-only
+# It has only as much debug information as a backtrace needs. SwiftPM needs its index to link the tests.
+TEST_OPTIONS = $(ALL_GUARDS) -debug-info-format none -Xswiftc -gline-tables-only
 TEST_FLAGS = $(TEST_OPTIONS) $(SWIFT_FLAGS)
 TEST_BUILD = REDLOCK_TEST_BUILD=1 swift build $(TEST_FLAGS)
 TEST_PROGRAMS = "$$($(TEST_BUILD) --show-bin-path)"
