@@ -1,0 +1,267 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import LockCore
+import RedisTransport
+
+/// Derives the findings from a snapshot and the configuration, without I/O.
+extension NodeDiagnoser {
+    // MARK: Nodes
+
+    func findings(of snapshot: Snapshot) -> [Diagnosis.Finding] {
+        let findings = [
+            distinctServers(snapshot), durability(snapshot), fsyncBeforeReply(snapshot), noDeletion(snapshot),
+            noEviction(snapshot), independentMaster(snapshot), clockNotFast(snapshot), clockNotSlow(snapshot),
+            sameConfiguration(snapshot), takesWrites(snapshot),
+        ]
+        guard let kind = snapshot.kindWithoutLocks else { return findings }
+        let (reason, remedy) = kind.text(nodeNames: engine.context.nodeNames)
+        return findings.map { finding in
+            finding.assumption == .independentMaster
+                ? .fail(.independentMaster, reason, remedy) : .unknown(finding.assumption, "not asked: \(reason)", nil)
+        }
+    }
+
+    /// What is said of an assumption where the server did not answer the question that it depends on.
+    private func unknown(
+        _ assumption: Assumption,
+        _ question: Question,
+        _ snapshot: Snapshot,
+        consequence: String = ""
+    ) -> Diagnosis.Finding {
+        let explanation =
+            snapshot.unanswered[question] ?? question.withoutAnswer(isAsked: snapshot.facts != nil)
+        return .unknown(assumption, explanation.reason + consequence, explanation.remedy)
+    }
+
+    private func distinctServers(_ snapshot: Snapshot) -> Diagnosis.Finding {
+        if let twin = snapshot.twin {
+            let other = engine.context.nodeNames[twin]
+            return .fail(.distinctServers, "it is the same server as \(other)", "list every server once")
+        }
+        guard snapshot.facts?.runID != nil else { return unknown(.distinctServers, .information, snapshot) }
+        return .pass(.distinctServers, "no other node is the same server process")
+    }
+
+    private func durability(_ snapshot: Snapshot) -> Diagnosis.Finding {
+        let quarantine = "a restart costs a quarantine of \(quarantineSeconds(snapshot)) s"
+        guard let facts = snapshot.facts, !facts.refusesInformation, let hasFile = facts.hasAppendOnlyFile else {
+            return unknown(.durability, .information, snapshot, consequence: "; \(quarantine)")
+        }
+        if case .refused(.appendOnlyDisabled) = snapshot.standing {
+            let (reason, remedy) = Refusal.appendOnlyDisabled.text(nodeNames: [])
+            return .fail(.durability, reason, remedy)
+        }
+        guard hasFile else {
+            return .fail(
+                .durability,
+                "it writes no append-only file; \(quarantine)",
+                Self.remedy(setting: "appendonly yes")
+            )
+        }
+        switch facts.suspendsFsyncDuringRewrite {
+        case true?:
+            return .fail(
+                .durability,
+                "it does not sync while it rewrites its file; \(quarantine)",
+                Self.remedy(setting: "no-appendfsync-on-rewrite no")
+            )
+        case nil:
+            return unknown(.durability, .settings, snapshot, consequence: "; \(quarantine)")
+        case false?:
+            break
+        }
+        guard facts.isDurable else {
+            return .fail(
+                .durability,
+                "it does not sync every write; \(quarantine)",
+                Self.remedy(setting: "appendfsync always")
+            )
+        }
+        guard !facts.hasReplicas else {
+            return .fail(
+                .durability,
+                "it has or recently had a replica, which could replace it; \(quarantine)",
+                "run it without replicas"
+            )
+        }
+        guard snapshot.record?.isDurable != false else {
+            return .fail(
+                .durability,
+                "it was not durable when it was enrolled; \(quarantine)",
+                "nothing to do: the next client that asks for a lock notes that it is durable now; to do so at once: "
+                    + "`redlock run any-name -- sleep 1`"
+            )
+        }
+        return .pass(.durability, "append-only file, synced before every answer; it keeps its vote after a restart")
+    }
+
+    /// How to change a setting of a running server, and to keep it over the next restart.
+    private static func remedy(setting: String) -> String {
+        "set \(setting), with `redis-cli CONFIG SET \(setting)` and `redis-cli CONFIG REWRITE`"
+    }
+
+    private func quarantineSeconds(_ snapshot: Snapshot) -> Int64 {
+        let maximumTTL = engine.context.configuration.maximumTTL.milliseconds
+        let length = NodeRecord.quarantineMilliseconds(
+            maximumTTLMilliseconds: max(maximumTTL, snapshot.record?.maximumTTLMilliseconds ?? 0),
+            drift: engine.context.configuration.drift.lockCore
+        )
+        return (length + 999) / 1_000
+    }
+
+    private func fsyncBeforeReply(_ snapshot: Snapshot) -> Diagnosis.Finding {
+        guard let policy = snapshot.facts?.fsyncPolicy else {
+            return unknown(.fsyncBeforeReply, .settings, snapshot)
+        }
+        guard snapshot.facts?.hasAppendOnlyFile != false else {
+            return .fail(.fsyncBeforeReply, "it writes no append-only file", Self.remedy(setting: "appendonly yes"))
+        }
+        guard policy == "always" else {
+            return .fail(.fsyncBeforeReply, "appendfsync is \(policy)", Self.remedy(setting: "appendfsync always"))
+        }
+        return .pass(.fsyncBeforeReply, "appendfsync is always")
+    }
+
+    private func noDeletion(_ snapshot: Snapshot) -> Diagnosis.Finding {
+        guard let deletions = snapshot.deletions else {
+            return unknown(.noDeletion, .statistics, snapshot, consequence: "; a lost record would be noticed")
+        }
+        let calls = deletions.filter { $0.value > 0 }.sorted { $0.key < $1.key }
+        guard calls.isEmpty else {
+            let list = calls.map { "\($0.key) \($0.value) times" }.joined(separator: ", ")
+            return .fail(.noDeletion, "since its start it was told \(list)", "take the right to it from every user")
+        }
+        return .pass(.noDeletion, "no FLUSHALL or FLUSHDB since its start; a lost record would be noticed")
+    }
+
+    private func noEviction(_ snapshot: Snapshot) -> Diagnosis.Finding {
+        guard let facts = snapshot.facts, let limit = facts.memoryLimitBytes, let policy = facts.evictionPolicy else {
+            return unknown(.noEviction, .information, snapshot)
+        }
+        if facts.mayEvict {
+            return .fail(
+                .noEviction,
+                "maxmemory-policy is \(policy)",
+                Self.remedy(setting: "maxmemory-policy noeviction")
+            )
+        }
+        return .pass(.noEviction, limit == 0 ? "maxmemory is not set" : "maxmemory-policy is noeviction")
+    }
+
+    private func independentMaster(_ snapshot: Snapshot) -> Diagnosis.Finding {
+        guard let isMaster = snapshot.facts?.isMaster else {
+            return unknown(.independentMaster, .information, snapshot)
+        }
+        guard isMaster else {
+            return .fail(.independentMaster, "it is a replica", "give every node a master of its own, without failover")
+        }
+        guard snapshot.facts?.formerReplicationID == nil else {
+            return .fail(
+                .independentMaster,
+                "it was a replica and became a master",
+                "give every node a master of its own, without failover"
+            )
+        }
+        return .pass(.independentMaster, "it is a master and never was a replica in this process")
+    }
+
+    private func clockNotFast(_ snapshot: Snapshot) -> Diagnosis.Finding {
+        clock(.clockNotFast, snapshot) { $0 > 0 }
+    }
+
+    private func clockNotSlow(_ snapshot: Snapshot) -> Diagnosis.Finding {
+        clock(.clockNotSlow, snapshot) { $0 < 0 }
+    }
+
+    private func clock(
+        _ assumption: Assumption,
+        _ snapshot: Snapshot,
+        _ isWrong: (Int64) -> Bool
+    ) -> Diagnosis.Finding {
+        if snapshot.unanswered[.time] != nil { return unknown(assumption, .time, snapshot) }
+        guard let distance = snapshot.clockDistanceMilliseconds else {
+            return .unknown(assumption, "its clock was not read yet", nil)
+        }
+        let limit = engine.context.configuration.maximumTTL.nanoseconds / 4_000_000
+        let text = "\(distance.magnitude) ms \(distance < 0 ? "behind" : "ahead of") the median of the nodes"
+        if isWrong(distance), distance.magnitude > UInt64(limit) {
+            return .fail(assumption, text, "synchronise its clock; slew it, never step it")
+        }
+        return .pass(assumption, text + "; watched with every write")
+    }
+
+    private func sameConfiguration(_ snapshot: Snapshot) -> Diagnosis.Finding {
+        switch snapshot.standing {
+        case .refused(let refusal):
+            switch refusal {
+            case .otherMembership where snapshot.isSetConfirmed:
+                return .fail(.sameConfiguration, snapshot.problem ?? "its record cannot be used", nil)
+            case .otherMembership, .maximumTTL, .unreadableRecord, .updateIncomplete:
+                let (reason, remedy) = refusal.text(nodeNames: engine.context.nodeNames)
+                return .fail(.sameConfiguration, reason, remedy)
+            default: break
+            }
+        case .membersDisagree, .enrolmentFailed:
+            return .fail(.sameConfiguration, snapshot.problem ?? "its record cannot be used", nil)
+        default: break
+        }
+        guard let record = snapshot.record else {
+            return .unknown(
+                .sameConfiguration,
+                "it has no record yet",
+                snapshot.isSetEnrolled
+                    ? "nothing to do: the next client that asks for a lock enrols it"
+                    : "`redlock init`, if none of the servers ever granted a lock; otherwise the first client that asks for a "
+                        + "lock enrols it"
+            )
+        }
+        let seconds = Double(record.maximumTTLMilliseconds) / 1_000
+        return .pass(
+            .sameConfiguration,
+            "enrolled as \(record.node), one of \(record.members.count), for TTLs up to \(seconds) s"
+        )
+    }
+
+    private func takesWrites(_ snapshot: Snapshot) -> Diagnosis.Finding {
+        if snapshot.isReadOnly {
+            return .unknown(.takesWrites, "this Redis user is read-only", "check with the user that takes locks")
+        }
+        guard let problem = snapshot.refusedWrite else {
+            return .pass(.takesWrites, "it would carry out a write; none was made")
+        }
+        return .fail(.takesWrites, problem.reason, problem.remedy)
+    }
+
+    // MARK: Client
+
+    /// What no node can break, and how it is kept.
+    static let clientFindings: [Diagnosis.Finding] = [
+        .pass(
+            .ownClock,
+            "leases end by a clock that runs on in suspend; the nodes' clocks would show if it stood still"
+        ),
+        .unknown(
+            .holderStops,
+            "no lock can stop a paused holder; renewal and the loss deadline make it rare",
+            "give the fencing token to the store, and let it refuse lower ones"
+        ),
+        .pass(.repliesMatch, "a connection with a late, surplus or unreadable reply is closed"),
+        .pass(.givenUpCommands, "a release follows on the same connection, and later ones until the TTL is over"),
+        .pass(.errorsAreDoubtful, "what an error leaves in doubt is released"),
+        .pass(.unguessableTokens, "128 bits from the system, new for every attempt"),
+    ]
+}
+
+extension Diagnosis.Finding {
+    fileprivate static func pass(_ assumption: Assumption, _ reason: String) -> Self {
+        Self(assumption: assumption, verdict: .pass, reason: reason, remedy: nil)
+    }
+
+    fileprivate static func fail(_ assumption: Assumption, _ reason: String, _ remedy: String?) -> Self {
+        Self(assumption: assumption, verdict: .fail, reason: reason, remedy: remedy)
+    }
+
+    fileprivate static func unknown(_ assumption: Assumption, _ reason: String, _ remedy: String?) -> Self {
+        Self(assumption: assumption, verdict: .unknown, reason: reason, remedy: remedy)
+    }
+}
