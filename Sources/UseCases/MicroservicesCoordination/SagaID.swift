@@ -14,7 +14,10 @@ package import Redlock
 /// It is the key of idempotency. Make it once, keep it with the order, and use it for each attempt to start the saga. By its time,
 /// the log and the barriers refuse a saga that they may have forgotten. Never use one ID in two logs: barriers would see a repeat.
 public struct SagaID: Hashable, Sendable, LosslessStringConvertible {
-    private let bits: UInt128
+    /// Not a `UInt128`: on x86-64, Swift 6.3 corrupts the stack when it passes several of those to an async closure.
+    private let high: UInt64
+    private let low: UInt64
+    private var bits: UInt128 { UInt128(high) << 64 | UInt128(low) }
     /// The 36 characters of the UUID, in lower case.
     ///
     /// These texts are in the order of their times.
@@ -32,13 +35,14 @@ public struct SagaID: Hashable, Sendable, LosslessStringConvertible {
             let bits = UInt128(String(decoding: Array(groups.joined()), as: UTF8.self), radix: 16),
             bits & Self.fixedPlaces == Self.versionAndVariant
         else { return nil }
-        self.bits = bits
+        (high, low) = (UInt64(bits >> 64), UInt64(truncatingIfNeeded: bits))
         self.description = description.lowercased()
     }
 
     package init(at time: UnixTime, randomBits: UInt128) {
         let chance = randomBits & (1 << 80 - 1) & ~Self.fixedPlaces
-        bits = UInt128(clamping: time.milliseconds) << 80 | Self.versionAndVariant | chance
+        let bits: UInt128 = UInt128(clamping: time.milliseconds) << 80 | Self.versionAndVariant | chance
+        (high, low) = (UInt64(bits >> 64), UInt64(truncatingIfNeeded: bits))
         description = withUnsafeBytes(of: bits.bigEndian) { UUID(uuid: $0.loadUnaligned(as: uuid_t.self)) }
             .uuidString.lowercased()
     }
