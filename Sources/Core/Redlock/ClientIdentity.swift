@@ -22,7 +22,7 @@ package struct ClientIdentity: Sendable {
     }
 
     /// Found out once: that asks the system, and owner tokens are made thousands of times a second.
-    static let ofThisProcess = ClientIdentity(host: hostName, process: getpid())
+    package static let ofThisProcess = ClientIdentity(host: hostName, process: getpid())
 
     /// What this machine is called; nil if it does not say.
     static let hostName: String? = {

@@ -131,6 +131,17 @@ public final class Lease<Fencing: LeaseFencing>: LeaseOfAnyKind {
     /// Cancels the body that runs under the lease, as at its loss; the lease stays until the body has ended.
     package func cancelBody() { held.canceller?.cancel() }
 
+    package var stallMonitor: StallMonitor? { held.terms.stallMonitor }
+
+    /// Keeps a lease of `withLock` beyond its body, until the returned function is called.
+    package func prolong() -> @Sendable () async -> Void {
+        let body: Int? = held.canceller?.join()
+        return { [self] in
+            if let body, held.canceller?.end(body) == true { await held.release(endsBody: true) }
+            held.context.inbox.wakeLoop()
+        }
+    }
+
     /// Extends the lease: from now on it lives for at least the TTL.
     ///
     /// - Parameter ttl: the TTL to ask for; that of the acquisition if nil.

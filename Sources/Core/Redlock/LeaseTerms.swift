@@ -22,6 +22,7 @@ struct LeaseTerms: Sendable {
     let recordedGrantCount: Int
     /// How long the nodes keep a counter that is not raised.
     let counterLifeMilliseconds: Int64
+    let stallMonitor: StallMonitor?
 
     init(
         _ options: LockOptions,
@@ -57,6 +58,7 @@ struct LeaseTerms: Sendable {
         cancellationMarginNanoseconds = margin ?? max(20_000_000, timing.ttlNanoseconds / 100)
         self.renewal = renewal
         isFair = options.isFair
+        stallMonitor = options.stallMonitor
         // Others may not have the lock before the minimum hold is over, and the tasks of this client are no exception.
         allowsHandOver = options.allowsHandOver && options.minimumHold == nil
         priority = options.priority

@@ -203,6 +203,18 @@ public final class LockClientCore: Sendable {
         engine.submit { $0.context.surroundings.connect() }
     }
 
+    /// Renews the leases of a name immediately, so that their holders detect a loss.
+    package func verifyLeases(of resource: String) async {
+        let leases: [HeldLease] = await engine.onLoop { $0.keeper.all }
+        for lease in leases where lease.lock.names.contains(ResourceName(resource)) {
+            await withCheckedContinuation { continuation in
+                engine.submit {
+                    $0.keeper.requestExtension(of: lease, timing: lease.terms.timing) { _, _ in continuation.resume() }
+                }
+            }
+        }
+    }
+
     deinit {
         for other in partitions?.close() ?? [] where !other.isDisconnected.load(ordering: .acquiring) {
             other.submit { $0.end() }

@@ -15,7 +15,7 @@ package enum LockKind: Hashable, Sendable {
     case slot(ResourceName, count: Int, number: Int? = nil)
 
     /// How many slots there can be under one name: scripts look at one after the other.
-    static let maximumSlotCount = 256
+    package static let maximumSlotCount = 256
 
     /// How many names can be locked at once.
     static let maximumNameCount = 64
@@ -108,7 +108,7 @@ package enum LockKind: Hashable, Sendable {
     }
 
     /// The same with another number of the slot, or with none, as a waiter asks for it.
-    func withSlotNumber(_ number: Int?) -> LockKind {
+    package func withSlotNumber(_ number: Int?) -> LockKind {
         if case .slot(let name, let count, _) = self { .slot(name, count: count, number: number) } else { self }
     }
 

@@ -109,6 +109,8 @@ public struct LockOptions: Sendable {
     /// clocks are checked. At least the time for which a node that forgot its locks has no vote, and a minute. Shared locks and
     /// those of the compatible profile are not counted.
     public var counterLife: Duration
+    /// Ties renewal to the progress of the thread pool.
+    package var stallMonitor: StallMonitor?
 
     /// Options with the given values.
     @inline(never)  // An async caller would keep room for each piece for as long as it waits.

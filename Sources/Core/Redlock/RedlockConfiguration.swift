@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import LockCore
-internal import RedisTransport
+package import RedisTransport
 
 #if canImport(Glibc)
     import Glibc
@@ -143,6 +143,40 @@ public struct RedlockConfiguration: Sendable {
     /// The default configuration.
     public init() {}
 
+    /// Creates settings in which each omitted argument keeps its default.
+    public init(
+        nodeTimeout: Duration? = nil,
+        connectTimeout: Duration? = nil,
+        maximumTTL: Duration? = nil,
+        outageTolerance: Duration? = nil,
+        handOverTime: Duration? = nil,
+        quorum: Int? = nil,
+        trustsServerUptime: Bool? = nil,
+        assumesNoEviction: Bool? = nil,
+        failoverBound: Duration? = nil,
+        partitions: Int? = nil,
+        drift: DriftProfile? = nil,
+        keyPrefix: String? = nil,
+        label: String? = nil,
+        maximumQueuedAcquires: Int? = nil
+    ) {
+        if let nodeTimeout { self.nodeTimeout = nodeTimeout }
+        if let connectTimeout { self.connectTimeout = connectTimeout }
+        if let maximumTTL { self.maximumTTL = maximumTTL }
+        if let outageTolerance { self.outageTolerance = outageTolerance }
+        if let handOverTime { self.handOverTime = handOverTime }
+        self.quorum = quorum
+        if let trustsServerUptime { self.trustsServerUptime = trustsServerUptime }
+        if let assumesNoEviction { self.assumesNoEviction = assumesNoEviction }
+        self.failoverBound = failoverBound
+        if let partitions { self.partitions = partitions }
+        if let drift { self.drift = drift }
+        if let keyPrefix { self.keyPrefix = keyPrefix }
+        if let label { self.label = label }
+        if let maximumQueuedAcquires { self.maximumQueuedAcquires = maximumQueuedAcquires }
+        adaptsToLatency = nodeTimeout == nil
+    }
+
     static var defaultLabel: String {
         ClientIdentity.hostName.map { "\($0):\(getpid())" } ?? "process \(getpid())"
     }
@@ -150,7 +184,7 @@ public struct RedlockConfiguration: Sendable {
 
 extension RedlockConfiguration {
     /// Throws for values that contradict each other, before anything is connected.
-    func validate(_ endpoints: [RedisEndpoint]) throws(RedlockError) {
+    package func validate(_ endpoints: [RedisEndpoint]) throws(RedlockError) {
         func require(_ condition: Bool, _ message: String) throws(RedlockError) {
             guard condition else { throw RedlockError(.invalidConfiguration, message) }
         }

@@ -30,6 +30,17 @@ public final class Inventory: Sendable {
 
         /// The defaults.
         public init() {}
+
+        /// Creates settings in which each omitted argument keeps its default.
+        public init(
+            longestHold: Duration? = nil,
+            keyLife: Duration? = nil,
+            lockTTL: Duration? = nil
+        ) {
+            if let longestHold { self.longestHold = longestHold }
+            if let keyLife { self.keyLife = keyLife }
+            if let lockTTL { self.lockTTL = lockTTL }
+        }
     }
 
     /// What the names of its locks begin with.

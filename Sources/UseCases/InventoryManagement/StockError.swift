@@ -99,7 +99,7 @@ extension StockError {
         StockError(.keyReused, "the key \(name) belongs to another request: each request needs a key of its own")
     }
 
-    static let outcomeUnknown = StockError(
+    static let unconfirmedChange: StockError = StockError(
         .outcomeUnknown,
         "the database did not respond, and may have committed the change: retry with the same key"
     )
@@ -108,7 +108,7 @@ extension StockError {
 extension StockError: StorageErrorTranslation {
     package init(_ error: StorageError) {
         switch error.code {
-        case .outcomeUnknown: self = .outcomeUnknown
+        case .outcomeUnknown: self = .unconfirmedChange
         case .newerSchema: self.init(.newerSchema, error.message)
         case .invalidArgument: self.init(.invalidArgument, error.message)
         default:

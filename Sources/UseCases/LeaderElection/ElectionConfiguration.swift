@@ -28,9 +28,26 @@ public struct ElectionConfiguration: Hashable, Sendable {
     /// duration before another candidate can lead. On Linux the kernel ends it (`SIGKILL`) a hundredth before, if the
     /// process is stopped or gets no processor time. Nothing helps when the whole machine stands still at that time.
     public var abortOnOverrun = false
+    /// How long the thread pool of a leader may be blocked before it stops renewing; nil means a quarter of the lease duration.
+    public var stallTimeout: Duration?
 
     /// The defaults.
     public init() {}
+
+    /// Creates settings in which each omitted argument keeps its default.
+    public init(
+        leaseDuration: Duration? = nil,
+        renewDeadline: Duration? = nil,
+        retryPeriod: Duration? = nil,
+        abortOnOverrun: Bool? = nil,
+        stallTimeout: Duration? = nil
+    ) {
+        if let leaseDuration { self.leaseDuration = leaseDuration }
+        if let renewDeadline { self.renewDeadline = renewDeadline }
+        if let retryPeriod { self.retryPeriod = retryPeriod }
+        if let abortOnOverrun { self.abortOnOverrun = abortOnOverrun }
+        self.stallTimeout = stallTimeout
+    }
 
     /// How much longer than the retry period a pause may be.
     static let jitterFactor = 1.2
@@ -39,6 +56,7 @@ public struct ElectionConfiguration: Hashable, Sendable {
         func require(_ condition: Bool, _ message: String) throws(ElectionError) {
             guard condition else { throw ElectionError(.invalidConfiguration, message) }
         }
+        try require(stallTimeout.map { $0 > .zero } ?? true, "the stall timeout must be longer than 0")
         try require(retryPeriod > .zero, "the retry period must be longer than 0")
         try require(
             leaseDuration > renewDeadline,

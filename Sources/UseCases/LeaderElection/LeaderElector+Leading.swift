@@ -36,7 +36,12 @@ extension LeaderElector {
     /// Has a share in a lock by which others see this candidate, until the task is cancelled.
     private func showCandidacy() async {
         let note = CandidateNote(client: redlock.identifier, priority: priority, metadata: candidate.metadata)
-        let options = LockOptions(ttl: configuration.leaseDuration, label: candidate.identity, note: note.text)
+        var options: LockOptions = LockOptions(
+            ttl: configuration.leaseDuration,
+            label: candidate.identity,
+            note: note.text
+        )
+        options.stallMonitor = makeStallMonitor()
         while !Task.isCancelled {
             do {
                 try await redlock.withLock(names.candidacy(of: candidate.identity), mode: .shared, options: options) {
@@ -157,8 +162,12 @@ extension LeaderElector {
         }
     }
 
+    private func makeStallMonitor() -> StallMonitor? {
+        StallMonitor(timeout: configuration.stallTimeout ?? configuration.leaseDuration / 4, runtime, logger)
+    }
+
     private var options: LockOptions {
-        LockOptions(
+        var options: LockOptions = LockOptions(
             ttl: configuration.leaseDuration,
             cancellationMargin: configuration.leaseDuration - configuration.renewDeadline,
             label: candidate.identity,
@@ -170,6 +179,8 @@ extension LeaderElector {
             priority: priority,
             recordedGrants: Self.termsInHistory
         )
+        options.stallMonitor = makeStallMonitor()
+        return options
     }
 
     // MARK: The term

@@ -75,8 +75,10 @@ public struct UnitCleaner: Service {
         )
         guard let unit = try await pool.desk.decide({ $0.assignCleaning(record, time) }) else { return false }
         let lock = pool.desk.lockName(of: unit)
+        var options: LockOptions = pool.lockOptions(record)
+        options.stallMonitor = StallMonitor(timeout: timeLimit, pool.runtime, pool.logger)
         do {
-            try await pool.redlock.withLock(lock, options: pool.lockOptions(record)) { lease in
+            try await pool.redlock.withLock(lock, options: options) { lease in
                 guard let claim = try await pool.begin(record, [unit], under: lease) else { return }
                 defer { pool.register.remove(claim) }
                 try await finish(claim, of: unit, await outcome(of: claim))

@@ -32,6 +32,17 @@ public final class ResourcePool: Sendable {
 
         /// The defaults.
         public init() {}
+
+        /// Creates settings in which each omitted argument keeps its default.
+        public init(
+            lockTTL: Duration? = nil,
+            patience: Duration? = nil,
+            historyLife: Duration? = nil
+        ) {
+            if let lockTTL { self.lockTTL = lockTTL }
+            if let patience { self.patience = patience }
+            if let historyLife { self.historyLife = historyLife }
+        }
     }
 
     /// The name of the pool, with which the names of its locks begin: `pool/<name>/<unit>`.

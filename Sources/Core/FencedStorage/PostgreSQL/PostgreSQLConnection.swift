@@ -90,14 +90,14 @@
         /// Runs one statement of the caller's inside a transaction, unless that is over by then.
         func run(
             _ statement: String,
-            _ parameters: [String?],
+            _ parameters: [SQLValue],
             in turn: ConnectionTurn
         ) async throws -> PostgreSQLAnswer {
             try await cancellable(in: turn) { session in
                 guard !turn.isOver else {
                     throw StorageError(.refused, "the transaction was used after its write had ended")
                 }
-                return try session.runInTransaction(statement, parameters.map(\.sqlValue))
+                return try session.runInTransaction(statement, parameters)
             }
         }
 

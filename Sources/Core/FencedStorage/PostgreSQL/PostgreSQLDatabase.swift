@@ -34,6 +34,27 @@
 
             /// The defaults.
             public init() {}
+
+            /// Creates settings in which each omitted argument keeps its default.
+            public init(
+                maximumConnections: Int? = nil,
+                connectTimeout: Duration? = nil,
+                statementTimeout: Duration? = nil,
+                idleTransactionTimeout: Duration? = nil,
+                table: String? = nil,
+                waitTimeout: Duration? = nil,
+                keepsPreparedStatements: Bool? = nil,
+                schema: String? = nil
+            ) {
+                if let maximumConnections { self.maximumConnections = maximumConnections }
+                if let connectTimeout { self.connectTimeout = connectTimeout }
+                if let statementTimeout { self.statementTimeout = statementTimeout }
+                if let idleTransactionTimeout { self.idleTransactionTimeout = idleTransactionTimeout }
+                if let table { self.table = table }
+                if let waitTimeout { self.waitTimeout = waitTimeout }
+                if let keepsPreparedStatements { self.keepsPreparedStatements = keepsPreparedStatements }
+                self.schema = schema
+            }
         }
 
         let connections: PostgreSQLConnections

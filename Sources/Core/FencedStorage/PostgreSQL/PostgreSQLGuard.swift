@@ -101,7 +101,7 @@
     }
 
     /// The transaction of one write.
-    public struct PostgreSQLTransaction: Sendable {
+    public struct PostgreSQLTransaction: Sendable, AsyncSQLTransaction {
         private let connection: PostgreSQLConnection
         private let turn = ConnectionTurn()
 
@@ -119,7 +119,15 @@
         /// - Throws: ``StorageError``.
         @discardableResult
         public func query(_ statement: String, _ parameters: [String?] = []) async throws -> PostgreSQLResult {
-            PostgreSQLResult(try await connection.run(statement, parameters, in: turn))
+            PostgreSQLResult(try await connection.run(statement, parameters.map(\.sqlValue), in: turn))
+        }
+
+        /// PostgreSQL.
+        public var dialect: SQLDialect { .postgreSQL }
+
+        /// Runs one statement with typed parameters.
+        public func execute(_ statement: String, parameters: [SQLValue]) async throws -> [SQLRow] {
+            try await connection.run(statement, parameters, in: turn).rows
         }
 
         func end() {

@@ -44,6 +44,6 @@ extension SQLDialect {
         // PostgreSQL looks up the members of an array in an index, also beside other conditions.
         return self == .sqlite
             ? "\(sql: column) IN (SELECT value FROM json_each(\(list)))"
-            : "\(sql: column) = ANY (ARRAY(SELECT json_array_elements_text(\(list))))"
+            : "\(sql: column) = ANY (ARRAY(SELECT json_array_elements_text(CAST(\(list) AS json))))"
     }
 }

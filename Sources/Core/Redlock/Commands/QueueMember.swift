@@ -60,6 +60,13 @@ package struct QueueMember: Hashable, Sendable {
     /// As it stands in a queue.
     package var text: String { client.rawValue + placeName }
 
+    /// The message by which a node gives this member its rank.
+    package func wakeUp(rank: Int, in keys: LockKeys) -> (channel: String, message: String) {
+        (keys.profile.wakeChannel(of: client), "\(rank) \(placeName) \(keys[.queue])")
+    }
+
+    package var isReader: Bool { placeName == Self.readerMark }
+
     /// What messages call its place in the queue with this key.
     func address(in queue: String) -> Address { Address(text: ResourceName("\(placeName) \(queue)")) }
 }

@@ -35,12 +35,35 @@ public struct SchedulerConfiguration: Hashable, Sendable {
     ///
     /// Further tasks wait in order, within their catch-up time, or run on other workers.
     public var maximumConcurrentRuns: Int?
+    /// How long the thread pool may be blocked before a run without a time limit loses its lock; 10 minutes by default.
+    ///
+    /// It is long because the run itself may be doing the blocking, and would be repeated by another worker.
+    public var stallTimeout: Duration = .seconds(600)
 
     /// For how long a worker keeps the lock of a run that has ended while the ledger cannot be told so: behind the life of the lock.
     package var patienceWithLedger: Duration = .seconds(60)
 
     /// The defaults.
     public init() {}
+
+    /// Creates settings in which each omitted argument keeps its default.
+    public init(
+        lockTTL: Duration? = nil,
+        cancellationMargin: Duration? = nil,
+        reportInterval: Duration? = nil,
+        clockTolerance: Duration? = nil,
+        accountLife: Duration? = nil,
+        maximumConcurrentRuns: Int? = nil,
+        stallTimeout: Duration? = nil
+    ) {
+        if let lockTTL { self.lockTTL = lockTTL }
+        self.cancellationMargin = cancellationMargin
+        if let reportInterval { self.reportInterval = reportInterval }
+        if let clockTolerance { self.clockTolerance = clockTolerance }
+        if let accountLife { self.accountLife = accountLife }
+        self.maximumConcurrentRuns = maximumConcurrentRuns
+        if let stallTimeout { self.stallTimeout = stallTimeout }
+    }
 
     /// After how many reports that did not come a worker counts as gone.
     static let missedReports = 3
@@ -49,7 +72,8 @@ public struct SchedulerConfiguration: Hashable, Sendable {
         guard maximumConcurrentRuns ?? 1 > 0 else {
             throw ScheduleError(.invalidArgument, "at least one concurrent run must be allowed")
         }
-        guard lockTTL > .zero, reportInterval > .zero, clockTolerance > .zero, accountLife > .zero else {
+        guard lockTTL > .zero, reportInterval > .zero, clockTolerance > .zero, accountLife > .zero, stallTimeout > .zero
+        else {
             throw ScheduleError(.invalidArgument, "the times of a scheduler must be longer than 0")
         }
         guard (.zero...lockTTL / 2).contains(cancellationMargin ?? .zero) else {

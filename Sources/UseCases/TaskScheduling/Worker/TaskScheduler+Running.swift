@@ -92,7 +92,7 @@ extension TaskScheduler {
         async throws -> Bool
     {
         guard let task = taskSet[place.task] else { return true }
-        let options = LockOptions(
+        var options: LockOptions = LockOptions(
             ttl: configuration.lockTTL,
             wait: policy,
             cancellationMargin: configuration.cancellationMargin,
@@ -100,8 +100,13 @@ extension TaskScheduler {
             // Each run has a token of its own.
             allowsHandOver: false
         )
+        options.stallMonitor = StallMonitor(
+            timeout: task.definition.timeLimit.map { .milliseconds($0) } ?? configuration.stallTimeout,
+            runtime,
+            logger
+        )
         do {
-            try await whileWaiting { [self] hasBegun in
+            try await whileWaiting { [self, options] hasBegun in
                 // A standby can wait for hours, so it takes its permit only with the lock.
                 if !isStandby { try await runLimit.acquire() }
                 var hasPermit: Bool = !isStandby

@@ -131,7 +131,9 @@ final class LeaseKeeper: LeaseKeeping {
 
     private func renew(_ lease: HeldLease) {
         guard lease.isRenewed else { return }
-        guard !lease.isExtending else { return scheduleRenewal(lease, at: retryInstant(lease)) }
+        guard !lease.isExtending, lease.terms.stallMonitor?.permitsRenewal(of: lease.resource) != false else {
+            return scheduleRenewal(lease, at: retryInstant(lease))
+        }
         let start = context.now
         extend(lease, timing: lease.terms.timing) { [self] decision, _ in
             if lease.isRenewed {
