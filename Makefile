@@ -168,6 +168,7 @@ pool-bench: benchmarks ## Measures how fast units are claimed, and what a gate b
 
 saga-bench: benchmarks ## Measures barriers, sagas and takeovers, beside the statements of dtm and DBOS (five minutes)
 	@$(BENCHMARKS) sagas --peers Tests/Benchmarks/Peers/saga-peers $(if $(CHECK),--check) $(BENCH_OPTIONS)
+	@$(BENCHMARKS) waiting-sagas $(if $(CHECK),--check)
 
 # make report STAGES='worlds model'    make report QUOTE=1
 report: ## Proves and measures all, and shows it on one page (an hour); with QUOTE=1 the documentation gets the figures

@@ -149,7 +149,7 @@ let testing: [Target] = [
     library("Sources/Testing/LocalRedis", ["CSpawn"]),
     library(
         "Sources/Testing/RedlockTesting",
-        ["FencedStorage", "Hiredis", "RedisTransport", "Redlock", nioCore, nioPosix],
+        ["FencedStorage", "Hiredis", "LockCore", "RedisTransport", "Redlock", logging, nioCore, nioPosix],
         optimised
     ),
     library(
@@ -302,6 +302,13 @@ let testPrograms: [Target] = [
             "SagaTesting", asyncHTTPClient, hummingbird, logging, nioCore, serviceLifecycle, unixSignals,
         ]
     ),
+    executable(
+        "Tests/Support/FrozenService",
+        [
+            "FencedStorage", "LeaderElection", "MicroservicesCoordination", "Redlock", "ResourceAllocation",
+            "TaskScheduling", logging,
+        ]
+    ),
     executable("Tests/Support/FencedWriter", ["FencedStorage", "Redlock", grdb]),
     executable(
         "Tests/Compatibility/ClientOfRelease2",
@@ -353,7 +360,8 @@ let integrationTests: [Target] = [
     tests(
         "MicroservicesCoordinationTests",
         [
-            "FencedStorage", "LocalRedis", "LockCore", "MicroservicesCoordination", "MutationSwitch", "Redlock",
+            "FencedStorage", "FrozenService", "LocalRedis", "LockCore", "MicroservicesCoordination", "MutationSwitch",
+            "Redlock",
             "RedlockTesting", "SagaHTTP", "SagaNode", "SagaTesting", "ServiceSupport", "TestSupport", "TrialSupport",
             grdb, httpTypes, hummingbird, logging,
         ]

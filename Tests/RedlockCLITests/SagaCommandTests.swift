@@ -68,6 +68,25 @@
         }
 
         @Test
+        func sagasAreSignalledAndCancelled() async throws {
+            try await withFolder { folder in
+                let (site, id) = (try await Site(in: folder), SagaID())
+                let log = try await SagaLog(SQLiteDatabase(path: site.path))
+                try await log.start(
+                    SagaDefinition("review", version: 1, stages: [.event("approved", timeout: .seconds(60))]),
+                    id: id,
+                    1
+                )
+                #expect(try await site.run("signal \(id) approved --payload {").exitCode == 64)
+                #expect(try await site.run("signal \(id) aproved").exitCode == 64)
+                #expect(try await site.run("signal \(id) approved --payload 5").output.hasPrefix("signalled"))
+                #expect(try await site.run("cancel \(site.stuckPayment)").exitCode == 1)
+                #expect(try await site.run("cancel \(id) --note duplicate").output.hasPrefix("cancelled"))
+                #expect(try await log.timeline(of: id).map(\.event.detail) == [nil, "cancelled: duplicate"])
+            }
+        }
+
+        @Test
         func sagasAreListedShownAndCounted() async throws {
             try await withFolder { folder in
                 let site = try await Site(in: folder)

@@ -61,7 +61,9 @@
             }
             audit.judge(status, try await log.timeline(of: id), isRecorded: recordedSteps.contains)
             guard audit.findings.isEmpty, let result = status.result else { return audit.findings.first?.description }
-            if case .stuck(let step, let reason) = result, role(of: step) != .unrepeatablePivot {
+            if case .stuck(let step, let reason) = result, role(of: step) != .unrepeatablePivot,
+                plan.wait(of: step) != .event
+            {
                 return "\(step) is stuck: \(reason)"
             }
             do { try await testCase.check(result) } catch { return "the check has failed: \(error)" }
@@ -78,7 +80,11 @@
                 try await takeTurn(of: holderOrSuccessor())
                 let status = try await log.status(of: id)
                 if status.result != nil { return status }
-                site.clock.skip(.seconds(60))
+                if let step = status.steps.first(where: { $0.state == .waiting }) {
+                    try await endWait(of: step)
+                } else {
+                    site.clock.skip(.seconds(60))
+                }
             }
             return try await log.status(of: id)
         }
@@ -131,6 +137,31 @@
             try await request()
         }
 
+        // MARK: Waits, signals and cancellation
+
+        private func endWait(of step: SagaStatus.Step) async throws {
+            let fault: WaitFault? = site.reach(WaitFault.allCases) { .wait(step: step.name, $0) }
+            if let fault { site.tell("FAULT while \(step.name) waits: \(fault.rawValue)") }
+            if fault == .death { holder = nil }
+            if fault == .cancelled, try await cancel() { return }
+            if fault != .eventLost, try await signal(step.name) { return }
+            if let end = step.nextAttempt { site.clock.skip(UnixTime(end) - site.clock.time + .milliseconds(1)) }
+        }
+
+        private func cancel() async throws -> Bool {
+            do { try await untilAnswered { try await log.cancel(id) } } catch SagaError.notCancellable { return false }
+            audit.cancelled.insert(id)
+            return true
+        }
+
+        private func signal(_ event: String) async throws -> Bool {
+            guard let payload = testCase.signals.first(where: { $0.event == event })?.payload else { return false }
+            do { try await untilAnswered { try await log.signal(id, event: event, payload: payload) } } catch SagaError
+                .notWaiting
+            { return false }
+            return true
+        }
+
         // MARK: The network
 
         private func results(of calls: [PreparedCall]) async throws -> [CallResult] {
@@ -154,6 +185,8 @@
             switch fault {
             case .refused: return .refused("a fault")
             case .deathBeforeCall: throw CoordinatorDied()
+            case .cancelled: _ = try await cancel()
+            case .signalled: for (event, _) in testCase.signals { _ = try await signal(event) }
             case .doubled: _ = await deliver(call, under: grant)
             case .standstill:
                 holder = nil
@@ -185,6 +218,8 @@
                 // A participant does not refuse what it may have accepted before.
                 case .refused: call.operation == .action && !begunCalls.contains(call)
                 case .doubled: isRepeatable(call)
+                case .cancelled: call.operation == .action
+                case .signalled: !testCase.signals.isEmpty
                 default: true
                 }
             }

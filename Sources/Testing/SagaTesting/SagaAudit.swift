@@ -15,6 +15,8 @@ package struct SagaAudit: Sendable {
         case staleEffect = "a participant obeyed a stale coordinator"
         case staleWrite = "a stale coordinator wrote to the log"
         case neverEnds = "a saga does not end"
+        case cancellationLost = "a cancelled saga has completed"
+        case signalLost = "an accepted event has timed out"
     }
 
     package struct Finding: Sendable, CustomStringConvertible {
@@ -25,6 +27,8 @@ package struct SagaAudit: Sendable {
     }
 
     package private(set) var findings: [Finding] = []
+    /// The sagas whose cancellation was accepted.
+    package var cancelled: Set<SagaID> = []
     private var firstAnswers: [String: SagaAnswer] = [:]
     /// The call with which each saga began to be compensated.
     private var firstCompensations: [SagaID: SagaCall] = [:]
@@ -81,7 +85,11 @@ package struct SagaAudit: Sendable {
         isRecorded: (String) -> Bool = { _ in true }
     ) {
         if saga.result == nil { found(.neverEnds, saga.id) }
+        if saga.state == .completed, cancelled.contains(saga.id) { found(.cancellationLost, saga.id) }
         for step in saga.steps.map(\.name) {
+            let kinds: [SagaEvent.Kind] = timeline.filter { $0.event.step == step }.map(\.event.kind)
+            if kinds.drop(while: { $0 != .signalled }).contains(.timedOut) { found(.signalLost, saga.id, step) }
+            if kinds.contains(.waiting) || kinds.contains(.resumed) { continue }
             let last = effects[saga.id]?.last { $0.step == step }
             let isThere = last?.isCompensation == false
             if saga.state == .compensated, isThere { found(.effectLeft, saga.id, step) }

@@ -56,6 +56,7 @@
         let definition: AnySagaDefinition
         let start: @Sendable (SagaLog, SagaID) async throws -> Void
         let check: @Sendable (SagaResult) async throws -> Void
+        private(set) var signals: [(event: String, payload: SagaAnswer)] = []
 
         static let deadline = Duration.seconds(3_600)
 
@@ -73,6 +74,13 @@
         ) {
             (self.definition, self.check) = (definition.erased, check)
             start = { log, id in try await log.start(definition, id: id, input, deadline: Self.deadline) }
+        }
+
+        /// Delivers an event when the saga waits for it; as faults, it also arrives early, or never.
+        public func signalling(_ event: String, payload: some Encodable = true) throws(SagaError) -> SagaTestCase {
+            var testCase: SagaTestCase = self
+            testCase.signals.append((event, try SagaAnswer(payload)))
+            return testCase
         }
     }
 

@@ -20,11 +20,21 @@
         case deathWithDelayedCall =
             "the call is delayed until the saga is over, the coordinator dies, and the deadline passes"
         case standstill = "the coordinator stands still, and makes the call after its successor has begun"
+        case cancelled = "the saga is cancelled during the call"
+        case signalled = "the events arrive during the call"
+    }
+
+    /// What can happen to a waiting saga.
+    enum WaitFault: String, CaseIterable {
+        case death = "the coordinator dies"
+        case cancelled = "the saga is cancelled"
+        case eventLost = "the event never arrives"
     }
 
     /// A fault at one point of a run.
     enum PlannedFault: Hashable {
         case call(number: Int, CallFault)
+        case wait(step: String, WaitFault)
         case transaction(database: String, CrashPointStore.CrashPoint)
     }
 

@@ -46,12 +46,18 @@ public struct SagaError: Error, Hashable, Sendable, CustomStringConvertible {
         case invalidArgument
         /// The store rejected the request, and a retry cannot help: a constraint, an encoding, a privilege or a full disk.
         case storeRejected
+        /// The saga has reached its pivot, or has completed.
+        case notCancellable
+        /// The saga has stopped waiting for the event.
+        case notWaiting
     }
 
     /// The kind of error.
     public let code: Code
     /// What happened, and what to do.
     public let message: String
+    /// The delay that the participant has requested before the next attempt.
+    package var retryAfter: Duration?
 
     /// What happened, and what to do.
     public var description: String { message }

@@ -82,7 +82,7 @@
 
         private func reply(in response: HTTPClientResponse) async throws -> SagaReply {
             let result = response.headers.first(name: SagaHeader.result.rawValue)
-            var body = ""
+            var body: String = "(too large)"
             do {
                 body = String(buffer: try await response.body.collect(upTo: SagaAnswer.maximumByteCount))
             } catch is NIOTooManyBytesError {
@@ -94,7 +94,11 @@
                     )
                 }
             }
-            let pause = response.headers.first(name: SagaHeader.retryAfter.rawValue).flatMap { Int64($0) }
+            let pause =
+                response.headers.first(name: SagaHeader.retryAfter.rawValue).flatMap { Int64($0) }
+                ?? response.headers.first(name: "Retry-After").flatMap {
+                    RetryAfter.milliseconds(in: $0, date: response.headers.first(name: "Date"))
+                }
             return SagaReply(
                 status: Int(response.status.code),
                 result: result,

@@ -52,14 +52,22 @@
 
         /// Returns or throws what the barrier of the participant has returned or thrown.
         func outcome(from participant: String) throws -> BarrierOutcome {
-            if let kind = result.flatMap(BarrierOutcome.Kind.init) {
-                return try BarrierOutcome(kind, SagaAnswer(json: body))
+            let isBodyEmpty: Bool = body.allSatisfy(\.isWhitespace)
+            func failure(_ code: SagaError.Code, _ message: String) -> SagaError {
+                var error: SagaError = SagaError(code, message)
+                error.retryAfter = retryAfterMilliseconds.map { .milliseconds($0) }
+                return error
             }
-            if let code = result.flatMap(SagaError.Code.init) { throw SagaError(code, body) }
+            if let kind = result.flatMap(BarrierOutcome.Kind.init) {
+                return try BarrierOutcome(kind, isBodyEmpty ? .empty : SagaAnswer(json: body))
+            }
+            if let code = result.flatMap(SagaError.Code.init) { throw failure(code, body) }
             switch result {
             case Self.refused: throw SagaFailure.abort(reason: body)
             case Self.postponed:
                 throw SagaFailure.retry(after: retryAfterMilliseconds.map { .milliseconds($0) }, reason: body)
+            // Not 202, which says that the work is still to be done.
+            case nil where isBodyEmpty && [200, 201, 204].contains(status): return BarrierOutcome(.performed)
             case nil where (200..<300).contains(status):
                 throw SagaError(
                     .barrierMissing,
@@ -67,7 +75,7 @@
                         + "its route must return the outcome of a barrier"
                 )
             // Without the body: an error page may repeat the headers of the request.
-            default: throw SagaError(.unanswered, "\(participant) has answered with the status \(status)")
+            default: throw failure(.unanswered, "\(participant) has answered with the status \(status)")
             }
         }
     }

@@ -24,7 +24,7 @@ struct RedlockBenchmarks: AsyncParsableCommand {
 
     #if PostgreSQL && SQLite
         private static let databaseCommands: [any ParsableCommand.Type] = [
-            StockCommand.self, PoolCommand.self, SagaCommand.self, SagaWorkerCommand.self,
+            StockCommand.self, PoolCommand.self, SagaCommand.self, SagaWorkerCommand.self, WaitingSagasCommand.self,
         ]
     #else
         private static let databaseCommands: [any ParsableCommand.Type] = []

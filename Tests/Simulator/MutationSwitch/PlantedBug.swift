@@ -232,6 +232,10 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case purgeWithoutEpoch
     /// A coordinator finds its place in a saga by running the steps from the beginning, and not by the log.
     case replayByCode
+    /// A saga is cancelled although its pivot may have been called.
+    case cancelledAtPivot
+    /// A coordinator overwrites a signal or a cancellation.
+    case interventionOverwritten
 
     // MARK: Topologies
 

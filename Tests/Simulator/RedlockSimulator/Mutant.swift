@@ -203,6 +203,8 @@ extension Mutant {
         mistake(of: .sagas, .barrierIgnoresToken, [.crash, .ledgerLoss]),
         mistake(of: .sagas, .logIgnoresToken, [.crash, .ledgerLoss]),
         mistake(of: .sagas, .noStageBeyond, [.crash]),
+        mistake(of: .sagas, .cancelledAtPivot, []),
+        mistake(of: .sagas, .interventionOverwritten, []),
         mistake(of: .sagas, .answerNotStored, [.ledgerLoss]),
         mistake(of: .sagas, .refusalNotStored, []),
         mistake(of: .sagas, .decisionNotLoggedFirst, [.crash]),

@@ -28,9 +28,12 @@ package struct SagaText {
         let problem = saga.steps.first { $0.state == .stuck } ?? saga.steps.first { $0.problem != nil }
         let operation = saga.abortReason == nil ? "" : "compensation of "
         let running = saga.steps.filter { $0.state == .running }.map(\.name).joined(separator: ", ")
+        let waiting: String? = saga.steps.first { $0.state == .waiting }.flatMap { step in
+            step.nextAttempt.map { "waiting at \(step.name) until \(UnixTime($0))" }
+        }
         let text =
             problem.map { "\(operation)\($0.name): \($0.problem ?? "")" } ?? saga.abortReason
-            ?? (running.isEmpty ? nil : "at \(running)")
+            ?? (running.isEmpty ? waiting : "at \(running)")
         return [text, orphanNotice].compactMap { $0 }.joined(separator: "; ")
     }
 
@@ -120,7 +123,8 @@ package struct SagaTimelineText {
     }
 
     private func columns(of step: SagaStatus.Step) -> [String] {
-        let next = step.nextAttempt.map { "; next attempt at \(UnixTime($0))" } ?? ""
+        let next =
+            step.nextAttempt.map { (step.state == .waiting ? "until" : "; next attempt at") + " \(UnixTime($0))" } ?? ""
         return ["\(step.stage)", step.name, step.state.rawValue.inWords, (step.problem ?? "") + next]
     }
 

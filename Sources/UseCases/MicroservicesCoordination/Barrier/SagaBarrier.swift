@@ -89,14 +89,10 @@ public struct SagaBarrier: Sendable {
     ) async throws -> BarrierOutcome {
         do {
             return try await decide(call) { row in
-                let first = BarrierState(phase: .done)
-                let found = try row.enter(writing: first)
-                if let verdict = found?.verdict(on: call) { return verdict }
+                if let verdict = try row.begin() { return verdict }
                 let answer = try SagaAnswer(body(row.transaction))
                 try witness?(call, row.transaction)
-                let state = BarrierState.left(by: call.operation, answering: answer)
-                if state != found ?? first { try row.write(state) }
-                return .success(BarrierOutcome(.performed, answer))
+                return .success(try row.complete(with: answer))
             }
         } catch SagaFailure.abort(let reason) where call.operation == .action {
             return try await keepRefusal(of: call, reason.forTimeline)
@@ -119,10 +115,7 @@ public struct SagaBarrier: Sendable {
     ///
     /// - Returns: the answer of a copy that has succeeded since the refusal was rolled back.
     private func keepRefusal(of call: SagaCall, _ reason: String) async throws -> BarrierOutcome {
-        try await decide(call) { row in
-            try row.enter(writing: BarrierState(phase: .refused, reply: reason))?.verdict(on: call)
-                ?? .failure(SagaFailure.abort(reason: reason))
-        }
+        try await decide(call) { try $0.refuse(because: reason) }
     }
 
     /// Runs a transaction on the row of a call.
@@ -133,7 +126,11 @@ public struct SagaBarrier: Sendable {
         _ body: @escaping @Sendable (BarrierRow) throws -> Result<Value, any Error>
     ) async throws -> Value {
         try call.validate()
-        return try await database.writeSagas { try body(BarrierRow(call: call, transaction: $0)) }.get()
+        do {
+            return try await database.write { try body(BarrierRow(call: call, transaction: $0)) }.get()
+        } catch let error as StorageError {
+            throw SagaFailure(violatedConstraint: error) ?? SagaError(error)
+        }
     }
 
     /// Forgets the sagas whose IDs are older than a time, and refuses their calls with `tooOld` from then on.

@@ -19,6 +19,9 @@ final class HeldShard: Sendable {
     /// Whether new calls may begin.
     var isActive: Bool { !leaving.isSet && lease.isValid }
 
+    /// The locks of stages stop renewing together with that of the shard.
+    var stallMonitor: StallMonitor? { lease.stallMonitor }
+
     /// - Returns: false if the shard takes no more sagas.
     func take(_ record: SagaRecord, readAt time: UnixTime) -> Bool {
         if case .enqueued = inbox.continuation.yield((record, time)) { true } else { false }

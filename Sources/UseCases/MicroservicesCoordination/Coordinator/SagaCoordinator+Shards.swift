@@ -7,8 +7,9 @@ extension SagaCoordinator {
     /// Waits for the lock of a shard and drives its sagas, again and again, until the task is cancelled.
     ///
     /// All coordinators wait for all shards, so that a takeover depends on the lock alone.
-    func campaign(for shard: String, _ dispatcher: SagaDispatcher) async throws {
-        let options = LockOptions(ttl: configuration.lockTTL, isFair: true, allowsHandOver: false)
+    func campaign(for shard: String, _ dispatcher: SagaDispatcher, _ monitor: StallMonitor?) async throws {
+        var options: LockOptions = LockOptions(ttl: configuration.lockTTL, isFair: true, allowsHandOver: false)
+        options.stallMonitor = monitor
         while !Task.isCancelled, !isDraining.isSet {
             do {
                 try await redlock.withLock(log.lockName(of: shard), options: options) {
@@ -57,7 +58,7 @@ extension SagaCoordinator {
     /// - Returns: whether the saga may have more to do.
     private func drive(_ record: SagaRecord, readAt time: UnixTime, in shard: HeldShard) async -> Bool {
         do {
-            let caller = StageCaller(redlock: redlock, configuration: configuration, shard: shard)
+            let caller = StageCaller(redlock: redlock, configuration: configuration, shard: shard, abandoned: abandoned)
             return try await shard.driver.drive(
                 record,
                 readAt: time,
@@ -76,7 +77,7 @@ extension SagaCoordinator {
 
     /// A coordinator that reaches the log, but not the lock servers, would be handed shards again and again.
     private func canTakeShards() async -> Bool {
-        guard !isDraining.isSet else { return false }
+        guard !isDraining.isSet, !abandoned.isSaturated else { return false }
         guard heldShards.isEmpty else { return true }
         return (try? await redlock.inspect(log.lockName(of: definitions[0].plan.shards[0])))?.isQuorumReachable == true
     }
@@ -94,6 +95,15 @@ extension SagaCoordinator {
                     for: configuration.lockTTL
                 )
                 lastReport = runtime.now()
+                if abandoned.isSaturated {
+                    logger.error(
+                        "too many timed-out saga calls are still running: handing the shards to any healthy coordinator"
+                    )
+                    let wanted: [String] = shares.filter { $0.contains(where: \.takesShards) }.joined().flatMap(
+                        \.shards
+                    )
+                    for shard in heldShards where wanted.contains(shard.driver.shard) { shard.leave() }
+                }
                 let successors = Dictionary(shares.flatMap(ShardShare.handOvers)) { $1 }
                 for shard in heldShards {
                     guard let successor = successors[shard.driver.shard].flatMap({ ClientIdentifier($0) }),

@@ -30,6 +30,19 @@ public final class SagaCoordinator: Service {
 
         /// The defaults.
         public init() {}
+
+        /// Creates settings in which each omitted argument keeps its default.
+        public init(
+            lockTTL: Duration? = nil,
+            callTimeout: Duration? = nil,
+            concurrency: Int? = nil,
+            sagaLife: Duration? = Self().sagaLife
+        ) {
+            if let lockTTL { self.lockTTL = lockTTL }
+            if let callTimeout { self.callTimeout = callTimeout }
+            if let concurrency { self.concurrency = concurrency }
+            self.sagaLife = sagaLife
+        }
     }
 
     let log: SagaLog
@@ -38,6 +51,7 @@ public final class SagaCoordinator: Service {
     let logger: Logger
     /// One for each version, so that a participant that hangs holds up only the sagas of its own definitions.
     private let dispatchers: [SagaDispatcher]
+    let abandoned: AbandonedCalls
     let isDraining = AtomicFlag()
     private let drainRequest = AsyncStream.makeStream(of: Never.self)
     private let hasRun = Atomic(false)
@@ -81,6 +95,7 @@ public final class SagaCoordinator: Service {
         (self.log, self.redlock, self.configuration) = (log, redlock, configuration)
         let logger = logger ?? .silent
         self.logger = logger
+        abandoned = AbandonedCalls(redlock.runtime, logger)
         dispatchers = definitions.map {
             SagaDispatcher($0.erased, log, capacity: configuration.concurrency, logger: logger)
         }
@@ -113,11 +128,12 @@ public final class SagaCoordinator: Service {
         guard !hasRun.exchange(true, ordering: .relaxed) else {
             throw SagaError(.invalidArgument, "a coordinator runs once: create a new one")
         }
+        let monitor: StallMonitor? = StallMonitor(timeout: configuration.lockTTL / 4, runtime, logger)
         try await withThrowingDiscardingTaskGroup { group in
             for dispatcher in dispatchers {
                 group.addTask { await dispatcher.run() }
                 for shard in dispatcher.definition.plan.shards {
-                    group.addTask { try await self.campaign(for: shard, dispatcher) }
+                    group.addTask { try await self.campaign(for: shard, dispatcher, monitor) }
                 }
             }
             group.addTask { await self.keepSharesFair() }

@@ -63,17 +63,13 @@ package struct SagaDriver: Sendable {
         var now: UnixTime { time + (runtime.now() - began) }
         do {
             while mayGoOn() {
-                let calls = record.saga.nextCalls(at: now)
+                let calls = record.saga.nextCalls(at: now) { [input = record.input] in
+                    try definition.waitTime(of: [$0], input: input, at: now)
+                }
                 try await write(&record, while: mayGoOn)
                 if calls.isEmpty { break }
-                let results = try await call(calls.map { prepare($0, of: record) })
-                record.saga.receive(
-                    zip(calls, results).map { ($0, $1) },
-                    at: now,
-                    retrying: definition.retryPolicy,
-                    chance: runtime.chance()
-                )
-                try await write(&record, while: mayGoOn)
+                let results = try await call(calls.map { prepare($0, of: record, at: now) })
+                try await write(results, of: calls, to: &record, at: now, while: mayGoOn)
             }
         } catch is SagaChanged {
             return true
@@ -81,14 +77,44 @@ package struct SagaDriver: Sendable {
         return record.saga.due != nil
     }
 
-    private func prepare(_ planned: PlannedCall, of record: SagaRecord) -> PreparedCall {
+    /// Logs results, also if a signal has changed the saga during the calls: they would otherwise be repeated.
+    private func write(
+        _ results: [CallResult],
+        of calls: [PlannedCall],
+        to record: inout SagaRecord,
+        at now: UnixTime,
+        while mayGoOn: () -> Bool
+    ) async throws {
+        let planned: Saga = record.saga
+        while true {
+            record.saga.receive(
+                zip(calls, results).map { ($0, $1) },
+                at: now,
+                retrying: definition.retryPolicy,
+                chance: log.runtime.chance()
+            )
+            do {
+                return try await write(&record, while: mayGoOn)
+            } catch is SagaChanged {
+                guard let current = try await log.record(of: planned.id, definition.plan),
+                    current.saga.awaitsResults(of: calls, plannedFrom: planned)
+                else { throw SagaChanged() }
+                record = current
+            }
+        }
+    }
+
+    private func prepare(_ planned: PlannedCall, of record: SagaRecord, at now: UnixTime) -> PreparedCall {
+        // Marks expire by this deadline, and must outlast the waits ahead. An undecodable input fails the call itself.
+        let ahead: [String] = definition.plan.stages[record.saga.progress.stage...].flatMap(\.steps)
+        let waits: Duration = (try? definition.waitTime(of: ahead, input: record.input, at: now)) ?? .zero
         let call = SagaCall(
             saga: record.saga.id,
             step: planned.step,
             operation: planned.operation,
             shard: log.lockName(of: shard),
             fencingToken: token,
-            deadline: record.saga.deadline.date
+            deadline: (record.saga.deadline + waits).date
         )
         return PreparedCall(planned: planned, call: call, code: definition.code(of: planned), record: record)
     }

@@ -7,6 +7,7 @@ struct StageCaller: Sendable {
     let redlock: RedlockClient
     let configuration: SagaCoordinator.Configuration
     let shard: HeldShard
+    let abandoned: AbandonedCalls
 
     /// - Throws: `CancellationError`. The results of cancelled calls say nothing about their participants.
     func results(of calls: [PreparedCall]) async throws -> [CallResult] {
@@ -20,11 +21,12 @@ struct StageCaller: Sendable {
         do {
             let names = try calls[0].lockNames()
             guard !names.isEmpty else { return await self.results(of: calls, under: nil) }
-            let options = LockOptions(
+            var options: LockOptions = LockOptions(
                 ttl: configuration.lockTTL,
                 wait: .atMost(configuration.callTimeout),
                 note: "saga \(calls[0].call.saga)"
             )
+            options.stallMonitor = shard.stallMonitor
             return try await redlock.withLock(names, options: options) { lease in
                 guard shard.isActive else {
                     throw SagaFailure.retry(reason: "the shard was left during the wait for locks")
@@ -58,7 +60,7 @@ struct StageCaller: Sendable {
         let result: CallResult
         do {
             let outcome = try await SagaTracing.withSpan(of: call) {
-                try await runtime.withTimeLimit(configuration.callTimeout) { try await call.perform(under: grant) }
+                try await abandoned.perform(call, under: grant, timeout: configuration.callTimeout)
             }
             result = .answered(outcome)
         } catch {

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Redlock
+
 /// The steps of one kind of saga, in one version.
 ///
 /// A saga ends in the version in which it was started. When names, order or kinds of steps change, give the definition a new version,
@@ -26,6 +28,7 @@ public struct SagaDefinition<Input: Codable & Equatable & Sendable>: SagaDefinin
         retryPolicy: SagaRetryPolicy = SagaRetryPolicy(),
         stages: [SagaStage<Input>]
     ) throws(SagaError) {
+        var isPastPivot: Bool = false
         let plannedStages = try stages.map { stage throws(SagaError) in
             guard let role = stage.steps.first?.role, stage.steps.allSatisfy({ $0.role == role }) else {
                 throw SagaError(
@@ -33,7 +36,21 @@ public struct SagaDefinition<Input: Codable & Equatable & Sendable>: SagaDefinin
                     "a parallel stage of \(name) needs at least one step, and all of one kind"
                 )
             }
-            return SagaPlan.Stage(role: role, steps: stage.steps.map(\.name).sorted())
+            isPastPivot = isPastPivot || role != .compensable
+            guard let wait = stage.steps.compactMap(\.wait).first else {
+                return SagaPlan.Stage(role: role, steps: stage.steps.map(\.name).sorted())
+            }
+            guard stage.steps.count == 1, stage.lockNames.isEmpty else {
+                throw SagaError(
+                    .invalidArgument,
+                    "a timer or an event of \(name) must be alone in its stage, and cannot hold locks"
+                )
+            }
+            return SagaPlan.Stage(
+                role: isPastPivot ? .retriable : .compensable,
+                steps: [stage.steps[0].name],
+                wait: wait.kind
+            )
         }
         let plan = SagaPlan(
             name: name,
@@ -47,6 +64,9 @@ public struct SagaDefinition<Input: Codable & Equatable & Sendable>: SagaDefinin
         erased = AnySagaDefinition(plan: plan, retryPolicy: retryPolicy)
         for stage in stages {
             for step in stage.steps {
+                if let wait = step.wait {
+                    erased.waits[step.name] = { try wait.duration(SagaJSON.value(Input.self, of: $0, "the input"), $1) }
+                }
                 for (operation, action) in step.actions {
                     try validateName(action.participant, of: "a participant")
                     erased.codeOfCalls[PlannedCall(step: step.name, operation: operation)] = CallCode(action, in: stage)
@@ -95,6 +115,14 @@ public struct AnySagaDefinition: Sendable {
     fileprivate var codeOfCalls: [PlannedCall: CallCode] = [:]
     /// What converts the inputs of older versions.
     fileprivate(set) var migrations: [SagaVersion: @Sendable (String) throws -> String] = [:]
+
+    fileprivate var waits: [String: @Sendable (_ input: String, _ now: UnixTime) throws -> Duration] = [:]
+
+    /// The longest that these steps can wait from now, capped at a thousand years to keep deadlines representable.
+    func waitTime(of steps: some Sequence<String>, input: String, at now: UnixTime) throws -> Duration {
+        let cap: Duration = .seconds(1_000 * 366 * 86_400)
+        return try steps.reduce(.zero) { min(cap, $0 + max(.zero, try waits[$1]?(input, now) ?? .zero)) }
+    }
 
     func code(of call: PlannedCall) -> CallCode {
         guard let code = codeOfCalls[call] else {

@@ -21,6 +21,7 @@ public struct SagaStage<Input: Sendable>: Sendable {
         let name: String
         let role: SagaPlan.Role
         let actions: [SagaCall.Operation: SagaAction<Input>]
+        var wait: Wait?
     }
 
     let steps: [Step]

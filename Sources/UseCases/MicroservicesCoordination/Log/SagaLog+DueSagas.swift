@@ -54,4 +54,13 @@ extension SagaLog {
             try $0.run("UPDATE sagas SET due_ms = \(time) WHERE id = \(id) AND due_ms IS NOT NULL")
         }
     }
+
+    /// Reloads a saga; nil if it has moved to another version.
+    func record(of id: SagaID, _ plan: SagaPlan) async throws -> SagaRecord? {
+        try await database.readSagas { transaction in
+            try transaction.row("SELECT * FROM sagas WHERE id = \(id) AND version = \(plan.version.description)").map {
+                try SagaRecord($0, plan: plan)
+            }
+        }
+    }
 }

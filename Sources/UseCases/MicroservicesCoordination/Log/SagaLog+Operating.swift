@@ -142,7 +142,7 @@ extension SagaLog {
         }
     }
 
-    private func intervene(
+    func intervene(
         in id: SagaID,
         by person: String,
         _ change: @escaping @Sendable (inout Saga, UnixTime) throws -> Void
@@ -160,7 +160,9 @@ extension SagaLog {
             }
             var record = try SagaRecord(row, plan: Self.plan(of: row.get("version"), in: transaction))
             try change(&record.saga, transaction.time())
-            try Self.writeLocked([record], by: person.forTimeline, in: transaction)
+            if !record.saga.unloggedEvents.isEmpty {
+                try Self.writeLocked([record], by: person.forTimeline, in: transaction)
+            }
             return try Self.status(of: id, in: transaction)
         }
     }

@@ -97,6 +97,21 @@ public final class SagaLog: Sendable {
             .get()
     }
 
+    /// Starts a saga in a transaction of your own driver, or of `PostgreSQLGuard`, on the database of this log.
+    ///
+    /// - Returns: false if the saga was started before.
+    @discardableResult
+    public func enqueue<Input>(
+        _ definition: SagaDefinition<Input>,
+        id: SagaID,
+        _ input: Input,
+        deadline: Duration = .seconds(3_600),
+        in transaction: some AsyncSQLTransaction
+    ) async throws -> Bool {
+        let start: SagaStart = try SagaStart(definition, id, input, deadline: deadline)
+        return try await transaction.replay { try SagaStart.insert([start], intoLog: identity, $0)[0].get() }
+    }
+
     /// Waits until a saga has ended or is stuck, whichever process drives it.
     ///
     /// - Throws: ``SagaError`` with `unknownSaga`, or `storeUnavailable` after an outage of 30 s; `CancellationError`. The saga goes on in any case.

@@ -31,6 +31,8 @@ public struct SagaStatus: Hashable, Sendable {
             case undone
             /// It waits for an operator.
             case stuck
+            /// It waits for its timer or its event, until ``SagaStatus/Step/nextAttempt``.
+            case waiting
         }
 
         /// Its name.
@@ -83,14 +85,14 @@ public struct SagaStatus: Hashable, Sendable {
                 let state: Step.State =
                     if place > saga.progress.stage { .notReached } else if step.isStuck { .stuck } else if step.isUndone
                     { .undone } else if saga.isCompensating { stage.role.isPivot ? .refused : .compensating } else {
-                        step.answer == nil ? .running : .done
+                        step.answer != nil ? .done : saga.wakeTime(of: name) == nil ? .running : .waiting
                     }
                 return Step(
                     name: name,
                     stage: place + 1,
                     state: state,
                     problem: step.setback?.reason,
-                    nextAttempt: step.setback?.nextAttempt?.date
+                    nextAttempt: (step.setback?.nextAttempt ?? saga.wakeTime(of: name))?.date
                 )
             }
         }

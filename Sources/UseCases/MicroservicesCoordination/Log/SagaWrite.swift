@@ -48,7 +48,7 @@ struct SagaWrite: Sendable {
             [
                 "saga": "text", "version": "text", "shard": "text", "state": "text", "progress": "text",
                 "due": "bigint",
-                "former_count": "bigint", "count": "bigint", "write": "bigint",
+                "former_count": "bigint", "count": "bigint", "write": "bigint", "deadline": "bigint",
             ],
             try writes.map { write in
                 let (saga, count) = (write.saga, write.record.eventCount)
@@ -56,7 +56,7 @@ struct SagaWrite: Sendable {
                     saga.id.sqlValue, .text(saga.plan.version.description), .text(write.shard),
                     .text(saga.state.rawValue),
                     .text(try StoredJSON.text(of: saga.progress)), saga.due.sqlValue, count.sqlValue,
-                    (count + saga.unloggedEvents.count).sqlValue, write.id.sqlValue,
+                    (count + saga.unloggedEvents.count).sqlValue, write.id.sqlValue, saga.deadline.sqlValue,
                 ]
             }
         )
@@ -66,7 +66,7 @@ struct SagaWrite: Sendable {
             """
             UPDATE sagas SET version = \(sql: given["version"]), shard = \(sql: given["shard"]), state = \(sql: given["state"]),
                 progress = \(sql: given["progress"]), due_ms = \(sql: given["due"]), event_count = \(sql: given["count"]),
-                write_id = \(sql: given["write"]),
+                write_id = \(sql: given["write"]), deadline_ms = \(sql: given["deadline"]),
                 ended_ms = CASE WHEN \(sql: given["state"]) IN ('completed', 'compensated') THEN \(sql: dialect.clock) END
             FROM \(sql: given.source)
             WHERE sagas.id = \(sql: given["saga"]) AND \(sql: dialect.isOne("sagas.id", of: writes.map(\.saga.id.description)))

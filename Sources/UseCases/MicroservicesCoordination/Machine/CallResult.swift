@@ -15,7 +15,7 @@ package enum CallResult: Hashable, Sendable {
     /// It had no effect, and may succeed later.
     case postponed(String, pause: Duration?)
     /// It may have had its effect, or may still have it.
-    case unknown(String)
+    case unknown(String, pause: Duration? = nil)
     /// Another attempt would not help, or would do harm.
     case needsOperator(String)
 
@@ -30,7 +30,7 @@ package enum CallResult: Hashable, Sendable {
             case .tooOld, .barrierMissing, .partialEffect, .undecodable, .tooLarge, .invalidArgument:
                 self = .needsOperator(error.reason)
             // Also `staleCoordinator`: if that is true, the log refuses this result, and the coordinator gives up its shard.
-            default: self = .unknown(error.reason)
+            default: self = .unknown(error.reason, pause: error.retryAfter)
             }
         default: self = .unknown("\(error)".forTimeline)
         }

@@ -28,6 +28,8 @@ package struct Saga: Hashable, Sendable {
         var isInDoubt = false
         /// Why the present operation is not done yet; nil until it fails.
         var setback: Setback?
+        /// When its timer fires or its event times out; nil unless it is waiting.
+        var wakeTime: UnixTime?
 
         var isStuck: Bool { setback != nil && setback?.nextAttempt == nil }
     }
@@ -42,7 +44,8 @@ package struct Saga: Hashable, Sendable {
     package let id: SagaID
     var plan: SagaPlan
     let started: UnixTime
-    let deadline: UnixTime
+    /// Waits postpone it by their length.
+    var deadline: UnixTime
     var progress = Progress()
     /// What has happened, and is not in the log yet.
     var unloggedEvents: [SagaEvent] = []
@@ -62,7 +65,7 @@ package struct Saga: Hashable, Sendable {
     /// Whether the deadline can still turn it back.
     ///
     /// From the pivot on it cannot: a call may be on its way.
-    private var canTurnBack: Bool { !isCompensating && role == .compensable }
+    var canTurnBack: Bool { !isCompensating && role == .compensable }
 
     /// The steps that have work left and were reached, stage by stage, in the order of that work.
     private var openStages: [[String]] {
@@ -91,17 +94,24 @@ package struct Saga: Hashable, Sendable {
 
     /// From when on a coordinator has something to do; nil if it has ended or is stuck.
     var due: UnixTime? {
-        let first = activeSteps.map { self[$0].setback?.nextAttempt ?? started }.min()
+        let first = activeSteps.map { self[$0].setback?.nextAttempt ?? wakeTime(of: $0) ?? started }.min()
         return first.map { canTurnBack ? min($0, deadline) : $0 }
     }
 
-    var answers: SagaAnswers { SagaAnswers(byStep: progress.steps.compactMapValues(\.answer)) }
+    var answers: SagaAnswers {
+        SagaAnswers(byStep: progress.steps.filter { !$0.key.hasPrefix(Self.signalPrefix) }.compactMapValues(\.answer))
+    }
 
     // MARK: Calling
 
     /// The calls to make now, once the events are logged.
-    mutating func nextCalls(at now: UnixTime) -> [PlannedCall] {
+    mutating func nextCalls(at now: UnixTime, waitTime: (_ step: String) throws -> Duration = { _ in .zero })
+        -> [PlannedCall]
+    {
         if canTurnBack, now >= deadline, !activeSteps.isEmpty { abortAtDeadline() }
+        while let step = activeSteps.first, plan.wait(of: step) != nil {
+            guard endWait(of: step, at: now, waitTime) else { return [] }
+        }
         let steps = activeSteps.filter { self[$0].setback?.nextAttempt ?? now <= now }
         return steps.compactMap { step in beginOperation(of: step).map { PlannedCall(step: step, operation: $0) } }
     }
@@ -153,7 +163,7 @@ package struct Saga: Hashable, Sendable {
             case .postponed(let reason, let pause):
                 if call.operation == .action { self[step].isInDoubt = false }
                 planRetry(of: step, because: reason, after: pause)
-            case .unknown(let reason): planRetry(of: step, because: reason, after: nil)
+            case .unknown(let reason, let pause): planRetry(of: step, because: reason, after: pause)
             case .needsOperator(let reason): leaveToOperator(step, because: reason)
             }
         }

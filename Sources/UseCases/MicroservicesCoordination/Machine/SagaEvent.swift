@@ -30,6 +30,14 @@ public struct SagaEvent: Hashable, Sendable {
         case resolvedAsUndone
         /// The saga goes on in a newer version.
         case migrated
+        /// A timer, or the wait for an event, has begun.
+        case waiting
+        /// An event has arrived.
+        case signalled
+        /// A timer has fired, or an event was consumed.
+        case resumed
+        /// An event did not arrive in time.
+        case timedOut
     }
 
     /// What has happened.
@@ -57,7 +65,7 @@ public struct SagaEvent: Hashable, Sendable {
             }
         case .refused(let reason): (kind, detail) = (.refused, reason)
         case .postponed(let reason, _): (kind, detail) = (.postponed, reason)
-        case .unknown(let reason), .needsOperator(let reason): (kind, detail) = (.failed, reason)
+        case .unknown(let reason, _), .needsOperator(let reason): (kind, detail) = (.failed, reason)
         }
     }
 }

@@ -33,6 +33,15 @@ package struct SagaPlan: Hashable, Sendable, Codable {
     package struct Stage: Hashable, Sendable, Codable {
         package let role: Role
         package let steps: [String]
+        /// Set if its one step calls nothing; a field and not a role, so that older clients can still read the plan.
+        package var wait: Wait?
+    }
+
+    package enum Wait: String, Sendable, Codable {
+        case timer
+        case event
+        /// An event whose timeout lets the saga continue.
+        case optionalEvent
     }
 
     let name: String
@@ -43,13 +52,17 @@ package struct SagaPlan: Hashable, Sendable, Codable {
 
     var version: SagaVersion { SagaVersion(name: name, number: number) }
 
+    package func wait(of step: String) -> Wait? { stages.first { $0.steps.contains(step) }?.wait }
+
     var shards: [String] { (0..<shardCount).map { "\(version)/\($0)" } }
 
     package func shard(of saga: SagaID) -> String { "\(version)/\(saga.shardNumber(of: shardCount))" }
 
     /// For people who look for the difference between two plans.
     var summary: String {
-        stages.map { "\($0.steps.joined(separator: " + ")) (\($0.role))" }.joined(separator: ", ")
+        stages.map { "\($0.steps.joined(separator: " + ")) (\($0.wait?.rawValue ?? $0.role.rawValue))" }.joined(
+            separator: ", "
+        )
             + "; \(shardCount) shards; compensation order \(compensationOrder)"
     }
 

@@ -112,7 +112,7 @@ extension Simulation {
             }
         }
         let fees = (0...1).map { SagaStage.step("fee-\($0)", book(1, at: $0), compensation: book(-1, at: $0)) }
-        let stages: [SagaStage<Int>] = [
+        var stages: [SagaStage<Int>] = [
             .step("debit", book(-9, at: 0), compensation: book(9, at: 0)),
             .parallel(fees).locking { ["fees/\($0 % 3)", "fees/\($0 % 5)"] },
             .pivot(
@@ -122,6 +122,10 @@ extension Simulation {
             ),
             .retriable("bonus", book(3, at: 0)),
         ]
+        if hasWaitingSagas {
+            stages.insert(.sleep("delay", for: .milliseconds(700)), at: 3)
+            stages.insert(.event("approval", timeout: .milliseconds(1_500)), at: 1)
+        }
         let transfer = try SagaDefinition(
             "transfer",
             version: version,
@@ -149,11 +153,24 @@ extension Simulation {
         for _ in 0..<2 {
             do {
                 try await log.start(transfer, id: id, cents, deadline: deadline)
-                return sagas.started.append(id)
+                sagas.started.append(id)
+                if hasWaitingSagas { client.run { [self] in await intervene(in: id, log, client, sagas) } }
+                return
             } catch {
                 world.tell("process \(client.process.number) cannot start \(id): \(error)")
             }
         }
+    }
+
+    private var hasWaitingSagas: Bool { scenario.seed & 64 != 0 }
+
+    /// Signals a saga early, in time or late, and sometimes cancels it.
+    private func intervene(in id: SagaID, _ log: SagaLog, _ client: SimulatedClient, _ sagas: SimulatedSagas) async {
+        try? await client.process.sleep(nanoseconds: world.number(in: 0...world.pick([150, 2_000]) * .millisecond))
+        _ = try? await log.signal(id, event: "approval")
+        guard world.happens(perMille: 300) else { return }
+        try? await client.process.sleep(nanoseconds: world.number(in: 0...500 * .millisecond))
+        if (try? await log.cancel(id)) != nil { sagas.audit.cancelled.insert(id) }
     }
 
     // MARK: The end

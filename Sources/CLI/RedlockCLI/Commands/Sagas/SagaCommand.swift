@@ -8,7 +8,7 @@ import MicroservicesCoordination
 struct SagaCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "saga",
-        abstract: "Inspect sagas, and retry or resolve stuck ones.",
+        abstract: "Inspect, signal, cancel, retry or resolve sagas.",
         discussion: """
             For services that use MicroservicesCoordination. Needs no lock servers. `list`, `show` and `stats` are \
             read-only.
@@ -23,7 +23,7 @@ struct SagaCommand: ParsableCommand {
             """,
         subcommands: [
             SagaListCommand.self, SagaShowCommand.self, SagaStatisticsCommand.self, SagaRetryCommand.self,
-            SagaResolveCommand.self,
+            SagaResolveCommand.self, SagaSignalCommand.self, SagaCancelCommand.self,
         ]
     )
 }

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+
+public import FencedStorage
+
+extension SagaBarrier {
+    /// Runs an action at most once, inside a transaction of your own driver.
+    ///
+    /// Commit, and only then call `get()` on the result: a refusal must be stored too. If this throws, it has written nothing.
+    /// `redlock store migrate` creates the tables.
+    public static func run<Answer: Encodable>(
+        _ call: SagaCall,
+        in transaction: any AsyncSQLTransaction,
+        isolation: isolated (any Actor)? = #isolation,
+        _ body: () async throws -> Answer
+    ) async throws -> Result<BarrierOutcome, any Error> {
+        try call.require(isCompensation: false)
+        return try await carryOut(call, in: transaction) { try await SagaAnswer(body()) }
+    }
+
+    /// Runs an action without an answer; commit before you call `get()`.
+    public static func run(
+        _ call: SagaCall,
+        in transaction: any AsyncSQLTransaction,
+        isolation: isolated (any Actor)? = #isolation,
+        _ body: () async throws -> Void
+    ) async throws -> Result<BarrierOutcome, any Error> {
+        try await run(call, in: transaction) { () -> SagaAnswer in
+            try await body()
+            return .empty
+        }
+    }
+
+    /// Runs a compensation at most once, and only if its action took effect; commit before you call `get()`.
+    public static func compensate(
+        _ call: SagaCall,
+        in transaction: any AsyncSQLTransaction,
+        isolation: isolated (any Actor)? = #isolation,
+        _ body: () async throws -> Void
+    ) async throws -> Result<BarrierOutcome, any Error> {
+        try call.require(isCompensation: true)
+        return try await carryOut(call, in: transaction) {
+            try await body()
+            return .empty
+        }
+    }
+
+    private static func carryOut(
+        _ call: SagaCall,
+        in transaction: any AsyncSQLTransaction,
+        isolation: isolated (any Actor)? = #isolation,
+        _ body: () async throws -> SagaAnswer
+    ) async throws -> Result<BarrierOutcome, any Error> {
+        try call.validate()
+        try await transaction.rows("SAVEPOINT saga_barrier")
+        do {
+            if let verdict = try await transaction.withRow(of: call, { try $0.begin() }) {
+                return verdict
+            }
+            let answer: SagaAnswer = try await body()
+            return .success(
+                try await transaction.withRow(of: call) { try $0.complete(with: answer) }
+            )
+        } catch {
+            return try await transaction.rollBack(call, after: SagaFailure(violatedConstraint: error) ?? error)
+        }
+    }
+}
+
+extension AsyncSQLTransaction {
+
+    /// Undoes a failed call, and stores its refusal or rethrows its error.
+    fileprivate func rollBack(_ call: SagaCall, after error: any Error) async throws -> Result<
+        BarrierOutcome, any Error
+    > {
+        try await rows("ROLLBACK TO SAVEPOINT saga_barrier")
+        guard case .abort(let reason) = error as? SagaFailure, call.operation == .action else { throw error }
+        return try await withRow(of: call) { try $0.refuse(because: reason.forTimeline) }
+    }
+
+    fileprivate func withRow<Value>(of call: SagaCall, _ body: @escaping @Sendable (BarrierRow) throws -> Value)
+        async throws -> Value
+    {
+        try await replay { try body(BarrierRow(call: call, transaction: $0)) }
+    }
+
+    /// Marks a resource for a saga, and returns the marks of other sagas.
+    @discardableResult
+    public func mark(_ resource: String, for call: SagaCall, ifMarked rule: SagaMark.Rule)
+        async throws -> [SagaMark]
+    {
+        try await replay { try $0.mark(resource, for: call, ifMarked: rule) }
+    }
+
+    /// Returns the unexpired marks on a resource.
+    public func marks(on resource: String) async throws -> [SagaMark] {
+        try await replay { try $0.marks(on: resource) }
+    }
+
+    /// Removes all marks of a saga.
+    public func removeMarks(of saga: SagaID) async throws {
+        try await replay { try $0.removeMarks(of: saga) }
+    }
+}

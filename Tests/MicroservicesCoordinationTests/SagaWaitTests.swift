@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#if SQLite && PostgreSQL
+    import FencedStorage
+    import Foundation
+    import MicroservicesCoordination
+    import Redlock
+    import SagaTesting
+    import TestSupport
+    import Testing
+
+    @Suite(.timeLimit(.minutes(5)))
+    struct SagaWaitTests {
+        private let day = Duration.seconds(86_400)
+
+        @Test(arguments: Store.allCases)
+        func aWaitingSagaIsSignalledOrCancelled(store: Store) async throws {
+            try await store.withSite { site in
+                let credit = SagaAction<Int>.transaction(in: site.account.barrier) {
+                    try Account.add($0.answers.value(of: "paid"), in: $1)
+                }
+                let definition = try quickSaga([
+                    site.account.step("a"), .event("paid", timeout: day), .pivot("p", credit),
+                ])
+                let (early, late, cancelled) = try await (
+                    site.start(definition), site.start(definition), site.start(definition)
+                )
+                try await site.log.signal(early, event: "paid", payload: 10)
+                try await site.coordinate(definition)
+                for id in [late, cancelled] {
+                    try await eventually { try await site.log.status(of: id).steps[1].state == .waiting }
+                }
+                #expect(try await site.log.status(of: late).deadline > Date() + 86_400)
+                for _ in 1...2 {
+                    try await site.log.signal(late, event: "paid", payload: 100)
+                    try await site.log.cancel(cancelled, reason: "changed my mind")
+                }
+                #expect(try await [site.end(of: early), site.end(of: late)] == [.completed, .completed])
+                #expect(try await site.log.result(of: cancelled) == .compensated(reason: "cancelled: changed my mind"))
+                #expect(try await site.account.cents == 112)
+                #expect(try await site.log.status(of: late).deadline < Date() + 3_600)
+
+                #expect(
+                    try await errorCode { try await site.log.signal(late, event: "paid", payload: 1) }
+                        == .repeatedWithOtherInput
+                )
+                #expect(try await errorCode { try await site.log.signal(late, event: "a") } == .invalidArgument)
+                #expect(try await errorCode { try await site.log.signal(cancelled, event: "paid") } == .notWaiting)
+                #expect(try await errorCode { try await site.log.cancel(late) } == .notCancellable)
+            }
+        }
+
+        @Test
+        func aSignalDuringACallDoesNotRepeatIt() async throws {
+            try await Store.sqlite.withSite { site in
+                let webhook = SagaAction<Int>.call("provider") { saga in
+                    _ = try await site.log.signal(saga.id, event: "paid")
+                }
+                let definition = try quickSaga([
+                    .pivot("pay", webhook, whenUnanswered: .askOperator), .event("paid", timeout: day),
+                ])
+                try await site.coordinate(definition) { $0.lockTTL = .seconds(20) }
+                let id = try await site.start(definition)
+                #expect(try await site.end(of: id) == .completed)
+                #expect(try await site.events(of: id) == [.announced, .signalled, .performed, .resumed])
+            }
+        }
+
+        @Test
+        func aTimeoutAbortsProceedsOrIsStuck() async throws {
+            try await Store.sqlite.withSite { site in
+                let aborting = try quickSaga(named: "a", [.event("e", timeout: .milliseconds(20))])
+                let proceeding = try quickSaga(
+                    named: "b",
+                    [.event("e", timeout: .zero, onTimeout: .proceed), .sleep("t") { _ in .distantPast }]
+                )
+                let stuck = try quickSaga(named: "c", [.pivot("p", .nothing), .event("e", timeout: .zero)])
+                try await site.coordinate(aborting, proceeding, stuck)
+                #expect(try await site.end(of: site.start(aborting)) == .compensated)
+                #expect(try await site.end(of: site.start(proceeding)) == .completed)
+                let id = try await site.start(stuck)
+                #expect(try await site.end(of: id) == .stuck)
+                try await site.log.signal(id, event: "e")
+                #expect(try await site.end(of: id) == .completed)
+            }
+            #expect(
+                try await errorCode { try quickSaga([.parallel([.sleep("a", for: day), .sleep("b", for: day)])]) }
+                    == .invalidArgument
+            )
+        }
+
+        @Test
+        func noCrashPointBreaksAWaitingSaga() async throws {
+            let balances = Shared<[Int]>([])
+            try await SagaCrashTester.exhaust(isInPairs: Repetition.isFull) { site in
+                let bank = Account(barrier: try await site.barrier("bank", prepare: Account.prepare))
+                let stages = [
+                    bank.step("a"), .sleep("t", for: day * 400), .event("e", timeout: day), .pivot("p", bank.adding(1)),
+                    .sleep("u", for: day),
+                ]
+                return try SagaTestCase(quickSaga(attempts: 9, stages), 1) { _ in
+                    let cents = try await bank.cents
+                    balances.change { $0.append(cents) }
+                }.signalling("e")
+            }
+            #expect(balances.value.first == 2 && Set(balances.value) == [0, 2])
+        }
+
+        @Test
+        func abandonedAttemptsAreBounded() async throws {
+            try await Store.sqlite.withSite { site in
+                let gate = Gate()
+                defer { gate.open() }
+                let definition = try quickSaga(attempts: .max, [.retriable("a", .waiting(at: gate))])
+                try await site.coordinate(definition) { $0.callTimeout = .milliseconds(300) }
+                let id = try await site.start(definition)
+                try await eventually { try await site.events(of: id).count { $0 == .postponed } >= 2 }
+                #expect(gate.arrivals == 3)
+                gate.open()
+                #expect(try await site.end(of: id) == .completed)
+            }
+        }
+
+        @Test(arguments: Store.allCases)
+        func aConstraintViolationIsARefusal(store: Store) async throws {
+            try await store.withSite { site in
+                try await site.database.run("CREATE TABLE seats (free bigint CHECK (free >= 0))")
+                let book = SagaAction<Int>.transaction(in: site.account.barrier) {
+                    try $1.run("INSERT INTO seats VALUES (-1)")
+                }
+                let definition = try quickSaga([site.account.step("a"), .pivot("p", book)])
+                try await site.coordinate(definition)
+                #expect(
+                    "\(try await site.log.result(of: site.start(definition)))".contains(
+                        "p was refused: constraint violation"
+                    )
+                )
+                #expect(try await site.account.cents == 0)
+            }
+        }
+    }
+#endif

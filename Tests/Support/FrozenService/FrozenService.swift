@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import FencedStorage
+import Foundation
+import LeaderElection
+import Logging
+import MicroservicesCoordination
+import Redlock
+import ResourceAllocation
+import TaskScheduling
+
+/// Leads, runs a task, cleans a unit and coordinates sagas; each saga with the input 0 blocks a thread for good.
+@main
+struct FrozenService {
+    static func main() async throws {
+        #if SQLite
+            // It ends with the test.
+            Thread.detachNewThread {
+                _ = readLine()
+                _exit(0)
+            }
+            let (ttl, logger) = (
+                Duration.seconds(3), Logger(label: "frozen") { StreamLogHandler.standardOutput(label: $0) }
+            )
+            let redlock = try RedlockClient(
+                nodes: [CommandLine.arguments[1]],
+                configuration: .init(nodeTimeout: ttl / 10, label: "frozen")
+            )
+            let database = try await SQLiteDatabase(path: CommandLine.arguments[2])
+            @Sendable func idle() async throws { try await Task.sleep(for: .seconds(3_600)) }
+            @Sendable func block() { while true { sleep(60) } }
+
+            let elector = try LeaderElector(
+                redlock,
+                name: "leader",
+                identity: "frozen",
+                configuration: .init(leaseDuration: ttl, renewDeadline: ttl * 0.9, retryPeriod: ttl / 10)
+            )
+            let scheduler = try TaskScheduler(
+                redlock,
+                name: "jobs",
+                ledger: .inMemory(),
+                worker: "frozen",
+                configuration: .init(lockTTL: ttl, stallTimeout: .seconds(1))
+            )
+            try scheduler.add(
+                ScheduledTask("job", schedule: .every(.seconds(1))) { _ in try await idle() }
+            )
+            let pool = try await ResourcePool("lab", in: database, redlock: redlock, configuration: .init(lockTTL: ttl))
+            _ = try await pool.define([UnitDefinition("board", kind: "board", protectedBy: .isolation)])
+            var cleaner = pool.cleaner(for: "board") { _ in await Task { try? await idle() }.value }
+            cleaner.timeLimit = .seconds(1)
+            let definition = try SagaDefinition<Int>(
+                "test",
+                version: 1,
+                stages: [.retriable("a", .call("a") { if $0.input == 0 { block() } })]
+            )
+            let coordinator = try await SagaCoordinator(
+                SagaLog(database),
+                redlock: redlock,
+                definitions: [definition],
+                configuration: .init(lockTTL: ttl, concurrency: 4_096),
+                logger: logger
+            )
+
+            try await withThrowingDiscardingTaskGroup { [cleaner] group in
+                group.addTask { try await redlock.withLock("plain", ttl: ttl) { _ in try await idle() } }
+                group.addTask { try await elector.run { _ in try await idle() } }
+                group.addTask { try await scheduler.run() }
+                group.addTask { try await cleaner.run() }
+                group.addTask { try? await pool.withClaim(UnitRequest("board")) { _ in throw CancellationError() } }
+                group.addTask { try await coordinator.run() }
+            }
+        #endif
+    }
+}
