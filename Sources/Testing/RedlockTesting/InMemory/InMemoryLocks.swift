@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+
+public import Logging
+import RedisTransport
+public import Redlock
+
+/// A lock server inside the test process, whose clients are real `RedlockClient`s that need neither Redis nor Lua.
+///
+/// Its clock runs in real time, and a test can move it forward.
+public final class InMemoryLocks: Sendable {
+    let loop: VirtualLoop = VirtualLoop()
+    private let network: InMemoryNetwork
+    private let configuration: RedlockConfiguration
+
+    /// Creates an enrolled server that grants locks immediately.
+    ///
+    /// - Parameter configuration: applies to all clients; the server counts as one node.
+    public init(configuration: RedlockConfiguration = RedlockConfiguration()) async throws {
+        var configuration: RedlockConfiguration = configuration
+        (configuration.sendsBatches, configuration.quorum, configuration.partitions) = (false, nil, 1)
+        try configuration.validate([RedisEndpoint(url: "redis://in-memory")])
+        self.configuration = configuration
+        network = InMemoryNetwork(loop)
+        try await RedlockClient.enrolNewSet(makeClient().core)
+    }
+
+    /// Creates a client, which contends with the others as a separate process would.
+    public func makeClient(label: String? = nil, logger: Logger? = nil) -> RedlockClient {
+        var configuration: RedlockConfiguration = configuration
+        if let label { configuration.label = RedlockConfiguration.label(fitting: label) }
+        let link: InMemoryLink = InMemoryLink(network, profile)
+        let core: LockClientCore = LockClientCore(
+            profile: profile,
+            nodeNames: ["in-memory"],
+            configuration: configuration,
+            surroundings: link,
+            runtime: loop.runtime,
+            logger: logger ?? .silent
+        )
+        link.attach(to: core)
+        core.connect()
+        return RedlockClient(core: core)
+    }
+
+    private var profile: LockProfile { .standard(prefix: configuration.keyPrefix) }
+
+    // MARK: Faults
+
+    /// Takes a name from all its holders, and returns when their leases are invalid and their bodies are cancelled.
+    ///
+    /// A disconnected holder detects the loss only when it reconnects or its lease expires.
+    public func loseLease(on resource: String) async {
+        let clients: [LockClientCore] = await loop.whenIdle { [self] in
+            network.server.revoke(ResourceName(resource), profile)
+            return network.links.compactMap(\.core)
+        }
+        for client in clients { await client.verifyLeases(of: resource) }
+    }
+
+    /// Disconnects one client, or all; acquires then fail with `quorumUnavailable`, and leases expire.
+    public func dropQuorum(for client: RedlockClient? = nil) async { await setReachable(false, client) }
+
+    /// Reconnects one client, or all.
+    public func restoreQuorum(for client: RedlockClient? = nil) async { await setReachable(true, client) }
+
+    private func setReachable(_ isReachable: Bool, _ client: RedlockClient?) async {
+        await loop.whenIdle { [network] in
+            if client == nil { network.isReachable = isReachable }
+            for link in network.links where client == nil || link.core === client?.core {
+                link.setConnected(isReachable)
+            }
+        }
+        await loop.whenIdle {}
+    }
+
+    // MARK: Time
+
+    /// The time of the clients, for comparisons with `Lease.validUntil`.
+    public var now: ContinuousClock.Instant { .now + loop.lead }
+
+    /// Moves the clock forward timer by timer, so that automatic renewals keep their leases.
+    ///
+    /// Your own tasks run concurrently, so wait for their effects. The cost grows with the duration: use ``jump(by:)`` for hours.
+    public func advance(by duration: Duration) async { await loop.advance(by: duration) }
+
+    /// Moves the clock forward in one step, as if all processes had been suspended, so that leases expire.
+    public func jump(by duration: Duration) async { await loop.jump(by: duration) }
+}

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Hiredis
+import Redlock
+
+extension InMemoryServer {
+    /// The remaining milliseconds of each owner.
+    private func owners(of key: Key) -> [OwnerToken: Int64] {
+        holders[key, default: [:]].mapValues { $0 - now }.filter { $0.value > 0 }
+    }
+
+    func life(of key: Key) -> Int64? { owners(of: key).values.max() }
+
+    /// For how long the current holders exclude a request for one name; nil if they do not.
+    func exclusion(of keys: LockKeys) -> Int64? {
+        if keys.lock.slotCount != nil {
+            let lives: [Int64] = keys.slots.compactMap { life(of: $0.holding) }
+            return lives.count == keys.lock.slotCount ? lives.min() : nil
+        }
+        return life(of: Key(keys[.lock])) ?? (keys.lock.isShared ? nil : life(of: Key(keys[.readers])))
+    }
+
+    func acquire(_ command: Acquire) -> RESPValue {
+        let keys: LockKeys = command.keys
+        func reply(_ code: Int64, _ number: Int = 0) -> RESPValue {
+            keys.lockCount == 1 ? .integer(code) : .array([.integer(code), .integer(Int64(number))])
+        }
+        if let count = keys.lock.slotCount, let agreed = numbers[Key(keys[.agreement])], agreed != count,
+            keys.profile.keys(of: .slot(keys.lock.names[0], count: Int(agreed))).slots.contains(where: {
+                life(of: $0.holding) != nil
+            })
+        {
+            return .integer(agreed)
+        }
+        for index in keys.lock.names.indices {
+            if let life = exclusion(of: keys.part(index)) {
+                return reply(-1 - life, keys.lockCount > 1 ? index + 1 : 0)
+            }
+        }
+        if let turn = command.turn, let delay = take(turn, in: keys) { return reply(-1 - delay) }
+
+        let slot: Int? = keys.slots.firstIndex { life(of: $0.holding) == nil }
+        let granted: [LockKeys] = slot.map { [keys.slots[$0]] } ?? keys.parts
+        if let count = keys.lock.slotCount { numbers[Key(keys[.agreement])] = Int64(count) }
+        for part in granted { holders[part.holding, default: [:]][command.ownerToken] = now + command.ttlMilliseconds }
+        guard !keys.lock.isShared else { return .integer(1) }
+        let counter: Int64 = granted.map { numbers[Key($0[.fence])] ?? clock() }.reduce(0, max)
+        for part in granted { numbers[Key(part[.fence])] = counter + command.tokenCount }
+        return reply(counter + 1, slot ?? 0)
+    }
+
+    func extend(_ command: Extend) -> Int64 {
+        let keys: [Key] = command.keys.parts.map(\.holding)
+        let lives: [Int64] = keys.map {
+            owners(of: $0)[command.ownerToken] ?? (command.keys.lock.isShared || life(of: $0) == nil ? -2 : -3)
+        }
+        let shortest: Int64 = lives.reduce(.max, min)
+        for (key, life) in zip(keys, lives) where shortest > 0 {
+            holders[key]?[command.ownerToken] = now + max(life, command.ttlMilliseconds)
+        }
+        return shortest
+    }
+
+    func keep(_ command: Keep) -> Int64 {
+        let held: [LockKeys] = command.keys.parts.filter { owners(of: $0.holding)[command.ownerToken] != nil }
+        for part in held {
+            holders[part.holding]?[command.ownerToken] = now + command.lifeMilliseconds
+            hint(part)
+        }
+        return held.count == command.keys.lockCount ? 1 : 0
+    }
+
+    func release(_ command: Release) -> Int64 {
+        let candidates: [LockKeys] = command.keys.lock.slotCount == nil ? command.keys.parts : command.keys.slots
+        let held: [LockKeys] = candidates.filter { owners(of: $0.holding)[command.ownerToken] != nil }
+        guard !held.isEmpty else { return 0 }
+        var outcome: Int64 = 1
+        for part in held {
+            holders[part.holding]?[command.ownerToken] = nil
+            guard life(of: part.holding) == nil else { continue }
+            holders[part.holding] = nil
+            if wake(part, for: command.turnMilliseconds, heir: command.heir) { outcome = 2 }
+        }
+        return outcome + (held.count < command.keys.lockCount ? 2 : 0)
+    }
+
+    /// Deletes the lock, the shares and the slots of a name.
+    func revoke(_ name: ResourceName, _ profile: LockProfile) {
+        let slots: [LockKeys] = profile.keys(of: .slot(name, count: LockKind.maximumSlotCount)).slots
+        for keys in [profile.keys(of: .exclusive(name)), profile.keys(of: .shared(name))] + slots
+        where holders.removeValue(forKey: keys.holding) != nil {
+            _ = wake(keys, for: 50)
+        }
+    }
+
+    func read(_ keys: LockKeys) -> RESPValue {
+        let owner: (key: OwnerToken, value: Int64)? = owners(of: Key(keys[.lock])).first
+        let shares: [RESPValue] = owners(of: Key(keys[.readers])).sorted { $0.value < $1.value }.flatMap {
+            [.text($0.secretText), .integer($1)]
+        }
+        return .array([
+            .text(owner?.key.secretText), .integer(owner?.value ?? -2),
+            .text(numbers[Key(keys[.fence])].map { "\($0)" }),
+            .integer(Int64(self[keys].places.count)), .array(shares),
+        ])
+    }
+}
+
+extension LockKeys {
+    /// The key under which an owner of this kind is stored.
+    fileprivate var holding: InMemoryServer.Key { InMemoryServer.Key(self[lock.isShared ? .readers : .lock]) }
+    fileprivate var parts: [LockKeys] { (0..<lockCount).map(part) }
+    fileprivate var slots: [LockKeys] { (0..<(lock.slotCount ?? 0)).map { profile.keys(of: lock.withSlotNumber($0)) } }
+}

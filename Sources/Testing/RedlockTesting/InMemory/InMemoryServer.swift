@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Hiredis
+import Redlock
+
+#if canImport(Glibc)
+    import Glibc
+#elseif canImport(Musl)
+    import Musl
+#else
+    import Darwin
+#endif
+
+/// Answers the commands of the standard profile as Redis and the Lua scripts do.
+///
+/// It never loses data, so it needs no rules for restarts.
+final class InMemoryServer {
+    /// Compared by its bytes.
+    typealias Key = ResourceName
+
+    let clock: () -> Int64
+    /// Returns whether the message had a subscriber.
+    var publish: (_ channel: String, _ message: String) -> Bool = { _, _ in false }
+    /// The expiry of each owner of a lock or a share, in milliseconds.
+    var holders: [Key: [OwnerToken: Int64]] = [:]
+    var numbers: [Key: Int64] = [:]
+    var queues: [Key: Queue] = [:]
+    private var records: [Key: String] = [:]
+    private var lists: [Key: [String]] = [:]
+
+    /// - Parameter clock: returns Unix microseconds.
+    init(clock: @escaping () -> Int64) { self.clock = clock }
+
+    var now: Int64 { clock() / 1_000 }
+
+    func execute(_ command: NodeCommand) -> RESPValue {
+        switch command {
+        case .acquire(let command): return acquire(command)
+        case .acquireBatch(let batch): return .array(batch.commands.map(acquire))
+        case .extend(let command): return .integer(extend(command))
+        case .keep(let command): return .integer(keep(command))
+        case .release(let command): return .integer(release(command))
+        case .releaseBatch(let batch): return .array(batch.commands.map { .integer(release($0)) })
+        case .enqueue(let command): return enqueue(command)
+        case .leaveQueue(let command): return .integer(leaveQueue(command) ? 1 : 0)
+        case .read(let keys), .readOnly(let keys): return read(keys)
+        // A single node never lags behind a quorum, and this one has no foreign data.
+        case .raise, .repair, .removeForeign: return .integer(0)
+        case .raiseByHand(let command):
+            let counter: Int64 = max(numbers[Key(command.counterKey)] ?? clock(), command.atLeast)
+            numbers[Key(command.counterKey)] = counter
+            return .integer(counter)
+        case .enrol(let command):
+            let key: Key = Key(command.recordKey)
+            if records[key] ?? "" == command.expected { records[key] = "\(command.before) \(clock()) \(command.after)" }
+            return .text(records[key])
+        case .replaceRecord(let command):
+            guard records[Key(command.recordKey)] == command.expected else { return .integer(0) }
+            records[Key(command.recordKey)] = command.new
+            return .integer(1)
+        case .time:
+            let time: Int64 = clock()
+            return .array([.text("\(time / 1_000_000)"), .text("\(time % 1_000_000)")])
+        case .plain(let words): return execute(words)
+        }
+    }
+
+    private func execute(_ words: [String]) -> RESPValue {
+        let key: Key = Key(words.dropFirst().first ?? "")
+        /// Lists are read and trimmed from their end.
+        var tail: [String] { lists[key, default: []].suffix(abs(Int(words[2]) ?? 0)) }
+        switch words[0] {
+        case "TIME": return execute(.time)
+        case "INFO":
+            return .text(
+                "server_name:in-memory\nrun_id:in-memory\nrole:master\nmaxmemory:0\naof_enabled:0\nevicted_keys:0\n"
+            )
+        case "EVAL" where words[1] == Script.probe.text: return .integer(1)
+        case "CONFIG", "ZRANGE": return .array([])
+        case "GET": return .text(records[key] ?? numbers[key].map { "\($0)" })
+        case "LRANGE": return .array(tail.map(RESPValue.text))
+        case "SCAN":
+            let keys: [String] = holders.keys.filter { life(of: $0) != nil }.map(\.text)
+            return .array([.text("0"), .array(keys.filter { fnmatch(words[3], $0, 0) == 0 }.map(RESPValue.text))])
+        case "RPUSH": lists[key, default: []].append(words[2])
+        case "LTRIM": lists[key] = tail
+        // Only locks expire, and there are no scripts to load.
+        case "PEXPIRE", "SCRIPT": break
+        default: return .error("ERR the in-memory server does not support \(words[0])")
+        }
+        return .simpleString("OK")
+    }
+}
+
+extension RESPValue {
+    static func text(_ text: String?) -> RESPValue { text.map { .bulkString(Array($0.utf8)) } ?? .null }
+}
