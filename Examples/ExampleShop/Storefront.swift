@@ -55,16 +55,16 @@
         var router: Router<Context> {
             let router = Router(context: Context.self)
             router.add(middleware: RefusalPage())
-            router.group().add(middleware: SharedSessionMiddleware(sessions, .merge))
+            router.add(middleware: SharedSessionMiddleware(sessions, .merge))
+            router
                 .get("/") { _, context in try await page(for: context.session) }
-                .post("sign-in", use: form(signIn))
+
                 .post("sign-out", use: form { session, _ in try session.signOut() })
                 .post("cart", use: form(addToCart))
             // Two tabs must not order one cart twice: this request has the session alone.
-            router.group().add(middleware: SharedSessionMiddleware(sessions, .exclusive())).post(
-                "orders",
-                use: form(order)
-            )
+            router.group().add(middleware: SharedSessionMiddleware(sessions, .exclusive()))
+                .post("orders", use: form(order))
+                .post("sign-in", use: form(signIn))
             return router
         }
 

@@ -6,6 +6,7 @@
     public import Hummingbird
     import Logging
     public import SessionManagement
+    import Synchronization
 
     /// A context that carries the session of a request from the middleware to the handler.
     public protocol SharedSessionRequestContext: RequestContext {
@@ -53,10 +54,13 @@
     /// | the store did not answer, and may have kept the changes | 503 without `Retry-After` |
     ///
     /// While the store fails, no request is treated as that of a new visitor. Responses have `Vary: Cookie`, and
-    /// `Cache-Control: no-store` unless the handler says otherwise.
+    /// `Cache-Control: no-store` unless the handler says otherwise; one that sets a cookie is always private.
+    ///
+    /// Nested instances with the same manager share one session, and the innermost decides the access.
     public struct SharedSessionMiddleware<Context: SharedSessionRequestContext>: RouterMiddleware {
         private let sessions: SessionManager
         private let access: SessionAccess
+        private var convertsAllErrors: Bool = false
 
         /// A middleware for the routes behind it.
         ///
@@ -68,9 +72,19 @@
             self.access = access
         }
 
+        /// Also logs errors that have no HTTP response, and converts them to a 500 with the cache headers.
+        ///
+        /// By default they are rethrown unchanged, because outer middleware may catch them by type.
+        public func convertingAllErrors() -> Self {
+            var middleware: Self = self
+            middleware.convertsAllErrors = true
+            return middleware
+        }
+
         /// Runs the handler with the session.
         ///
-        /// - Throws: what the handler throws, but for a `SessionError`, which becomes an answer.
+        /// - Throws: what the handler throws, but for a `SessionError`, which becomes an `HTTPError`, and another
+        ///   `HTTPResponseError`, which is wrapped in ``UncacheableError``.
         public func handle(
             _ request: Request,
             context: Context,
@@ -81,15 +95,21 @@
             var request = request
             // It can be read once otherwise.
             if access.mayRunAgain { _ = try await request.collectBody(upTo: context.maxUploadSize) }
+            if let session = context.sessionOfRequest, session.manager === sessions {
+                if access.mayRunAgain { CollectedBody.scope.get()?.body.withLock { [request] in $0 = request.body } }
+                return try await session.withAccess(access, route: route) { try await next(request, context) }
+            }
+            let collected: CollectedBody = CollectedBody()
             do {
                 let result = try await sessions.withSession(
                     cookieHeaders: request.headers[values: .cookie],
                     access: access,
                     route: route
                 ) { [request] session in
-                    var context = context
+                    var (request, context): (Request, Context) = (request, context)
                     context.sessionOfRequest = session
-                    return try await next(request, context)
+                    if !access.mayRunAgain, let body = collected.body.withLock({ $0 }) { request.body = body }
+                    return try await CollectedBody.scope.withValue(collected) { try await next(request, context) }
                 }
                 var response = result.value
                 for header in result.setCookieHeaders {
@@ -100,25 +120,33 @@
             } catch var error as HTTPError {
                 error.headers.keepOutOfCaches()
                 throw error
-            } catch let error as SessionError {
-                context.logger.info(
-                    "a request could not use its session",
-                    metadata: ["route": "\(route)", "code": "\(error.code)", "reason": "\(error)"]
+            } catch let error as any HTTPResponseError {
+                throw UncacheableError(underlying: error)
+            } catch let error where convertsAllErrors && !(error is SessionError) {
+                context.logger.error(
+                    "a request has failed",
+                    metadata: ["route": "\(route)", "error": "\(type(of: error))"]
                 )
-                throw HTTPError(
+                throw UncacheableError(underlying: HTTPError(.internalServerError))
+            } catch let error as SessionError {
+                let response: HTTPError = HTTPError(
                     error,
                     setCookieHeaders: sessions.setCookieHeaders(removingMalformedIn: request.headers[values: .cookie])
                 )
+                context.logger.log(
+                    level: response.status == .internalServerError ? .error : .info,
+                    "a request could not use its session",
+                    metadata: ["route": "\(route)", "code": "\(error.code)", "reason": "\(error)"]
+                )
+                throw response
             }
         }
     }
 
-    extension HTTPFields {
-        /// Neither a cache nor the back button shows what another visitor was answered, or a user who has signed out.
-        fileprivate mutating func keepOutOfCaches() {
-            append(HTTPField(name: .vary, value: "Cookie"))
-            if self[.cacheControl] == nil { self[.cacheControl] = "no-store" }
-        }
+    /// Carries a request body from a nested middleware to the outermost one, which reruns the request after a conflict.
+    private final class CollectedBody: Sendable {
+        static let scope: TaskLocal<CollectedBody?> = TaskLocal(wrappedValue: nil)
+        let body: Mutex<RequestBody?> = Mutex(nil)
     }
 
     extension HTTPError {
@@ -134,7 +162,7 @@
                 case .busy, .storeUnavailable, .locksUnavailable, .newerSchema:
                     (.serviceUnavailable, "try again in a moment")
                 case .outcomeUnknown: (.serviceUnavailable, "the outcome is unknown: check before you retry")
-                default: (.internalServerError, nil)
+                default: (.internalServerError, "the session cannot be used (\(error.code)): see the server log")
                 }
             var headers = HTTPFields()
             if status == .serviceUnavailable, error.code != .outcomeUnknown { headers[.retryAfter] = "1" }

@@ -31,6 +31,25 @@ public struct SessionConfiguration: Hashable, Sendable {
     /// The defaults.
     public init() {}
 
+    /// Creates settings in which each omitted argument keeps its default.
+    public init(
+        idleTimeout: Duration? = nil,
+        absoluteTimeout: Duration? = nil,
+        formerCookieGracePeriod: Duration? = nil,
+        maximumSessionsPerUser: Int? = nil,
+        maximumValueBytes: Int? = nil,
+        cookie: SessionCookie? = nil,
+        lockTTL: Duration? = nil
+    ) {
+        if let idleTimeout { self.idleTimeout = idleTimeout }
+        if let absoluteTimeout { self.absoluteTimeout = absoluteTimeout }
+        if let formerCookieGracePeriod { self.formerCookieGracePeriod = formerCookieGracePeriod }
+        self.maximumSessionsPerUser = maximumSessionsPerUser
+        if let maximumValueBytes { self.maximumValueBytes = maximumValueBytes }
+        if let cookie { self.cookie = cookie }
+        if let lockTTL { self.lockTTL = lockTTL }
+    }
+
     func validate() throws(SessionError) {
         func require(_ condition: Bool, _ message: String) throws(SessionError) {
             guard condition else { throw SessionError(.invalidArgument, message) }

@@ -101,7 +101,7 @@ extension SessionError {
         return SessionError(.ended, message, endReason: reason)
     }
 
-    static let outcomeUnknown = SessionError(
+    static let unconfirmedSave: SessionError = SessionError(
         .outcomeUnknown,
         "the store did not respond, and may have saved the changes: check before you retry"
     )
@@ -110,7 +110,7 @@ extension SessionError {
 extension SessionError: StorageErrorTranslation {
     package init(_ error: StorageError) {
         switch error.code {
-        case .outcomeUnknown: self = .outcomeUnknown
+        case .outcomeUnknown: self = .unconfirmedSave
         case .newerSchema: self.init(.newerSchema, error.message)
         case .invalidArgument: self.init(.invalidArgument, error.message)
         default:

@@ -2,6 +2,7 @@
 
 import Logging
 import Redlock
+import Synchronization
 import Tracing
 
 extension SessionManager {
@@ -45,60 +46,64 @@ extension SessionManager {
         var attempt = 1
         while true {
             let (found, reason) = try await find(secrets)
+            func makeSession(_ found: FoundSession?, _ lease: Lease<Fenced>?) -> Session {
+                if let found { touch(found.snapshot) }
+                return Session(
+                    found,
+                    formerEndReason: reason,
+                    secrets: secrets,
+                    access: access,
+                    lease: lease,
+                    manager: self
+                )
+            }
             if case .exclusive(let wait, let waiters) = access.kind, let found {
                 let turn = Turn(route: route, wait: wait, waiters: waiters)
-                return try await runAlone(found, reason, secrets, access, turn, handler)
+                return try await runAlone(found, turn) { admitted, lease in
+                    try await runHandler(with: makeSession(admitted, lease), handler)
+                }
             }
+            let session: Session = makeSession(found, nil)
             do {
-                return try await runHandler(found, reason, secrets, access, handler)
+                return try await runHandler(with: session, handler)
             } catch let error as SessionError where error.code == .conflict {
                 // What the other request has left is read again.
-                guard case .merge(let attempts) = access.kind, attempt < attempts else { throw error }
+                guard attempt < session.state.withLock({ $0.nestedAttempts }) ?? access.attempts else { throw error }
                 attempt += 1
             }
         }
     }
 
     private func runHandler<Value>(
-        _ found: FoundSession?,
-        _ endReason: SessionEndReason?,
-        _ secrets: SessionSecrets,
-        _ access: SessionAccess,
-        under lease: Lease<Fenced>? = nil,
+        with session: Session,
         isolation: isolated (any Actor)? = #isolation,
         _ handler: (Session) async throws -> Value
     ) async throws -> SessionResult<Value> {
-        if let found { touch(found.snapshot) }
-        let session = Session(
-            found,
-            formerEndReason: endReason,
-            secrets: secrets,
-            access: access,
-            lease: lease,
-            manager: self
-        )
-        let value = try await handler(session)
-        return SessionResult(value: value, setCookieHeaders: try await save(session))
+        let result: Result<SessionResult<Value>, any Error>
+        do {
+            result = try await .success(SessionResult(value: handler(session), setCookieHeaders: save(session)))
+        } catch {
+            result = .failure(error)
+        }
+        await session.state.withLock { $0.unlock.take() }?()
+        return try result.get()
     }
 
     // MARK: Alone
 
     /// How a request waits until it has its session alone.
-    private struct Turn {
+    struct Turn {
         let route: String
         let wait: Duration
         let waiters: Int
     }
 
-    private func runAlone<Value>(
+    func runAlone<Value>(
         _ found: FoundSession,
-        _ endReason: SessionEndReason?,
-        _ secrets: SessionSecrets,
-        _ access: SessionAccess,
         _ turn: Turn,
         isolation: isolated (any Actor)? = #isolation,
-        _ handler: (Session) async throws -> Value
-    ) async throws -> SessionResult<Value> {
+        _ body: (FoundSession, Lease<Fenced>) async throws -> Value
+    ) async throws -> Value {
         guard let redlock else {
             throw SessionError(
                 .invalidArgument,
@@ -112,7 +117,7 @@ extension SessionManager {
         }
         let asked = runtime.now()
         var start: ContinuousClock.Instant?
-        var outcome: Result<SessionResult<Value>, any Error>?
+        var outcome: Result<Value, any Error>?
         do {
             try await redlock.withLock("session/\(lock)", options: lockOptions(turn)) { lease in
                 waiters.remove(from: lock)
@@ -120,9 +125,7 @@ extension SessionManager {
                 SessionMetrics.waited(turn.route, for: runtime.now() - asked)
                 do {
                     let admitted = try await admit(lease.fencingToken, to: found)
-                    outcome = .success(
-                        try await runHandler(admitted, endReason, secrets, access, under: lease, handler)
-                    )
+                    outcome = .success(try await body(admitted, lease))
                 } catch {
                     outcome = .failure(error)
                 }

@@ -129,7 +129,7 @@ extension SessionManager {
                     let outcome = record.outcome(of: request.identifiers.change, triedAt: unanswered.count)
                     switch outcome {
                     case .kept: return unanswered.decision
-                    case .unknown: throw SessionError.outcomeUnknown
+                    case .unknown: throw SessionError.unconfirmedSave
                     // It may still be on its way. It is made for the former version, so that of the two one counts.
                     case .notKept: break
                     }
@@ -150,7 +150,7 @@ extension SessionManager {
             throw SessionError(.conflict, "too many concurrent changes to the session")
         } catch {
             // Whatever else went wrong: the first attempt may have been kept, or still will be.
-            throw unanswered == nil ? error : SessionError.outcomeUnknown
+            throw unanswered == nil ? error : SessionError.unconfirmedSave
         }
     }
 

@@ -15,6 +15,14 @@ public final class Session: Sendable {
     struct State {
         /// Nil for a visitor without a session.
         var found: FoundSession?
+        /// That of the innermost scope that is running.
+        var access: SessionAccess
+        /// The lock of an exclusive request; nil with other access, and for a visitor without a session.
+        var lease: Lease<Fenced>?
+        /// Releases a lock that a nested scope has acquired.
+        var unlock: (@Sendable () async -> Void)?
+        /// How often the innermost nested scope allows the request to run.
+        var nestedAttempts: Int?
         var changes = SessionChanges()
         var saving = Saving.notBegun
         /// By what the lock of the session is called that was kept; nil before that, and without a session.
@@ -36,13 +44,12 @@ public final class Session: Sendable {
     let secrets: SessionSecrets
     /// Why the session has ended that the browser has a cookie of; nil if it has not, or there is no cookie.
     private let formerEndReason: SessionEndReason?
-    let access: SessionAccess
-    /// The lock under which the request has its session alone; nil with other access, and for a visitor without a session.
-    let lease: Lease<Fenced>?
+    var access: SessionAccess { state.withLock { $0.access } }
+    var lease: Lease<Fenced>? { state.withLock { $0.lease } }
     let identifiers: GeneratedIdentifiers
     /// When the handler was given it.
     let start: ContinuousClock.Instant
-    private let manager: SessionManager
+    package let manager: SessionManager
     let state: Mutex<State>
 
     init(
@@ -55,12 +62,10 @@ public final class Session: Sendable {
     ) {
         self.formerEndReason = formerEndReason
         self.secrets = secrets
-        self.access = access
-        self.lease = lease
         self.manager = manager
         identifiers = GeneratedIdentifiers(random: manager.runtime.randomBits)
         start = manager.runtime.now()
-        state = Mutex(State(found: found))
+        state = Mutex(State(found: found, access: access, lease: lease))
     }
 
     // MARK: Values
@@ -70,7 +75,7 @@ public final class Session: Sendable {
     /// - Throws: ``SessionError`` with `unreadable` if what was kept is not of the type that the key has now.
     public subscript<Value>(_ key: SessionKey<Value>) -> Value {
         get throws(SessionError) {
-            try key.value(of: state.withLock { $0.text(of: key.name) })
+            try key.value(of: state.withLock { $0.text(of: key.name) }, logger: manager.logger)
         }
     }
 
@@ -79,7 +84,7 @@ public final class Session: Sendable {
     /// - Throws: ``SessionError`` with `notAllowed` if the route only reads, or the key may be changed only by a request that has the
     ///   session alone; `ended` if the visitor has signed in meanwhile, so that this is the former cookie; `closed` after ``close()``.
     public func set<Value>(_ key: SessionKey<Value>, to value: Value) throws(SessionError) {
-        try change { state throws(SessionError) in try state.set(key, to: value, isAlone: lease != nil) }
+        try change { state throws(SessionError) in try state.set(key, to: value) }
     }
 
     /// Changes the value of a key.
@@ -96,12 +101,12 @@ public final class Session: Sendable {
     ) throws -> Result {
         while true {
             let text = state.withLock { $0.text(of: key.name) }
-            var value = try key.value(of: text)
+            var value = try key.value(of: text, logger: manager.logger)
             let result = try body(&value)
             var isDone = false
             try change { state throws(SessionError) in
                 guard state.text(of: key.name) == text else { return }
-                try state.set(key, to: value, isAlone: lease != nil)
+                try state.set(key, to: value)
                 isDone = true
             }
             if isDone { return result }
@@ -172,11 +177,10 @@ extension Session.State {
 
     fileprivate mutating func set<Value>(
         _ key: SessionKey<Value>,
-        to value: Value,
-        isAlone: Bool
+        to value: Value
     ) throws(SessionError) {
         // A visitor without a session has no rivals.
-        guard !key.rule.isExclusive || isAlone || record == nil else {
+        guard !key.rule.isExclusive || lease != nil || record == nil else {
             throw SessionError(
                 .notAllowed,
                 "\"\(key.name)\" can be changed only on exclusive routes"

@@ -37,7 +37,7 @@ public struct SessionAccess: Hashable, Sendable {
     var allowsChanges: Bool { kind != .readOnly }
 
     /// Whether the handler may run more than once for a request, so that it must be able to read the body again.
-    public var mayRunAgain: Bool {
-        if case .merge(let attempts) = kind { attempts > 1 } else { false }
-    }
+    public var mayRunAgain: Bool { attempts > 1 }
+
+    var attempts: Int { if case .merge(let attempts) = kind { attempts } else { 1 } }
 }

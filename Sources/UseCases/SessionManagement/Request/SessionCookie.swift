@@ -39,15 +39,43 @@ public struct SessionCookie: Hashable, Sendable {
 
     /// Lax by default.
     public var sameSite = SameSite.lax
+    /// The domain whose hosts all receive the cookie; nil, the default, restricts it to the host that set it.
+    ///
+    /// Any host of the domain can then read or plant a session. Browsers refuse a domain with the prefix `__Host-`, so `__Secure-`
+    /// replaces it.
+    public var domain: String?
 
     /// The defaults.
     public init() {}
+
+    /// Creates settings in which each omitted argument keeps its default.
+    public init(
+        name: String? = nil,
+        isSecure: Bool? = nil,
+        isPersistent: Bool? = nil,
+        sameSite: SameSite? = nil,
+        domain: String? = nil
+    ) {
+        if let name { self.name = name }
+        if let isSecure { self.isSecure = isSecure }
+        if let isPersistent { self.isPersistent = isPersistent }
+        if let sameSite { self.sameSite = sameSite }
+        self.domain = domain
+    }
 
     func validate() throws(SessionError) {
         guard !name.isEmpty, name.utf8.allSatisfy({ Self.isNameByte($0) }) else {
             throw SessionError(.invalidArgument, "the name of a cookie has letters, digits, - and _ only")
         }
-        guard isSecure == name.hasPrefix("__Host-") else {
+        let labels: [Substring.UTF8View] =
+            domain?.trimmingPrefix(".").utf8.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false) ?? []
+        guard labels.allSatisfy({ !$0.isEmpty && $0.allSatisfy(Self.isNameByte) }) else {
+            throw SessionError(
+                .invalidArgument,
+                "the cookie domain must be an ASCII host name such as example.com, without a scheme or port"
+            )
+        }
+        guard isSecure == (name.hasPrefix("__Host-") || domain != nil && name.hasPrefix("__Secure-")) else {
             throw SessionError(
                 .invalidArgument,
                 isSecure
@@ -73,7 +101,7 @@ public struct SessionCookie: Hashable, Sendable {
 
     /// Reads the secrets from the headers `Cookie` of a request.
     ///
-    /// - Throws: ``SessionError`` with `malformedCookie` if there are two of one name, or one is none that this package gives out.
+    /// - Throws: ``SessionError`` with `malformedCookie` if two of one name differ, or one is none that this package gives out.
     func secrets(in headers: [String]) throws(SessionError) -> SessionSecrets {
         SessionSecrets(
             user: try secret(named: name(isUser: true), in: headers),
@@ -90,7 +118,11 @@ public struct SessionCookie: Hashable, Sendable {
         }
     }
 
-    private func name(isUser: Bool) -> String { isUser ? name : name + "-visitor" }
+    private func name(isUser: Bool) -> String {
+        let base: String =
+            domain != nil && name.hasPrefix("__Host-") ? "__Secure-" + name.trimmingPrefix("__Host-") : name
+        return isUser ? base : base + "-visitor"
+    }
 
     /// Byte by byte, as characters can be more than one byte, and swallow the `;` behind them.
     private func secret(named name: String, in headers: [String]) throws(SessionError) -> SessionSecret? {
@@ -98,12 +130,13 @@ public struct SessionCookie: Hashable, Sendable {
         var values: [Substring.UTF8View] = []
         for header in headers {
             for pair in header.utf8.split(separator: UInt8(ascii: ";")) {
-                let pair = pair.drop { $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "\t") }
+                var pair: Substring.UTF8View = pair.drop(while: " \t".utf8.contains)
+                while let last = pair.last, " \t".utf8.contains(last) { pair.removeLast() }
                 if pair.starts(with: start) { values.append(pair.dropFirst(start.count)) }
             }
         }
         guard let value = values.first else { return nil }
-        guard values.count == 1 else {
+        guard values.allSatisfy({ $0.elementsEqual(value) }) else {
             throw SessionError(
                 .malformedCookie,
                 "the request has \(values.count) cookies \(name): another host of the domain, or another path, has set one"
@@ -126,6 +159,7 @@ public struct SessionCookie: Hashable, Sendable {
 
     private var attributes: String {
         "; Path=/; HttpOnly; SameSite=\(sameSite.rawValue)" + (isSecure ? "; Secure" : "")
+            + (domain.map { "; Domain=\($0)" } ?? "")
     }
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import FencedStorage
+import Logging
 
 /// A value that sessions have: its name, its type, and what becomes of it when two requests change it at the same time.
 ///
@@ -16,6 +17,8 @@ public struct SessionKey<Value: Codable & Equatable & Sendable>: Sendable {
     public let defaultValue: Value
 
     let rule: MergeRule<Value>
+    private var migrations: [@Sendable (String) throws -> Value] = []
+    private var fallsBackToDefault: Bool = false
 
     /// A key; by default, two requests that change its value at the same time are in conflict, so that nothing is lost.
     public init(_ name: String, default defaultValue: Value, _ rule: MergeRule<Value> = .conflict) {
@@ -24,17 +27,37 @@ public struct SessionKey<Value: Codable & Equatable & Sendable>: Sendable {
         self.rule = rule
     }
 
-    /// - Parameter text: what was kept; nil for the default.
-    func value(of text: String?) throws(SessionError) -> Value {
+    /// Converts a stored value of a former type, if it cannot be read as the current one.
+    ///
+    /// Several migrations are tried in order. The stored value is replaced when a request changes it.
+    public func migrating<Former: Decodable & SendableMetatype>(
+        from type: Former.Type = Former.self,
+        _ convert: @escaping @Sendable (Former) throws -> Value
+    ) -> SessionKey {
+        var key: SessionKey = self
+        key.migrations.append { try convert(StoredJSON.value(type, of: $0)) }
+        return key
+    }
+
+    /// Returns the default in place of an unreadable value, and logs an error.
+    public func fallingBackToDefault() -> SessionKey {
+        var key: SessionKey = self
+        key.fallsBackToDefault = true
+        return key
+    }
+
+    /// - Parameter text: the stored value; nil for the default.
+    func value(of text: String?, logger: Logger? = nil) throws(SessionError) -> Value {
         guard let text else { return defaultValue }
-        do {
-            return try StoredJSON.value(Value.self, of: text)
-        } catch {
-            throw SessionError(
-                .unreadable,
-                "the session value \"\(name)\" is not a \(Value.self): if the type of the key has changed, rename the key"
-            )
+        if let value: Value = try? .some(StoredJSON.value(Value.self, of: text)) { return value }
+        for migration in migrations {
+            do { return try migration(text) } catch { continue }
         }
+        let message: String =
+            "the session value \"\(name)\" is not a \(Value.self): if its type has changed, add `migrating` to the key"
+        logger?.error("\(message)")
+        guard fallsBackToDefault else { throw SessionError(.unreadable, message) }
+        return defaultValue
     }
 
     /// The text to keep; nil for the default.
