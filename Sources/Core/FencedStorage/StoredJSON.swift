@@ -51,23 +51,29 @@ package enum StoredJSON {
         case .real(let number): text += "\(number)"
         case .blob(let bytes): append(.text(String(decoding: bytes, as: UTF8.self)), to: &text)
         case .text(let value):
-            let isPlain = value.utf8.allSatisfy { $0 >= 0x20 && $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\") }
             text += "\""
-            if isPlain {
+            if isPlain(value) {
                 text += value
             } else {
-                for scalar in value.unicodeScalars {
-                    switch scalar {
-                    case "\"", "\\": text += "\\\(scalar)"
-                    case "\0": text += "\u{FFFD}"
-                    case _ where scalar.value < 0x20:
-                        let digits = String(scalar.value, radix: 16)
-                        text += "\\u" + String(repeating: "0", count: 4 - digits.count) + digits
-                    default: text.unicodeScalars.append(scalar)
+                var bytes: [UInt8] = []
+                bytes.reserveCapacity(2 * value.utf8.count)
+                for byte in value.utf8 {
+                    switch byte {
+                    case UInt8(ascii: "\""), UInt8(ascii: "\\"):
+                        bytes.append(UInt8(ascii: "\\"))
+                        bytes.append(byte)
+                    case 0: bytes += "\u{FFFD}".utf8
+                    case ..<0x20: bytes += "\\u00\(byte >> 4)\(String(byte & 15, radix: 16))".utf8
+                    default: bytes.append(byte)
                     }
                 }
+                text += String(decoding: bytes, as: UTF8.self)
             }
             text += "\""
         }
+    }
+
+    static func isPlain(_ value: String) -> Bool {
+        value.utf8.allSatisfy { $0 >= 0x20 && $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\") }
     }
 }

@@ -19,6 +19,7 @@ static const char *const places[] = {
 static struct {
 #define MEMBER(result, name, parameters, arguments) result(*name) parameters;
     LIBPQ_FUNCTIONS(MEMBER)
+    LIBPQ_14_FUNCTIONS(MEMBER)
 } libpq;
 
 const char *redlock_load_libpq(void) {
@@ -34,6 +35,9 @@ const char *redlock_load_libpq(void) {
         return dlerror();                                                                                              \
     }
     LIBPQ_FUNCTIONS(FIND)
+    if (libpq.PQlibVersion() >= 140000) {
+        LIBPQ_14_FUNCTIONS(FIND)
+    }
     return NULL;
 }
 
@@ -42,3 +46,4 @@ const char *redlock_load_libpq(void) {
         return libpq.name arguments;                                                                                   \
     }
 LIBPQ_FUNCTIONS(PASS_ON)
+LIBPQ_14_FUNCTIONS(PASS_ON)

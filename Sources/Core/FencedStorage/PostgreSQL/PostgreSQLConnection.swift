@@ -71,10 +71,17 @@
         ///
         /// - Throws: as ``transaction(_:by:_:)``.
         func run(_ statement: SQL) async throws -> [SQLRow] {
+            try await run([statement], .writing)[0]
+        }
+
+        /// Runs statements as one transaction, in one round trip if possible.
+        func run(_ statements: [SQL], _ access: SQLAccess) async throws -> [[SQLRow]] {
+            let rendered: [(text: String, values: [SQLValue])] = statements.map { $0.rendered(for: .postgreSQL) }
             // Behind a pooler, only a transaction can have its own settings.
-            if isPooled { return try await transaction(.writing, by: nil) { try $0.rows(statement) } }
-            let (text, values) = statement.rendered(for: .postgreSQL)
-            return try await cancellable { try $0.runAlone(text, values) }
+            guard !isPooled, rendered.count == 1 || PostgreSQLRequest.fitPipeline(rendered) else {
+                return try await transaction(access, by: nil) { try $0.rows(ofEach: statements) }
+            }
+            return try await cancellable { try $0.runAlone(rendered) }
         }
 
         /// Begins a transaction and compares the token, in one hop.

@@ -22,7 +22,7 @@
             -> NotificationReader
         {
             onNotification = receive
-            _ = try runAlone("LISTEN \(SQLDialect.channelOfChanges)", [])
+            _ = try runAlone([("LISTEN \(SQLDialect.channelOfChanges)", [])])
             // A duplicate, because libpq closes its descriptor on failure.
             let socket: Int32 = fcntl(PQsocket(connection), F_DUPFD_CLOEXEC, 0)
             guard socket >= 0 else { throw lost(StorageError(.unreachable, "no file descriptor is left")) }

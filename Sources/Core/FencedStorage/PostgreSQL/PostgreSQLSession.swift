@@ -78,7 +78,11 @@
             guard !isPooled else { return }
             isServerCrowded = facts.last == "t"
             // No other timeout applies while the server cannot send to a stopped process, and its rows would stay locked.
-            try execute("SET tcp_user_timeout = \(idleTransactionTimeout)" + searchPath(isLocal: false))
+            // Keepalives do the same for a host that dies in the middle of a pipeline.
+            try execute(
+                "SET tcp_user_timeout = \(idleTransactionTimeout); SET tcp_keepalives_idle = 10; SET tcp_keepalives_interval = 2"
+                    + searchPath(isLocal: false)
+            )
         }
 
         /// The statement that puts the configured schema first; its name was validated.
@@ -218,21 +222,21 @@
         // MARK: Statements that are alone
 
         /// Runs one statement as a transaction of its own.
-        func runAlone(_ statement: String, _ values: [SQLValue]) throws(StorageError) -> [SQLRow] {
+        func runAlone(_ statements: [(text: String, values: [SQLValue])]) throws(StorageError) -> [[SQLRow]] {
             access = .writing
             deadline = nil
             try forgetStatements()
             try prepareForStatementsAlone()
-            let answer: PostgreSQLAnswer
+            let answers: [PostgreSQLAnswer]
             do throws(StorageError) {
-                answer = try run(statement, values, isPrepared: true)
+                answers = try run(statements, isPrepared: true)
             } catch {
                 throw Self.outcome(ofCommitThatFailed: error)
             }
             guard PQtransactionStatus(connection) == PQTRANS_IDLE else {
                 throw lost(StorageError(.refused, "a standalone statement cannot begin a transaction"))
             }
-            return answer.rows
+            return answers.map(\.rows)
         }
 
         /// Has the server treat a statement that is alone as ``begin(_:by:)`` has it treat those of a transaction.
@@ -263,30 +267,25 @@
             _ parameters: [SQLValue],
             isPrepared: Bool = false
         ) throws(StorageError) -> PostgreSQLAnswer {
-            let texts = parameters.map(\.postgreSQLText)
-            guard !texts.contains(where: { $0?.utf8.contains(0) == true }), !statement.utf8.contains(0) else {
-                throw StorageError(.refused, cause: .encoding, "PostgreSQL text cannot contain a NUL byte")
+            try run([(statement, parameters)], isPrepared: isPrepared)[0]
+        }
+
+        /// Several statements are pipelined; outside a transaction, they commit together.
+        private func run(_ statements: [(text: String, values: [SQLValue])], isPrepared: Bool) throws(StorageError)
+            -> [PostgreSQLAnswer]
+        {
+            let requests: [PostgreSQLRequest] = try statements.map { statement throws(StorageError) in
+                var request: PostgreSQLRequest = try PostgreSQLRequest(statement.text, statement.values)
+                if isPrepared, !isPooled { request.preparedName = try prepare(statement.text, request.types) }
+                return request
             }
-            guard parameters.count <= 65_535 else {
-                throw StorageError(.refused, "a statement has at most 65,535 parameters, not \(parameters.count)")
-            }
-            let types = parameters.map(\.postgreSQLType)
-            if isPrepared, !isPooled {
-                let name = try prepare(statement, types)
-                try send { connection in
-                    withCStrings(texts) { values in
-                        PQsendQueryPrepared(connection, name, Int32(texts.count), values, nil, nil, 0)
-                    }
-                }
-            } else {
-                try send { connection in
-                    withCStrings(texts) { values in
-                        PQsendQueryParams(connection, statement, Int32(texts.count), types, values, nil, nil, 0)
-                    }
-                }
-            }
+            let isPipeline: Bool = requests.count > 1
+            if isPipeline { try send { PQenterPipelineMode($0) } }
+            defer { if isPipeline, PQexitPipelineMode(connection) != 1 { isLost = true } }
+            for request in requests { try send(request.send) }
+            if isPipeline { try send { PQpipelineSync($0) } }
             do throws(StorageError) {
-                return try answer()
+                return try answers(untilSync: isPipeline)
             } catch {
                 // The tables have changed under a plan, or the server has none of that name (any more).
                 if isPrepared, !isPooled, ["0A000", "26000"].contains(error.sqlState) {
@@ -327,15 +326,26 @@
 
         /// The last of the results, or the first error; reads all of them.
         private func answer() throws(StorageError) -> PostgreSQLAnswer {
+            let all: [PostgreSQLAnswer] = try answers(untilSync: false)
+            return all[all.count - 1]
+        }
+
+        private func answers(untilSync: Bool) throws(StorageError) -> [PostgreSQLAnswer] {
             // The server is the first to end what takes too long.
             let deadline = ContinuousClock.now + configuration.statementTimeout.bounded + .seconds(2)
-            var last: PostgreSQLAnswer?
+            var answers: [PostgreSQLAnswer] = []
+            var awaitsSync: Bool = untilSync
             var failure: StorageError?
-            while let result = try nextResult(by: deadline) {
+            // In a pipeline, one nil follows each statement.
+            while true {
+                var next: OpaquePointer? = try nextResult(by: deadline)
+                if next == nil, awaitsSync { next = try nextResult(by: deadline) }
+                guard let result = next else { break }
                 defer { PQclear(result) }
                 switch PQresultStatus(result) {
                 case PGRES_COMMAND_OK, PGRES_TUPLES_OK:
-                    last = PostgreSQLAnswer(result)
+                    answers.append(PostgreSQLAnswer(result))
+                case PGRES_PIPELINE_SYNC: awaitsSync = false
                 case PGRES_COPY_IN, PGRES_COPY_OUT, PGRES_COPY_BOTH:
                     // It would wait for data, for ever.
                     throw lost(StorageError(.refused, "COPY cannot be used here"))
@@ -360,8 +370,10 @@
                 )
             }
             if let failure { throw PQstatus(connection) == CONNECTION_OK ? failure : lost(failure) }
-            guard let last, PQstatus(connection) == CONNECTION_OK else { throw lost(Self.failure(of: connection)) }
-            return last
+            guard !answers.isEmpty, !awaitsSync, PQstatus(connection) == CONNECTION_OK else {
+                throw lost(Self.failure(of: connection))
+            }
+            return answers
         }
 
         private func nextResult(by deadline: ContinuousClock.Instant) throws(StorageError) -> OpaquePointer? {
@@ -393,35 +405,6 @@
         func lost(_ error: StorageError) -> StorageError {
             isLost = true
             return error
-        }
-
-        private static func error(of result: OpaquePointer) -> StorageError {
-            func field(_ code: Int32) -> String? { PQresultErrorField(result, code).map { String(cString: $0) } }
-            let message = field(redlock_diagnostic_message) ?? "the server responded with an error"
-            let sqlState = field(redlock_diagnostic_sqlstate)
-            let code: StorageError.Code =
-                switch sqlState {
-                // A statement, a lock or a transaction that did nothing took too long.
-                case "57014"?, "55P03"?, "25P03"?: .timedOut
-                // Another transaction was in the way: serialization_failure, deadlock_detected.
-                case "40001"?, "40P01"?: .conflict
-                case let state? where state.hasPrefix("08") || state.hasPrefix("57P"): .unreachable
-                case nil, "53300"?: .unreachable
-                default: .refused
-                }
-            return StorageError(
-                code,
-                cause: sqlState.flatMap(StorageError.Cause.init(sqlState:)),
-                sqlState: sqlState,
-                message
-            )
-        }
-
-        static func failure(of connection: OpaquePointer) -> StorageError {
-            // The lines behind the first are indented.
-            let lines = String(cString: PQerrorMessage(connection)).split(separator: "\n")
-            let message = lines.map { $0.drop(while: \.isWhitespace) }.joined(separator: "; ")
-            return StorageError(.unreachable, message.isEmpty ? "the connection is closed" : message)
         }
     }
 

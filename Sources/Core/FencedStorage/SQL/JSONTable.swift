@@ -15,7 +15,12 @@ package struct JSONTable {
     }
 
     /// The values of all columns, in their order.
-    package var allColumns: SQL { columns.dropFirst().reduce(self[columns[0]]) { $0 + ", " + self[$1] } }
+    package var allColumns: SQL { columns(through: columns[columns.count - 1]) }
+
+    /// The list of the columns up to and including one.
+    package func columns(through last: String) -> SQL {
+        columns.prefix { $0 != last }.reduce("") { $0 + self[$1] + ", " } + self[last]
+    }
 
     private func path(_ column: String) -> SQL { SQL(stringLiteral: "'$.\(column)'") }
 
@@ -40,7 +45,10 @@ package struct JSONTable {
 extension SQLDialect {
     /// Whether the value of a column is one of some texts: one parameter, however many they are.
     package func isOne(_ column: SQL, of texts: some Sequence<String>) throws -> SQL {
-        let list = try StoredJSON.text(of: texts.sorted())
+        let sorted: [String] = texts.sorted()
+        // Nearly all lists need no escapes, and the encoder is slow.
+        let isPlain: Bool = !sorted.isEmpty && sorted.allSatisfy(StoredJSON.isPlain)
+        let list: String = isPlain ? "[\"\(sorted.joined(separator: "\",\""))\"]" : try StoredJSON.text(of: sorted)
         // PostgreSQL looks up the members of an array in an index, also beside other conditions.
         return self == .sqlite
             ? "\(sql: column) IN (SELECT value FROM json_each(\(list)))"

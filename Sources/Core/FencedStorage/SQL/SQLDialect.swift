@@ -71,7 +71,7 @@ public struct SQLDialect: Hashable, Sendable, CustomStringConvertible {
     static let channelOfChanges = "redlock_changes"
 
     /// The query that announces a change; nil where every commit shows by itself.
-    func announcement(of topic: String) -> SQL? {
+    package func announcement(of topic: String) -> SQL? {
         locksRows ? "SELECT pg_notify(\(Self.channelOfChanges), \(topic))" : nil
     }
 

@@ -30,7 +30,10 @@ typedef enum {
     PGRES_BAD_RESPONSE,
     PGRES_NONFATAL_ERROR,
     PGRES_FATAL_ERROR,
-    PGRES_COPY_BOTH
+    PGRES_COPY_BOTH,
+    PGRES_SINGLE_TUPLE,
+    PGRES_PIPELINE_SYNC,
+    PGRES_PIPELINE_ABORTED
 } ExecStatusType;
 
 /// Fields of an error or a notice: PG_DIAG_SQLSTATE, PG_DIAG_MESSAGE_PRIMARY and PG_DIAG_SOURCE_FUNCTION.
@@ -107,9 +110,16 @@ typedef struct {
     FUNCTION(void, PQclear, (PGresult *result), (result))                                                              \
     FUNCTION(void, PQfreemem, (void *memory), (memory))
 
+/// The functions of libpq 14 and later: check PQlibVersion before you call them.
+#define LIBPQ_14_FUNCTIONS(FUNCTION)                                                                                   \
+    FUNCTION(int, PQenterPipelineMode, (PGconn *connection), (connection))                                             \
+    FUNCTION(int, PQpipelineSync, (PGconn *connection), (connection))                                                  \
+    FUNCTION(int, PQexitPipelineMode, (PGconn *connection), (connection))
+
 // Their symbols have names of their own, so that a program can be linked with libpq as well.
 #define DECLARE(result, name, parameters, arguments) result name parameters __asm__("redlock_" #name);
 LIBPQ_FUNCTIONS(DECLARE)
+LIBPQ_14_FUNCTIONS(DECLARE)
 #undef DECLARE
 
 #endif

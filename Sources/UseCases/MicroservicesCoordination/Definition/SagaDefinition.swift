@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import FencedStorage
 import Redlock
 
 /// The steps of one kind of saga, in one version.
@@ -61,7 +62,7 @@ public struct SagaDefinition<Input: Codable & Equatable & Sendable>: SagaDefinin
         )
         try plan.validate()
         try retryPolicy.validate()
-        erased = AnySagaDefinition(plan: plan, retryPolicy: retryPolicy)
+        erased = AnySagaDefinition(plan: plan, planText: try? StoredJSON.text(of: plan), retryPolicy: retryPolicy)
         for stage in stages {
             for step in stage.steps {
                 if let wait = step.wait {
@@ -111,6 +112,8 @@ public protocol SagaDefining: Sendable {
 /// A definition whose input is JSON, as a coordinator finds it in the log.
 public struct AnySagaDefinition: Sendable {
     package let plan: SagaPlan
+    /// The plan as the log stores it.
+    let planText: String?
     let retryPolicy: SagaRetryPolicy
     fileprivate var codeOfCalls: [PlannedCall: CallCode] = [:]
     /// What converts the inputs of older versions.

@@ -23,29 +23,29 @@ extension SagaLog {
         except busy: [String],
         limit: Int
     ) async throws -> DueSagas {
-        try await database.readSagas { transaction in
-            let dialect = transaction.dialect
-            var due = DueSagas(now: try transaction.time())
-            let isOurs: SQL = try """
-            version = \(plan.version.description) AND ended_ms IS NULL
-            AND \(sql: dialect.isOne("shard", of: shards)) AND NOT \(sql: dialect.isOne("id", of: busy))
+        let dialect: SQLDialect = database.dialect
+        let now: SQL = "(SELECT \(sql: dialect.clock))"
+        let isOurs: SQL = try """
+        version = \(plan.version.description) AND ended_ms IS NULL
+        AND \(sql: dialect.isOne("shard", of: shards)) AND NOT \(sql: dialect.isOne("id", of: busy))
+        """
+        // In this order, a saga that becomes due between the statements is not missed.
+        let queries: [SQL] = [
             """
-            let rows = try transaction.rows(
-                "SELECT * FROM sagas WHERE due_ms <= \(due.now) AND \(sql: isOurs) ORDER BY due_ms LIMIT \(limit)"
-            )
-            for row in rows {
-                do { due.records.append(try SagaRecord(row, plan: plan)) } catch {
-                    due.damaged.append((try row.get("id"), "\(error)"))
-                }
+            SELECT due_ms FROM sagas WHERE due_ms > \(sql: now) AND due_ms < \(sql: now) + \(SagaLogSchema.pollInterval.milliseconds)
+            AND \(sql: isOurs) ORDER BY due_ms LIMIT 1
+            """,
+            "SELECT * FROM sagas WHERE due_ms <= \(sql: now) AND \(sql: isOurs) ORDER BY due_ms LIMIT \(limit)",
+            "SELECT \(sql: now) AS now",
+        ]
+        let rows: [[SQLRow]] = try await SagaError.translating { try await database.pipeline(queries, .reading) }
+        var due: DueSagas = try DueSagas(now: rows[2][0].get("now"), next: rows[0].first?.get("due_ms"))
+        for row in rows[1] {
+            do { due.records.append(try SagaRecord(row, plan: plan)) } catch {
+                due.damaged.append((try row.get("id"), "\(error)"))
             }
-            due.next = try transaction.row(
-                """
-                SELECT due_ms FROM sagas WHERE due_ms > \(due.now) AND due_ms < \(due.now + SagaLogSchema.pollInterval)
-                    AND \(sql: isOurs) ORDER BY due_ms LIMIT 1
-                """
-            )?.get("due_ms")
-            return due
         }
+        return due
     }
 
     /// Keeps a damaged row out of the way of the other sagas for a while.

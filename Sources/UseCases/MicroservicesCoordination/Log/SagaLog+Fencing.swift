@@ -33,23 +33,16 @@ extension SagaLog {
 }
 
 extension SagaWrite {
-    /// Shares the rows of the shards, so that the admission of a successor waits for this transaction.
-    static func refusalsOfStaleTokens(
-        _ writes: [SagaWrite],
-        in transaction: any SQLTransaction
-    ) throws -> [SagaError?] {
-        let dialect = transaction.dialect
-        let shards = Set(writes.filter { $0.token != nil }.map(\.shard))
-        let rows = try transaction.rows(
-            "SELECT shard, token FROM saga_shards WHERE \(sql: dialect.isOne("shard", of: shards)) \(sql: dialect.forShare)"
-        )
-        let tokens = [String: FencingToken](
-            uniqueKeysWithValues: try rows.map { try ($0.get("shard"), $0.get("token")) }
-        )
-        return writes.map { write in
-            let highest = tokens[write.shard] ?? FencingToken(rawValue: 0)
-            guard let token = write.token, token != highest else { return nil }
-            return .staleCoordinator(of: write.shard, token, highest: highest)
-        }
+    /// The query for the current tokens of the shards.
+    static func tokens(of writes: [SagaWrite], _ dialect: SQLDialect) throws -> SQL {
+        let shards: Set<String> = Set(writes.filter { $0.token != nil }.map(\.shard))
+        return try "SELECT shard, token FROM saga_shards WHERE \(sql: dialect.isOne("shard", of: shards))"
+    }
+
+    /// The condition that a write has the token of its shard, or needs none.
+    static func isAdmitted(_ given: JSONTable, by tokens: SQL) -> SQL {
+        // Uncorrelated, so that PostgreSQL evaluates it once and not for each pair of joined rows.
+        let isCurrent: SQL = "(\(sql: given["shard"]), \(sql: given["token"])) IN (\(sql: tokens))"
+        return "(\(sql: given["token"]) IS NULL OR \(sql: isCurrent))"
     }
 }

@@ -14,6 +14,8 @@ public final class SagaLog: Sendable {
     /// It stands in the names of the locks, so that several logs can share servers and participants.
     let identity: String
     let starts: GroupCommit<Never, SagaStart, Bool>
+    /// Tried first; `starts` handles the repeats, the errors, and the first saga of a version.
+    private let newStarts: GroupCommit<Never, SagaStart, Bool>
     let writes: GroupCommit<Never, SagaWrite, Bool>
     let results: ResultWatcher
 
@@ -32,8 +34,18 @@ public final class SagaLog: Sendable {
             try $0.requireRow("SELECT identity FROM saga_log", of: "saga_log").get("identity")
         }
         (self.database, self.runtime) = (database, runtime)
-        starts = GroupCommit(database, runtime) { [identity] in try SagaStart.insert($0, intoLog: identity, $1) }
-        writes = GroupCommit(database, runtime, SagaWrite.apply)
+        newStarts = GroupCommit(runtime) { [identity] in
+            try await SagaStart.insertIfNew($0, intoLog: identity, database).map { .success($0) }
+        }
+        starts = GroupCommit(runtime) { [identity] starts in
+            try await database.write { try SagaStart.insert(starts, intoLog: identity, $0) }.map { $0.mapError { $0 } }
+        }
+        writes = GroupCommit(runtime) { writes in
+            try await SagaWrite.results(
+                of: writes,
+                database.pipeline(SagaWrite.statements(of: writes, database.dialect))
+            ).map { $0.mapError { $0 } }
+        }
         results = ResultWatcher(database, runtime)
     }
 
@@ -75,7 +87,7 @@ public final class SagaLog: Sendable {
         return try await SagaError.translating {
             // A retry after an unknown commit would report a new saga as a repeat.
             try await Retry(runtime, for: .seconds(5)).run(if: { $0.isPassing && $0.code != .outcomeUnknown }) {
-                try await starts.submit(start)
+                try await newStarts.submit(start) ? true : starts.submit(start)
             }
         }
     }

@@ -7,6 +7,7 @@ import Redlock
 struct SagaStart: Sendable {
     private let id: SagaID
     private let plan: SagaPlan
+    private let planText: String?
     private let input: String
     private let deadline: Duration
     private let trace: String?
@@ -23,6 +24,7 @@ struct SagaStart: Sendable {
             throw SagaError(.invalidArgument, "the deadline of a saga must be between 1 ms and a year from now")
         }
         (self.id, self.deadline, plan) = (id, deadline, definition.erased.plan)
+        planText = definition.erased.planText
         input = try SagaJSON.text(of: value, "the input")
         trace = try SagaTracing.beginTrace(of: id, plan.version)
         isSameInput = { [input] in $0 == input || (try? StoredJSON.value(Input.self, of: $0)) == value }
@@ -70,23 +72,8 @@ struct SagaStart: Sendable {
         at now: UnixTime,
         _ transaction: any SQLTransaction
     ) throws -> Set<SagaID> {
-        let given = transaction.given(
-            ["id": "text", "version": "text", "shard": "text", "input": "text", "trace": "text", "deadline": "bigint"],
-            // In one order, so that two processes with the same IDs do not wait for each other.
-            starts.sorted { $0.id < $1.id }.map { start in
-                [
-                    start.id.sqlValue, .text(start.plan.version.description), .text(start.plan.shard(of: start.id)),
-                    .text(start.input),
-                    start.trace.sqlValue, (now + start.deadline).sqlValue,
-                ]
-            }
-        )
-        let rows = try transaction.rows(
-            """
-            INSERT INTO sagas (id, version, shard, input, trace, deadline_ms, state, started_ms, due_ms)
-            SELECT \(sql: given.allColumns), \(SagaState.running.rawValue), \(now), \(now) FROM \(sql: given.source) WHERE true
-            ON CONFLICT DO NOTHING RETURNING id
-            """
+        let rows: [SQLRow] = try transaction.rows(
+            insertion(of: starts, at: "\(now)", transaction.dialect) { _ in "true" }
         )
         // Read after the insert: a purge that has made room for an old ID has raised the epoch before.
         let epoch: UnixTime = try transaction.requireRow("SELECT refuse_before_ms FROM saga_log", of: "saga_log").get(
@@ -108,5 +95,58 @@ struct SagaStart: Sendable {
                 "\(id) is a saga of \(version) with another input: each saga needs an ID of its own"
             )
         )
+    }
+
+    /// Starts, in one round trip, the new sagas of registered versions, and returns which they were.
+    static func insertIfNew(_ starts: [SagaStart], intoLog identity: String, _ database: any SQLDatabase) async throws
+        -> [Bool]
+    {
+        var seen: Set<SagaID> = []
+        // The epoch and the ID are read in one snapshot, so a purge cannot remove the saga without the epoch refusing it.
+        let insertion: SQL = insertion(
+            of: starts.filter { seen.insert($0.id).inserted },
+            at: database.dialect.clock,
+            database.dialect
+        ) { given in
+            """
+            \(sql: given["created"]) BETWEEN (SELECT refuse_before_ms FROM saga_log WHERE identity = \(identity))
+                AND clock.now + \(clockTolerance.milliseconds)
+            AND \(sql: given["plan"]) = (SELECT plan FROM saga_definitions AS known WHERE known.version = \(sql: given["version"]))
+            AND (SELECT 1 FROM sagas AS known WHERE known.id = \(sql: given["id"])) IS NULL
+            """
+        }
+        let rows: [[SQLRow]] = try await database.pipeline(
+            [insertion, database.dialect.announcement(of: SagaLogSchema.workTopic)].compactMap { $0 }
+        )
+        var inserted: Set<SagaID> = Set(try rows[0].map { try $0.get("id") })
+        return starts.map { inserted.remove($0.id) != nil }
+    }
+
+    private static func insertion(
+        of starts: [SagaStart],
+        at now: SQL,
+        _ dialect: SQLDialect,
+        where condition: (JSONTable) -> SQL
+    ) -> SQL {
+        let given: JSONTable = dialect.given(
+            [
+                "id": "text", "version": "text", "shard": "text", "input": "text", "trace": "text", "timeout": "bigint",
+                "created": "bigint", "plan": "text",
+            ],
+            // In one order, so that two processes with the same IDs do not wait for each other.
+            starts.sorted { $0.id < $1.id }.map { start in
+                [
+                    start.id.sqlValue, .text(start.plan.version.description), .text(start.plan.shard(of: start.id)),
+                    .text(start.input), start.trace.sqlValue, .integer(start.deadline.milliseconds),
+                    start.id.time.sqlValue, start.planText.sqlValue,
+                ]
+            }
+        )
+        return """
+            INSERT INTO sagas (id, version, shard, input, trace, deadline_ms, state, started_ms, due_ms)
+            SELECT \(sql: given.columns(through: "trace")), clock.now + \(sql: given["timeout"]), \(SagaState.running.rawValue), clock.now, clock.now
+            FROM \(sql: given.source), (SELECT \(sql: now) AS now) AS clock WHERE \(sql: condition(given))
+            ON CONFLICT DO NOTHING RETURNING id
+            """
     }
 }

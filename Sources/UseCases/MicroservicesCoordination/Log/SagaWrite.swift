@@ -29,26 +29,41 @@ struct SagaWrite: Sendable {
     ///
     /// - Returns: for each, whether it is written; false if the saga has changed since it was read.
     static func apply(_ writes: [SagaWrite], in transaction: any SQLTransaction) throws -> [Result<Bool, SagaError>] {
-        let refusals = try refusalsOfStaleTokens(writes, in: transaction)
-        let admitted = zip(writes, refusals).filter { $1 == nil }.map(\.0)
-        let keys = try update(admitted, in: transaction)
-        let written = admitted.filter { keys.contains($0.key) }
-        try insertEvents(of: written, in: transaction)
-        if written.contains(where: { $0.saga.due == nil }) {
-            try transaction.announceChange(of: SagaLogSchema.resultTopic)
-        }
-        return zip(writes, refusals).map { write, refusal in
-            refusal.map { .failure($0) } ?? .success(keys.contains(write.key))
+        try results(of: writes, transaction.rows(ofEach: statements(of: writes, transaction.dialect)))
+    }
+
+    /// No statement depends on the rows of another, so they can be pipelined.
+    static func statements(of writes: [SagaWrite], _ dialect: SQLDialect) throws -> [SQL] {
+        let announcement: SQL? =
+            writes.contains { $0.saga.due == nil } ? dialect.announcement(of: SagaLogSchema.resultTopic) : nil
+        let tokens: SQL = try tokens(of: writes, dialect)
+        // The lock admits a successor either before these writes or after them.
+        return try [
+            tokens + " " + dialect.forShare, update(writes, tokens, dialect), insertEvents(of: writes, tokens, dialect),
+            announcement,
+        ].compactMap { $0 }
+    }
+
+    static func results(of writes: [SagaWrite], _ rows: [[SQLRow]]) throws -> [Result<Bool, SagaError>] {
+        let tokens: [String: FencingToken] = try Dictionary(
+            uniqueKeysWithValues: rows[0].map { try ($0.get("shard"), $0.get("token")) }
+        )
+        let written: Set<[SQLValue]> = Set(rows[1].map(\.values))
+        return writes.map { write in
+            if written.contains(write.key) { return .success(true) }
+            let highest: FencingToken = tokens[write.shard] ?? FencingToken(rawValue: 0)
+            guard let token = write.token, token != highest else { return .success(false) }
+            return .failure(.staleCoordinator(of: write.shard, token, highest: highest))
         }
     }
 
-    /// - Returns: the keys of the writes that count.
-    private static func update(_ writes: [SagaWrite], in transaction: any SQLTransaction) throws -> Set<[SQLValue]> {
-        let given = transaction.given(
+    /// A compare-and-set, which returns the keys of the writes that it has applied, now or in an earlier attempt.
+    private static func update(_ writes: [SagaWrite], _ tokens: SQL, _ dialect: SQLDialect) throws -> SQL {
+        let given = dialect.given(
             [
                 "saga": "text", "version": "text", "shard": "text", "state": "text", "progress": "text",
                 "due": "bigint",
-                "former_count": "bigint", "count": "bigint", "write": "bigint", "deadline": "bigint",
+                "former_count": "bigint", "count": "bigint", "write": "bigint", "deadline": "bigint", "token": "bigint",
             ],
             try writes.map { write in
                 let (saga, count) = (write.saga, write.record.eventCount)
@@ -57,32 +72,30 @@ struct SagaWrite: Sendable {
                     .text(saga.state.rawValue),
                     .text(try StoredJSON.text(of: saga.progress)), saga.due.sqlValue, count.sqlValue,
                     (count + saga.unloggedEvents.count).sqlValue, write.id.sqlValue, saga.deadline.sqlValue,
+                    write.token.sqlValue,
                 ]
             }
         )
-        let dialect = transaction.dialect
+
         // The list of IDs has PostgreSQL use the key, also with a plan from the time when the table was small.
-        let rows = try transaction.rows(
-            """
-            UPDATE sagas SET version = \(sql: given["version"]), shard = \(sql: given["shard"]), state = \(sql: given["state"]),
-                progress = \(sql: given["progress"]), due_ms = \(sql: given["due"]), event_count = \(sql: given["count"]),
-                write_id = \(sql: given["write"]), deadline_ms = \(sql: given["deadline"]),
-                ended_ms = CASE WHEN \(sql: given["state"]) IN ('completed', 'compensated') THEN \(sql: dialect.clock) END
-            FROM \(sql: given.source)
-            WHERE sagas.id = \(sql: given["saga"]) AND \(sql: dialect.isOne("sagas.id", of: writes.map(\.saga.id.description)))
-                AND (event_count = \(sql: given["former_count"]) OR write_id = \(sql: given["write"]))
-            RETURNING sagas.id, sagas.write_id
-            """
-        )
-        return Set(rows.map(\.values))
+        return try """
+        UPDATE sagas SET version = \(sql: given["version"]), shard = \(sql: given["shard"]), state = \(sql: given["state"]),
+            progress = \(sql: given["progress"]), due_ms = \(sql: given["due"]), event_count = \(sql: given["count"]),
+            write_id = \(sql: given["write"]), deadline_ms = \(sql: given["deadline"]),
+            ended_ms = CASE WHEN \(sql: given["state"]) IN ('completed', 'compensated') THEN \(sql: dialect.clock) END
+        FROM \(sql: given.source)
+        WHERE sagas.id = \(sql: given["saga"]) AND \(sql: dialect.isOne("sagas.id", of: writes.map(\.saga.id.description)))
+            AND (event_count = \(sql: given["former_count"]) OR write_id = \(sql: given["write"])) AND \(sql: isAdmitted(given, by: tokens))
+        RETURNING sagas.id, sagas.write_id
+        """
     }
 
-    private static func insertEvents(of writes: [SagaWrite], in transaction: any SQLTransaction) throws {
-        let given = transaction.given(
+    private static func insertEvents(of writes: [SagaWrite], _ tokens: SQL, _ dialect: SQLDialect) -> SQL {
+        let given = dialect.given(
             [
                 "saga": "text", "number": "bigint", "kind": "text", "step": "text", "operation": "text",
                 "participant": "text",
-                "detail": "text", "author": "text", "token": "bigint",
+                "detail": "text", "author": "text", "token": "bigint", "shard": "text", "write": "bigint",
             ],
             writes.flatMap { write in
                 zip((write.record.eventCount + 1)..., write.saga.unloggedEvents).map { number, event in
@@ -90,18 +103,19 @@ struct SagaWrite: Sendable {
                         write.saga.id.sqlValue, number.sqlValue, .text(event.kind.rawValue), event.step.sqlValue,
                         (event.operation?.rawValue).sqlValue, write.participant(of: event).sqlValue,
                         event.detail.sqlValue,
-                        .text(write.author), write.token.sqlValue,
+                        .text(write.author), write.token.sqlValue, .text(write.shard), write.id.sqlValue,
                     ]
                 }
             }
         )
-        try transaction.run(
-            """
+        // A write without an ID has locked its row, so its update has succeeded.
+        return """
             INSERT INTO saga_events (saga, number, kind, step, operation, participant, detail, author, token, at_ms)
-            SELECT \(sql: given.allColumns), (SELECT \(sql: transaction.dialect.clock)) FROM \(sql: given.source) WHERE true
+            SELECT \(sql: given.columns(through: "token")), (SELECT \(sql: dialect.clock)) FROM \(sql: given.source)
+            WHERE \(sql: isAdmitted(given, by: tokens)) AND (\(sql: given["write"]) IS NULL
+                OR \(sql: given["write"]) = (SELECT write_id FROM sagas WHERE sagas.id = \(sql: given["saga"])))
             ON CONFLICT DO NOTHING
             """
-        )
     }
 
     private func participant(of event: SagaEvent) -> String? {

@@ -29,21 +29,11 @@ extension SQLTransaction {
         return row
     }
 
-    /// Rows as one parameter, which a statement knows as `given`.
-    func given(_ columns: KeyValuePairs<String, SQL>, _ rows: [[SQLValue]]) -> JSONTable {
-        JSONTable("\(StoredJSON.text(ofRows: rows, named: columns.map(\.key)))", as: "given", columns, for: dialect)
-    }
 }
 
-extension GroupCommit {
-    /// Runs each group in one transaction of the saga log.
-    convenience init(
-        _ database: any SQLDatabase,
-        _ runtime: Runtime,
-        _ body: @escaping @Sendable ([Request], any SQLTransaction) throws -> [Result<Answer, SagaError>]
-    ) {
-        self.init(runtime) { requests in
-            try await database.write { try body(requests, $0) }.map { $0.mapError { $0 } }
-        }
+extension SQLDialect {
+    /// Rows as one parameter, which a statement knows as `given`.
+    func given(_ columns: KeyValuePairs<String, SQL>, _ rows: [[SQLValue]]) -> JSONTable {
+        JSONTable("\(StoredJSON.text(ofRows: rows, named: columns.map(\.key)))", as: "given", columns, for: self)
     }
 }

@@ -25,6 +25,7 @@ final class KnownRecords: Sendable {
     private let doubts = Mutex<Set<TaskKey>>([])
     private let definitions = Mutex<[String: (text: String, value: [String: WorkerReport.Definition])]>([:])
     private let clock = Mutex(LedgerClock())
+    let updatesInFlight: Atomic<Int> = Atomic(0)
 
     /// What the ledger's clock shows now, at least; nil before its first answer.
     var time: UnixTime? { clock.withLock { $0.time(at: .now) } }

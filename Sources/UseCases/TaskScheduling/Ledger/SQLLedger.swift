@@ -2,6 +2,7 @@
 
 import FencedStorage
 import Redlock
+import Synchronization
 
 /// A ledger in a database with SQL.
 ///
@@ -11,6 +12,8 @@ import Redlock
 struct SQLLedger: LedgerStorage {
     let database: any SQLDatabase
     let known = KnownRecords()
+    /// Conditional updates of different tasks share a commit.
+    private let updates: GroupCommit<TaskKey, SQL, [SQLRow]>
     /// What is true in PostgreSQL if the record of a task is still the version that this process has seen, at the time that it assumes.
     var isUnchanged: @Sendable (KnownRecords.Version, UnixTime) -> SQL = Self.isUnchanged
     /// How many entries of an account one transaction deletes, about: in SQLite, all that runs waits for it.
@@ -19,6 +22,7 @@ struct SQLLedger: LedgerStorage {
     /// A ledger whose tables are made if they are not there.
     init(_ database: any SQLDatabase) async throws {
         self.database = database
+        updates = GroupCommit(.system) { try await database.pipeline($0).map { .success($0) } }
         try await database.migrate(ScheduleLedger.schema)
     }
 
@@ -187,7 +191,7 @@ extension SQLLedger {
         let asked = ContinuousClock.now
         let rows: [SQLRow]
         do {
-            rows = try await database.run(change.statement(where: isUnchanged(version, now)))
+            rows = try await update(change, where: isUnchanged(version, now))
         } catch let error as StorageError where [.refused, .conflict].contains(error.code) {
             // Nothing was written, and the transaction tells why.
             return nil
@@ -199,6 +203,16 @@ extension SQLLedger {
         known.observe(try row.get("now"), asked: asked)
         known.note(change.record, as: change.text, of: task, try row.version())
         return answer
+    }
+
+    private func update(_ change: RecordChange, where condition: SQL) async throws -> [SQLRow] {
+        let isAlone: Bool = known.updatesInFlight.add(1, ordering: .relaxed).oldValue == 0
+        defer { known.updatesInFlight.subtract(1, ordering: .relaxed) }
+        if isAlone { return try await database.run(change.statement(where: condition)) }
+        // A locked row must not hold up its group; it falls back to a transaction of its own.
+        let isUnlocked: SQL =
+            " AND EXISTS (SELECT FROM schedule_tasks WHERE \(sql: change.task.condition) FOR UPDATE SKIP LOCKED)"
+        return try await updates.submit(change.statement(where: condition + isUnlocked), keys: [change.task])
     }
 
     static let isUnchanged: @Sendable (KnownRecords.Version, UnixTime) -> SQL = { version, now in
