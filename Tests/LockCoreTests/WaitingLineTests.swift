@@ -259,11 +259,28 @@ struct WaitingLineTests {
         var line = DrivenLine(hasQueues: false).holding()
         let granted = line.situation.now
         line.wait(milliseconds: heldMilliseconds)
+        line.line.yieldPolicy.lastRival = line.situation.now
         line.tell { $0.releaseBegan(granted: granted, in: $1) { 0 } }
         #expect(
             line.phase
                 == .givingWay(until: line.situation.now.advanced(byNanoseconds: pauseNanoseconds), then: .attempt)
         )
         #expect(line.fireTimer() == [.beginAttempt])
+    }
+
+    @Test(arguments: [1, 200, 1_500, 3_000] as [Int64])
+    func withoutAKnownRivalTheLockIsFreeRarelyButLongEnough(holdMilliseconds: Int64) {
+        var (policy, now, idle, streak) = (YieldPolicy(), Int64(0), Int64(0), Int64(0))
+        while now < 60_000_000_000 {
+            let hold = holdMilliseconds * 1_000_000
+            let pause =
+                policy.pauseNanoseconds(afterHoldFrom: Instant(nanoseconds: now), to: Instant(nanoseconds: now + hold))
+            { 0 } ?? 0
+            (now, idle, streak) = (now + hold + pause, idle + pause, streak + hold)
+            guard pause > 0 else { continue }
+            #expect(pause > 200_000_000 && streak < 4_000_000_000)
+            streak = 0
+        }
+        #expect((now / 25...now / 14).contains(idle))
     }
 }

@@ -75,6 +75,7 @@ extension WaitingLine {
         chance: Chance
     ) -> [Action] {
         setbacks.note(reason, mayBeSplit: mayBeSplit, at: now)
+        if !rules.hasQueues, reason == .contended { yieldPolicy.lastRival = now }
         if let holder { (setbacks.heldNameIndex, setbacks.holderExpiry) = (holder.name, holder.expiry) }
         backOff(at: now, chance: chance)
         return takeActions()

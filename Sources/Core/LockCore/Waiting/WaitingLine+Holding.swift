@@ -13,19 +13,19 @@ extension WaitingLine {
 
     /// The client releases the lock, and lets other clients try before its own waiters.
     ///
-    /// Nodes with queues tell whether the release wakes a client: `releaseAnswered` follows. Without queues the others
-    /// ask now and then, so that they need about as long as the lock was kept from them.
+    /// Nodes with queues tell whether the release wakes a client: `releaseAnswered` follows. Without queues,
+    /// `YieldPolicy` decides.
     ///
     /// - Parameter granted: when the nodes were asked for the lock that is released.
     package mutating func releaseBegan(granted: Instant, in situation: Situation, chance: Chance) -> [Action] {
         guard phase == .holding else { return [] }
         guard vacate(in: situation) else { return takeActions() }
-        if rules.hasQueues {
-            enter(.releasing)
-        } else {
-            let longest = min(max(granted.nanoseconds(until: situation.now), 5_000_000), 200_000_000)
-            let length = longest / 2 + Int64(chance() % UInt64(longest - longest / 2))
+        if !rules.hasQueues,
+            let length = yieldPolicy.pauseNanoseconds(afterHoldFrom: granted, to: situation.now, chance: chance)
+        {
             enter(.givingWay(until: situation.now.advanced(byNanoseconds: length), then: .attempt))
+        } else {
+            enter(.releasing)
         }
         return takeActions()
     }

@@ -148,6 +148,8 @@ package struct WaitingLine: Hashable, Sendable {
     package internal(set) var place: QueuePlace?
     /// What is known of the attempts that failed since the last grant.
     var setbacks = Setbacks()
+    /// Used only without queues.
+    var yieldPolicy: YieldPolicy = YieldPolicy()
     /// When to look at the latest, as a message has said since the last look or attempt.
     var hintedLook: Instant?
     /// How many rounds have sent a place.
