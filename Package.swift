@@ -190,7 +190,7 @@ let command: [Target] = [
         [
             "CBuild", "CSpawn", "CommandSupport", "Dashboard", "FencedStorage", "InventoryManagement", "LeaderElection",
             "LocalRedis", "MicroservicesCoordination", "ProcessSupervision", "RedisTransport", "Redlock",
-            "ResourceAllocation", "SessionManagement", "TaskScheduling", argumentParser, logging,
+            "ResourceAllocation", "SessionManagement", "TaskScheduling", argumentParser, logging, nioCore,
         ]
     ),
 ]
@@ -467,7 +467,7 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-distributed-tracing", from: "1.2.0"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.0"),
         .package(url: "https://github.com/apple/swift-metrics", from: "2.5.0"),
-        .package(url: "https://github.com/apple/swift-nio", from: "2.86.0"),
+        .package(url: "https://github.com/apple/swift-nio", from: "2.101.0"),
         .package(url: "https://github.com/apple/swift-nio-ssl", from: "2.29.0"),
         .package(url: "https://github.com/groue/GRDB.swift", from: "7.0.0"),
         .package(url: "https://github.com/apple/swift-http-types", from: "1.3.0"),

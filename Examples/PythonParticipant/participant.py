@@ -61,7 +61,7 @@ def barrier(db: sqlite3.Connection, call: Call, work: Callable[[], object]) -> R
     key = (call.saga, call.step)
     phase, reply = db.execute(
         "SELECT phase, reply FROM saga_barrier WHERE saga = ? AND step = ?", key
-    ).fetchone() or (None, None)
+    ).fetchone() or (None, "")
 
     def store(phase: str, reply: str) -> str:
         db.execute(

@@ -3,6 +3,7 @@
 import CommandSupport
 import DequeModule
 import Foundation
+import RedisTransport
 import Redlock
 import Synchronization
 
@@ -30,43 +31,6 @@ package final class Mailbox<Message: Sendable>: Sendable {
             if let remaining, remaining <= .zero { return nil }
             wakeUp.wait(atMost: remaining)
         }
-    }
-}
-
-/// A pipe from this process to itself: a write wakes the waiting thread.
-private final class WakeUpPipe: Sendable {
-    private let readEnd: Int32
-    private let writeEnd: Int32
-
-    init() {
-        var ends: [Int32] = [-1, -1]
-        precondition(pipe(&ends) == 0, "no pipe: \(SystemError.text(of: errno))")
-        for end in ends {
-            _ = fcntl(end, F_SETFD, FD_CLOEXEC)
-            _ = fcntl(end, F_SETFL, O_NONBLOCK)
-        }
-        (readEnd, writeEnd) = (ends[0], ends[1])
-    }
-
-    deinit {
-        close(readEnd)
-        close(writeEnd)
-    }
-
-    /// A pipe that is full wakes as well.
-    func signal() {
-        var byte: UInt8 = 0
-        while write(writeEnd, &byte, 1) < 0, errno == EINTR {}
-    }
-
-    /// Returns when there was a signal since the last wait, when the time is over, or somewhat earlier.
-    func wait(atMost duration: Duration?) {
-        var descriptor = pollfd(fd: readEnd, events: Int16(POLLIN), revents: 0)
-        // Rounded up, so that the last millisecond is not spent in a loop.
-        let milliseconds = duration.map { Int32(clamping: $0.milliseconds + 1) } ?? -1
-        guard poll(&descriptor, 1, milliseconds) > 0 else { return }
-        var bytes = [UInt8](repeating: 0, count: 64)
-        _ = read(readEnd, &bytes, bytes.count)
     }
 }
 

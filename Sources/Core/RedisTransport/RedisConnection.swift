@@ -60,13 +60,16 @@ final class RedisConnection: ChannelInboundHandler {
     private var link: NodeLink?
     private weak var messageReceiver: (any MessageReceiver)?
     private let carriesMessages: Bool
+    private let lendableLoop: LendableLoop?
+    /// The socket, while a borrower of the loop may use it directly.
+    @exclusivity(unchecked) var lentSocket: Int32?
     private let reader: ReplyReader
     @exclusivity(unchecked) private var replies: [RESPValue] = []
     @exclusivity(unchecked) private var awaited = Deque<Awaited>()
     /// How many replies that is.
     @exclusivity(unchecked) private var awaitedCount = 0
     @exclusivity(unchecked) private var outgoing: ByteBuffer
-    @exclusivity(unchecked) private var context: ChannelHandlerContext?
+    @exclusivity(unchecked) private(set) var context: ChannelHandlerContext?
     @exclusivity(unchecked) private var deadlineTimer: Scheduled<Void>?
     /// How many of the last entries of `awaited` have not been written yet, at most.
     @exclusivity(unchecked) private var unwrittenCount: Int = 0
@@ -87,6 +90,7 @@ final class RedisConnection: ChannelInboundHandler {
         self.attempt = attempt
         self.node = node
         self.link = link
+        lendableLoop = link.configuration.lendableLoop
         self.messageReceiver = messageReceiver
         self.carriesMessages = messageReceiver != nil
         self.reader = ReplyReader(limits: replyLimits)
@@ -134,10 +138,14 @@ final class RedisConnection: ChannelInboundHandler {
         where awaited[index].deadline == Self.unwritten {
             awaited[index].deadline = now + awaited[index].timeout
         }
-        if deadlineTimer == nil { scheduleDeadlineTimer() }
-        context.writeAndFlush(wrapOutboundOut(outgoing), promise: nil)
+        if deadlineTimer == nil { onLoopThread(scheduleDeadlineTimer) }
+        if !writeToLentSocket(&outgoing) {
+            onLoopThread { [self] in context.writeAndFlush(wrapOutboundOut(outgoing), promise: nil) }
+        }
         outgoing.clear()
     }
+
+    private func onLoopThread(_ work: @escaping () -> Void) { lendableLoop?.onOwnThread(work) ?? work() }
 
     // MARK: Deadlines
 
@@ -186,6 +194,8 @@ final class RedisConnection: ChannelInboundHandler {
     /// same connection, and undoes them if they are ever carried out.
     func end(_ failure: NodeFailure) {
         guard state == .open else { return }
+        if lendableLoop?.eventLoop.inEventLoop == false { return onLoopThread { self.end(failure) } }
+        lentSocket = nil
         state = .ending
         deadlineTimer?.cancel()
         failAwaited(failure)
@@ -227,17 +237,17 @@ final class RedisConnection: ChannelInboundHandler {
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        unwrapInboundIn(data).withUnsafeReadableBytes(receive)
+    }
+
+    func receive(_ bytes: UnsafeRawBufferPointer) {
         guard state == .open else { return }
         if latency.read(at: .now()) { link?.setLatencyAllowance(latency.allowance) }
+        guard !Self.isTLSAlert(bytes) else {
+            return end(NodeFailure(.tls, "the server speaks TLS on this port; write rediss:// for redis://"))
+        }
         do {
-            let isTLS = try unwrapInboundIn(data).withUnsafeReadableBytes { bytes throws(ReplyError) in
-                if Self.isTLSAlert(bytes) { return true }
-                try reader.read(bytes, into: &replies)
-                return false
-            }
-            if isTLS {
-                return end(NodeFailure(.tls, "the server speaks TLS on this port; write rediss:// for redis://"))
-            }
+            try reader.read(bytes, into: &replies)
         } catch {
             return end(NodeFailure(.protocolViolation, "not a Redis server, or a broken one: \(error)"))
         }

@@ -14,6 +14,7 @@ struct LeaseTerms: Sendable {
     let renewal: Renewal
     /// Whether the lock is to be had in the order in which all asked for it.
     let isFair: Bool
+    let awaitsRelease: Bool
     /// Whether another task of the client may have the lock next without the nodes being asked.
     let allowsHandOver: Bool
     /// Who waits in order with a higher one has the lock first.
@@ -58,6 +59,7 @@ struct LeaseTerms: Sendable {
         cancellationMarginNanoseconds = margin ?? max(20_000_000, timing.ttlNanoseconds / 100)
         self.renewal = renewal
         isFair = options.isFair
+        awaitsRelease = options.awaitsRelease
         stallMonitor = options.stallMonitor
         // Others may not have the lock before the minimum hold is over, and the tasks of this client are no exception.
         allowsHandOver = options.allowsHandOver && options.minimumHold == nil

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import NIOCore
+internal import RedisTransport
 internal import Synchronization
 
 extension LockClient {
@@ -44,9 +45,11 @@ final class EventLoopTaskExecutor: TaskExecutor {
 
     private let eventLoop: any EventLoop
     private let stretch: TimeAmount
+    private let directCalls: DirectCalls?
     private let state = Mutex(State())
 
-    init(_ eventLoop: any EventLoop, stretch: TimeAmount = .milliseconds(5)) {
+    init(_ eventLoop: any EventLoop, stretch: TimeAmount = .milliseconds(5), directCalls: DirectCalls? = nil) {
+        self.directCalls = directCalls
         self.eventLoop = eventLoop
         self.stretch = stretch
     }
@@ -72,7 +75,9 @@ final class EventLoopTaskExecutor: TaskExecutor {
             if isFromLoop { state.hasJobFromLoop = true }
             return state.waiting.count == 1
         }
-        if isFirst { eventLoop.execute { self.runOrPause() } }
+        guard isFirst else { return }
+        directCalls?.taskWasEnqueued()
+        directCalls?.loop.execute(runOrPause) ?? eventLoop.execute(runOrPause)
     }
 
     private func runOrPause() {

@@ -117,8 +117,13 @@ public final class LockClientCore: Sendable {
         var configuration = configuration
         if purpose == .enrolment { configuration.nodeTimeout = max(configuration.nodeTimeout, .seconds(2)) }
         let logger = logger ?? .silent
-        let eventLoop = eventLoopGroup.next()
+
         let hasCluster: Bool = endpoints.contains { $0.topology == .cluster }
+        let isLendable: Bool =
+            configuration.allowsDirectCalls && !hasCluster && endpoints.allSatisfy { $0.tls == nil }
+            && eventLoopGroup === MultiThreadedEventLoopGroup.singleton
+        let directCalls: DirectCalls? = isLendable ? LendableLoop.reserve().map(DirectCalls.init) : nil
+        let eventLoop: any EventLoop = directCalls?.loop.eventLoop ?? eventLoopGroup.next()
         // The keys of a batch would be in different slots.
         if hasCluster, !profile.isStandard { configuration.sendsBatches = false }
         let makeEngine: Partitions.EngineFactory = { [configuration] profile, root throws(RedlockError) in
@@ -127,6 +132,7 @@ public final class LockClientCore: Sendable {
                 profile: profile,
                 configuration: configuration,
                 eventLoop: eventLoop,
+                directCalls: directCalls,
                 logger: logger
             )
             let engine: LockEngine = LockEngine(
@@ -136,10 +142,12 @@ public final class LockClientCore: Sendable {
                     nodeNames: endpoints.nodeNames,
                     surroundings: surroundings,
                     logger: logger,
-                    root: root?.context
+                    root: root?.context,
+                    directCalls: directCalls
                 )
             )
             engine.admission.root = root?.admission
+            directCalls?.engine = engine
             do throws(RedlockError) {
                 try surroundings.makeLinks(delegate: engine, listener: engine.waitingRoom.wakeUps)
             } catch {
@@ -153,7 +161,9 @@ public final class LockClientCore: Sendable {
             partitions = try Partitions(keyPrefix: profile.keyPrefix, makeEngine: makeEngine)
         }
         let engine: LockEngine = if let partitions { partitions.root } else { try makeEngine(profile, nil) }
-        self.init(engine, partitions, EventLoopTaskExecutor.shared(on: eventLoop), .system, logger)
+        let executor: EventLoopTaskExecutor =
+            directCalls == nil ? .shared(on: eventLoop) : EventLoopTaskExecutor(eventLoop, directCalls: directCalls)
+        self.init(engine, partitions, executor, .system, logger)
         connect()
     }
 
@@ -289,7 +299,10 @@ extension LockClientCore {
             // Unsafe only in name: the engine completes every operation exactly once, and this is the hot path.
             try await withUnsafeThrowingContinuation { continuation in
                 operation.completion = continuation
-                engine.context.inbox.submit { [engine] in engine.begin(operation) }
+                engine.context.inbox.call(
+                    { [engine] in engine.begin(operation) },
+                    until: { operation.completion == nil }
+                )
             }
         } onCancel: {
             engine.submit { $0.waitingRoom.cancel(operation) }

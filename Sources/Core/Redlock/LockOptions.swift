@@ -109,6 +109,11 @@ public struct LockOptions: Sendable {
     /// clocks are checked. At least the time for which a node that forgot its locks has no vote, and a minute. Shared locks and
     /// those of the compatible profile are not counted.
     public var counterLife: Duration
+    /// Whether a release waits for the servers; true by default.
+    ///
+    /// If false, the release is sent immediately, and `shutdown()` waits for it. Other clients may briefly find the lock still held,
+    /// and a loss that only the release detects is reported as an event, not thrown by `withLock`.
+    public var awaitsRelease: Bool = true
     /// Ties renewal to the progress of the thread pool.
     package var stallMonitor: StallMonitor?
 

@@ -124,6 +124,11 @@ public struct RedlockConfiguration: Sendable {
     /// wait for a holder do not count.
     public var maximumQueuedAcquires: Int = 250_000
 
+    /// Whether a lone caller may write and poll on its own thread, for up to 2 ms; true by default.
+    ///
+    /// The client then has a private event loop. This applies only with the default event loop group, and without TLS or a cluster.
+    public var allowsDirectCalls: Bool = true
+
     /// Replaces the limit on commands in flight that the node timeout implies, for tests and the simulator.
     package var commandWindow: Int?
 
@@ -158,7 +163,8 @@ public struct RedlockConfiguration: Sendable {
         drift: DriftProfile? = nil,
         keyPrefix: String? = nil,
         label: String? = nil,
-        maximumQueuedAcquires: Int? = nil
+        maximumQueuedAcquires: Int? = nil,
+        allowsDirectCalls: Bool = true
     ) {
         if let nodeTimeout { self.nodeTimeout = nodeTimeout }
         if let connectTimeout { self.connectTimeout = connectTimeout }
@@ -174,6 +180,7 @@ public struct RedlockConfiguration: Sendable {
         if let keyPrefix { self.keyPrefix = keyPrefix }
         if let label { self.label = label }
         if let maximumQueuedAcquires { self.maximumQueuedAcquires = maximumQueuedAcquires }
+        self.allowsDirectCalls = allowsDirectCalls
         adaptsToLatency = nodeTimeout == nil
     }
 

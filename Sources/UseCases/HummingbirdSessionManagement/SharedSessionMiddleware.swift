@@ -54,7 +54,7 @@
     /// | the store did not answer, and may have kept the changes | 503 without `Retry-After` |
     ///
     /// While the store fails, no request is treated as that of a new visitor. Responses have `Vary: Cookie`, and
-    /// `Cache-Control: no-store` unless the handler says otherwise; one that sets a cookie is always private.
+    /// `Cache-Control: no-store` unless the handler says otherwise; a response that sets a cookie is always private.
     ///
     /// Nested instances with the same manager share one session, and the innermost decides the access.
     public struct SharedSessionMiddleware<Context: SharedSessionRequestContext>: RouterMiddleware {

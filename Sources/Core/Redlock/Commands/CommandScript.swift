@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Hiredis
+internal import Synchronization
 
 /// A script that carries out one type of command.
 ///
@@ -19,22 +20,40 @@ import Hiredis
 /// A node needs a third of the time of a call for each argument, and more to declare a function. So what is always the
 /// same stands in the body, what is seldom needed shares one argument, and functions are declared where they are called.
 package final class CommandScript<Command>: Sendable {
-    package let script: Script
+    private final class Assembled: Sendable {
+        let script: Script
+        init(_ script: Script) { self.script = script }
+    }
+
+    private let body: @Sendable () -> String
+    private let assembled: AtomicLazyReference<Assembled> = AtomicLazyReference()
     private let keys: [ScriptParameter<Command>]
     private let arguments: [ScriptParameter<Command>]
 
-    init(keys: [ScriptParameter<Command>], arguments: [ScriptParameter<Command>] = [], body: String) {
+    init(
+        keys: [ScriptParameter<Command>],
+        arguments: [ScriptParameter<Command>] = [],
+        body: @escaping @autoclosure @Sendable () -> String
+    ) {
         precondition(
             (keys.dropLast() + arguments.dropLast()).allSatisfy { $0.count == nil },
             "only the last key may be repeated, and only the last argument may be left out"
         )
         self.keys = keys
         self.arguments = arguments
-        let locals = Self.locals(keys, in: "KEYS") + Self.locals(arguments, in: "ARGV")
-        let lines = body.split(separator: "\n").map {
-            $0.hasSuffix("for each lock do") ? Self.loop(keys, arguments) : String($0)
+        self.body = body
+    }
+
+    /// Assembled and hashed on first use.
+    package var script: Script { (assembled.load() ?? assembled.storeIfNil(Assembled(assemble()))).script }
+
+    private func assemble() -> Script {
+        let locals: [String] = Self.locals(keys, in: "KEYS") + Self.locals(arguments, in: "ARGV")
+        let lines: [String] = Array(body().utf8).split(separator: UInt8(ascii: "\n")).map { bytes in
+            let line: String = String(decoding: bytes, as: UTF8.self)
+            return line.hasSuffix("for each lock do") ? Self.loop(keys, arguments) : line
         }
-        script = Script(text: (locals + lines).joined(separator: "\n"))
+        return Script(text: (locals + lines).joined(separator: "\n"))
     }
 
     /// Encodes a call: by the digest, or with the whole text for a node that does not have the script.
@@ -78,7 +97,7 @@ struct ScriptParameter<Command>: Sendable {
     enum Binding {
         case one(String)
         /// Left out when it has its default.
-        case optional(String, default: Int64)
+        case optional(String, default: String)
         /// These values, for each lock of the command.
         case eachLock([String])
     }
@@ -104,7 +123,7 @@ struct ScriptParameter<Command>: Sendable {
 
     /// The same, sent only if it is not the default.
     static func number(_ name: String, default usual: Int64, _ value: @escaping @Sendable (Command) -> Int64) -> Self {
-        Self(binding: .optional(name, default: usual), count: { value($0) == usual ? 0 : 1 }) {
+        Self(binding: .optional(name, default: "\(usual)"), count: { value($0) == usual ? 0 : 1 }) {
             $1.append(value($0))
         }
     }

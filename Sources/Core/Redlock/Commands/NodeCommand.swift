@@ -83,6 +83,8 @@ package enum NodeCommand {
         case .extend(let command): call(command.keys.lock.scripts.extend, command)
         case .repair(let command): call(command.keys.lock.scripts.repair, command)
         case .keep(let command): call(command.keys.scripts?.keep ?? .keepPlain, command)
+        case .release(let command) where command.native != nil && !wholeScript:
+            command.native?.encode(command, into: &encoder)
         case .release(let command): call(command.keys.scripts?.release ?? .releasePlain, command)
         case .releaseBatch(let batch): call(batch.isStandard ? .releaseBatch : .releasePlainBatch, batch)
         case .enqueue(let command): call(command.keys.lock.scripts.enqueue, command)

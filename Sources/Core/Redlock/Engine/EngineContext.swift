@@ -26,6 +26,9 @@ final class EngineContext: @unchecked Sendable {
     /// The reply timeout of the most distant node.
     @exclusivity(unchecked) private(set) var nodeTimeoutNanoseconds: Int64
     private var adaptedTimeouts: [Int: Int64] = [:]
+    /// Set if all nodes have the same one, because a command is encoded once for all.
+    @exclusivity(unchecked) private(set) var nativeDelete: NativeDelete?
+    private var nativeDeletes: [Int: NativeDelete] = [:]
 
     /// Once it is set, nothing new is begun.
     @exclusivity(unchecked) var isShuttingDown = false
@@ -36,7 +39,8 @@ final class EngineContext: @unchecked Sendable {
         nodeNames: [String],
         surroundings: any Surroundings,
         logger: Logger,
-        root: EngineContext? = nil
+        root: EngineContext? = nil,
+        directCalls: DirectCalls? = nil
     ) {
         self.profile = profile
         self.configuration = configuration
@@ -46,13 +50,18 @@ final class EngineContext: @unchecked Sendable {
         roster = Roster(members: nodeNames)
         allNodes = NodeSet(firstNodes: nodeNames.count)
         throttle = CommandThrottle(nodeCount: nodeNames.count, configuration: configuration, surroundings: surroundings)
-        inbox = LoopInbox(surroundings: surroundings, throttle: throttle)
+        inbox = LoopInbox(surroundings: surroundings, throttle: throttle, directCalls: directCalls)
         reporter = root?.reporter ?? EngineReporter(nodeNames: nodeNames, logger: logger)
         identifier = root?.identifier ?? ClientIdentifier(bits: surroundings.randomBits())
         nodeTimeoutNanoseconds = configuration.nodeTimeout.nanoseconds
     }
 
     var now: Instant { surroundings.now }
+
+    func noteNativeDelete(_ command: NativeDelete?, at node: Int) {
+        nativeDeletes[node] = command
+        nativeDelete = nativeDeletes.count == nodeNames.count && Set(nativeDeletes.values).count == 1 ? command : nil
+    }
 
     /// The part of the node timeout that is due to distance.
     var latencyAllowanceNanoseconds: Int64 { nodeTimeoutNanoseconds - configuration.nodeTimeout.nanoseconds }

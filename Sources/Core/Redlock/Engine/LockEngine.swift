@@ -110,6 +110,9 @@ extension LockEngine: NodeLinkDelegate {
         if let failure = context.profile.failure(inHandshake: handshakeReplies) {
             return context.surroundings.abandonConnection(to: node, failure)
         }
+        if !context.profile.isStandard {
+            context.noteNativeDelete(handshakeReplies.last?.integer.flatMap(NativeDelete.init), at: node)
+        }
         sender.connectedNodes.insert(node)
         context.reporter.connected(node)
         releaser.retry(at: node)

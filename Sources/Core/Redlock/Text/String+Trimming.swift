@@ -3,6 +3,8 @@
 extension StringProtocol {
     /// The text without blanks and line ends before and behind it.
     package var withoutBlankEnds: String {
-        String(drop(while: \.isWhitespace).reversed().drop(while: \.isWhitespace).reversed())
+        var rest: SubSequence = drop { $0.isWhitespace }
+        while rest.last?.isWhitespace == true { rest = rest.dropLast() }
+        return String(rest)
     }
 }

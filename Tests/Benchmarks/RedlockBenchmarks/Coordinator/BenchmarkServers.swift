@@ -40,7 +40,8 @@ struct BenchmarkServers {
             return try await measurement(
                 of: limit(row.subject, taskCount: row.taskCount, ["--seconds", "\(row.seconds)"])
             )
-        case .standard, .compatible, .standardOnLoop, .compatibleOnLoop, .standardOnTwoLoops, .withLockStandard,
+        case .standard, .compatible, .standardOnLoop, .compatibleOnLoop, .standardOnTwoLoops, .standardUnawaited,
+            .compatibleUnawaited, .withLockStandard,
             .withLockCompatible:
             guard row.processCount == 1 else { return try await measureTogether(row) }
             var measurement = try await measurement(of: worker(order(row)))

@@ -14,7 +14,15 @@ struct Plan: Sendable {
         let sizes = [1, 3, 5]
         var groups: [RowGroup] = []
         for nodeCount in sizes {
-            groups.append(cycles(.uncontended, nodeCount, 1, allSubjects + subjectsOnLoop, seconds))
+            groups.append(
+                cycles(
+                    .uncontended,
+                    nodeCount,
+                    1,
+                    allSubjects + subjectsOnLoop + [.standardUnawaited, .compatibleUnawaited],
+                    seconds
+                )
+            )
         }
         for nodeCount in 1...7 {
             let isCompared = sizes.contains(nodeCount)

@@ -32,6 +32,8 @@ extension BenchmarkReport.Subject {
         case .withLockCompatible: Appearance(colourClass: "with-lock-compatible", dash: "1 4", marker: .triangleDown)
         case .standardOnLoop: Appearance(colourClass: "standard", dash: "1 3", marker: .circle)
         case .standardOnTwoLoops: Appearance(colourClass: "standard", dash: "1 6", marker: .triangle)
+        case .standardUnawaited: Appearance(colourClass: "standard", dash: "6 2 1 2", marker: .diamond)
+        case .compatibleUnawaited: Appearance(colourClass: "compatible", dash: "6 2 1 2", marker: .diamond)
         case .compatibleOnLoop: Appearance(colourClass: "compatible", dash: "1 3", marker: .diamond)
         }
     }
@@ -40,6 +42,7 @@ extension BenchmarkReport.Subject {
     static let inOrder: [Self] = [
         .limitPlain, .limitHiredis, .limitStandard, .compatible, .compatibleOnLoop, .withLockCompatible, .standard,
         .standardOnLoop, .standardOnTwoLoops, .withLockStandard,
+        .compatibleUnawaited, .standardUnawaited,
     ]
 
     /// Where it stands in that order.

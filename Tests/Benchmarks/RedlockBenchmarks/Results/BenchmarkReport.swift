@@ -78,14 +78,18 @@ struct BenchmarkReport: Codable, Sendable {
         case compatibleOnLoop = "compatible, on the loop"
         /// Two clients of the standard profile, each with half of the tasks on its event loop.
         case standardOnTwoLoops = "standard, on two loops"
+        /// With `awaitsRelease` off.
+        case standardUnawaited = "standard, release not awaited"
+        case compatibleUnawaited = "compatible, release not awaited"
 
         var isOnLoop: Bool { [.standardOnLoop, .compatibleOnLoop, .standardOnTwoLoops].contains(self) }
 
         /// Whether it is a client of the compatible profile.
         var isCompatible: Bool {
             switch self {
-            case .compatible, .compatibleOnLoop, .withLockCompatible: true
-            case .standard, .standardOnLoop, .standardOnTwoLoops, .withLockStandard, .limitPlain, .limitStandard,
+            case .compatible, .compatibleOnLoop, .withLockCompatible, .compatibleUnawaited: true
+            case .standardUnawaited, .standard, .standardOnLoop, .standardOnTwoLoops, .withLockStandard, .limitPlain,
+                .limitStandard,
                 .limitHiredis:
                 false
             }

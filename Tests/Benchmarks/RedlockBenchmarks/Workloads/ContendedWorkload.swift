@@ -59,7 +59,8 @@ struct ContendedWorkload<Client: LockClient> {
         switch order.subject {
         case .withLockStandard, .withLockCompatible:
             return try await client.withLock(name, options: options) { _ in await keep() }
-        case .standard, .compatible, .standardOnLoop, .compatibleOnLoop, .standardOnTwoLoops, .limitPlain,
+        case .standard, .compatible, .standardOnLoop, .compatibleOnLoop, .standardOnTwoLoops, .standardUnawaited,
+            .compatibleUnawaited, .limitPlain,
             .limitStandard, .limitHiredis:
             let lease = try await client.acquire(name, options: options)
             let hold = await keep()

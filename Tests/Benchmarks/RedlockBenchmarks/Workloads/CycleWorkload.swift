@@ -61,16 +61,18 @@ struct CycleWorkload<Client: LockClient> {
     }
 
     private func cycle(_ client: Client, _ tally: CycleTally) -> @Sendable (String) async throws -> Void {
-        let options = LockOptions(ttl: .seconds(order.ttl))
+        var options = LockOptions(ttl: .seconds(order.ttl))
+        options.awaitsRelease = ![.standardUnawaited, .compatibleUnawaited].contains(order.subject)
         switch order.subject {
         case .withLockStandard, .withLockCompatible:
-            return { name in
+            return { [options] name in
                 try await client.withLock(name, options: options) { _ in }
                 tally.count(acquireNanoseconds: nil)
             }
-        case .standard, .compatible, .standardOnLoop, .compatibleOnLoop, .standardOnTwoLoops, .limitPlain,
+        case .standard, .compatible, .standardOnLoop, .compatibleOnLoop, .standardOnTwoLoops, .standardUnawaited,
+            .compatibleUnawaited, .limitPlain,
             .limitStandard, .limitHiredis:
-            return { name in
+            return { [options] name in
                 let asked = MonotonicClock.now
                 let lease = try await client.acquire(name, options: options)
                 let acquired = MonotonicClock.now

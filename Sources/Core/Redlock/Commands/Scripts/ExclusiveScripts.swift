@@ -179,7 +179,7 @@ extension CommandScript<Release> {
     /// Adds 2 if only some of several locks were held.
     package static let release = CommandScript(
         keys: [.eachLock(.lock, .queue, .turn)],
-        arguments: [.ownerToken, .waking],
+        arguments: [.ownerToken, .optionalWaking],
         body: """
             local missing = 0
             local outcome = 0
@@ -205,6 +205,13 @@ extension ScriptParameter<Release> {
         let heir = command.heir?.text ?? noHeir
         encoder.append(command.turnMilliseconds, heir, command.keys.profile.keyPrefix, QueueMember.channelInfix)
     }
+
+    /// The same, omitted with the default settings.
+    static let optionalWaking: Self = Self(
+        binding: .optional("waking", default: "50 \(noHeir) redlock:\(QueueMember.channelInfix)"),
+        count: { $0.turnMilliseconds == 50 && $0.heir == nil && $0.keys.profile.keyPrefix == "redlock:" ? 0 : 1 },
+        encode: waking.encode
+    )
 }
 
 extension Lua {

@@ -256,14 +256,26 @@ extension HeldLease {
             if !LeaseKeeper.isInTime(for: deadline, now: context.now) { context.inbox.wakeLoop() }
             return next.begin()
         }
+        guard terms.awaitsRelease else {
+            return submitRelease(isFirst: isFirst, endsBody: endsBody, heir: heir, resuming: nil)
+        }
         // Unsafe only in name: the keeper completes every release exactly once, and this is the hot path.
-        await withUnsafeContinuation { continuation in
-            context.inbox.submit { [self] in
-                if endsBody { keeper.unfinished.bodyCount -= 1 }
-                guard !isFirst else { return keeper.release(self, heir: heir, resuming: continuation) }
-                continuation.resume()
-                keeper.notifyShutdownIfIdle()
-            }
+        await withUnsafeContinuation { submitRelease(isFirst: isFirst, endsBody: endsBody, heir: heir, resuming: $0) }
+    }
+
+    private func submitRelease(
+        isFirst: Bool,
+        endsBody: Bool,
+        heir: ClientIdentifier?,
+        resuming caller: UnsafeContinuation<Void, Never>?
+    ) {
+        context.inbox.call { [self] in
+            if endsBody { keeper.unfinished.bodyCount -= 1 }
+            guard !isFirst else { return keeper.release(self, heir: heir, resuming: caller) }
+            caller?.resume()
+            keeper.notifyShutdownIfIdle()
+        } until: {
+            caller == nil || state.withLock { $0.releaseOutcome != nil }
         }
     }
 

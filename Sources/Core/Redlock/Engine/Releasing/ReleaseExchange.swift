@@ -12,6 +12,8 @@ final class ReleaseExchange: ScriptReplyReceiver {
     @exclusivity(unchecked) private var problems: [Int: String] = [:]
     @exclusivity(unchecked) private var wokeWaiter = false
     private var hasTransientFailure: Bool = false
+    /// The nodes that were sent a native command, which their ACL or a proxy may refuse.
+    @exclusivity(unchecked) private var nativeNodes: NodeSet = []
     @exclusivity(unchecked) private var completion: Releasing.Completion?
 
     init(_ order: ReleaseOrder, round: ReleaseRound, releaser: Releaser, completion: Releasing.Completion?) {
@@ -24,6 +26,7 @@ final class ReleaseExchange: ScriptReplyReceiver {
     /// Asks the nodes, and counts those that cannot be asked: what they may hold is released when they are back.
     func send() {
         let nodes = releaser.nodes
+        if nodes.context.nativeDelete != nil { nativeNodes = round.open }
         let absent = round.open.subtracting(nodes.sender.connectedNodes)
         order.tokens.split(round.open.subtracting(absent)) { ownerToken, asked in
             nodes.send(command(under: ownerToken), to: asked, receiver: self)
@@ -44,13 +47,24 @@ final class ReleaseExchange: ScriptReplyReceiver {
         // The heir of several names waits for one of them, to have it alone.
         let heir = order.heir.map { QueueMember(client: $0, waitingFor: order.lock.part(0)) }
         return .release(
-            Release(keys: keys, ownerToken: ownerToken, turnMilliseconds: context.turnMilliseconds, heir: heir)
+            Release(
+                keys: keys,
+                ownerToken: ownerToken,
+                turnMilliseconds: context.turnMilliseconds,
+                heir: heir,
+                native: context.nativeDelete
+            )
         )
     }
 
     func commandToResend(to node: Int) -> NodeCommand? { command(under: order.tokens[node]) }
 
     func received(_ reply: RESPValue, from node: Int) {
+        if nativeNodes.contains(node), reply.error != nil {
+            nativeNodes.remove(node)
+            releaser.nodes.context.noteNativeDelete(nil, at: node)
+            return releaser.nodes.send(command(under: order.tokens[node]), to: [node], receiver: self)
+        }
         guard let outcome = reply.integer, (0...4).contains(outcome) else { return doubt(node, reply.problem) }
         if outcome == 2 || outcome == 4 { wokeWaiter = true }
         releaser.confirmed(order.tokens[node], by: node)

@@ -17,6 +17,7 @@ import RedisTransport
 /// The real surroundings: one event loop that all connections of a client live on.
 final class NIOSurroundings: Surroundings {
     private let eventLoop: any EventLoop
+    private let directCalls: DirectCalls?
     /// One moment as callers know it, and as the clock shows it that is read for every lease.
     private let origin = ContinuousClock.now
     private let originNanoseconds = NIOSurroundings.continuousNanoseconds()
@@ -39,8 +40,10 @@ final class NIOSurroundings: Surroundings {
         profile: LockProfile,
         configuration: RedlockConfiguration,
         eventLoop: any EventLoop,
+        directCalls: DirectCalls?,
         logger: Logger
     ) {
+        self.directCalls = directCalls
         self.endpoints = endpoints
         routedNodes = NodeSet(endpoints.indices.filter { !profile.isStandard && endpoints[$0].topology == .cluster })
         self.eventLoop = eventLoop
@@ -52,6 +55,7 @@ final class NIOSurroundings: Surroundings {
             handshakeCommands: profile.handshakeCommands
         )
         linkConfiguration.adaptsToLatency = configuration.adaptsToLatency
+        linkConfiguration.lendableLoop = directCalls?.loop
         linkConfiguration.hashSlot = HashSlot.of(profile.recordKey)
         linkConfiguration.replyTimeoutHint = " (\(configuration.optionNames.nodeTimeout))"
         linkConfiguration.connectTimeoutHint = " (\(configuration.optionNames.connectTimeout))"
@@ -119,12 +123,18 @@ final class NIOSurroundings: Surroundings {
     }
 
     func runOnLoop(_ work: @escaping @Sendable () -> Void) {
-        eventLoop.execute(work)
+        directCalls?.loop.execute(work) ?? eventLoop.execute(work)
     }
+
+    /// For work on channels, which a borrower of the loop must not do itself.
+    private func onLoopThread(_ work: @escaping () -> Void) { directCalls?.loop.onOwnThread(work) ?? work() }
 
     func schedule(at instant: Instant, _ work: @escaping () -> Void) -> any LoopTimer {
         let delay = max(0, now.nanoseconds(until: instant))
-        return NIOTimer(task: eventLoop.assumeIsolated().scheduleTask(in: .nanoseconds(delay), work))
+        directCalls?.timerWasSet(at: instant, inNanoseconds: delay)
+        // The caller owns the state of the loop, but may be a borrower on another thread.
+        nonisolated(unsafe) let work: () -> Void = work
+        return NIOTimer(task: eventLoop.scheduleTask(in: .nanoseconds(delay)) { work() })
     }
 
     private final class NIOTimer: LoopTimer {
@@ -145,11 +155,14 @@ final class NIOSurroundings: Surroundings {
     private func router(of node: Int) -> ShardRouter? { routedNodes.contains(node) ? routers[node] : nil }
 
     func connect() {
+        directCalls?.links = links
         for link in links { router(of: link.node)?.start() ?? link.start() }
     }
 
     func disconnect() {
-        for link in links { router(of: link.node)?.close() ?? link.close() }
+        onLoopThread { [self] in for link in links { router(of: link.node)?.close() ?? link.close() } }
+        directCalls?.engine = nil
+        directCalls?.links = []
         stopListening()
         listener = nil
     }
@@ -182,16 +195,17 @@ final class NIOSurroundings: Surroundings {
                 listener.subscriptionLost(node, failure: error)
             }
         }
-        for subscription in subscriptions { subscription.start() }
+        onLoopThread { [self] in for subscription in subscriptions { subscription.start() } }
     }
 
     func stopListening() {
-        for subscription in subscriptions { subscription.close() }
+        onLoopThread { [self] in for subscription in subscriptions { subscription.close() } }
         subscriptions = []
     }
 
     func abandonConnection(to node: Int, _ failure: NodeFailure) {
-        router(of: node)?.abandonConnection(failure) ?? links[node].abandonConnection(failure)
+        onLoopThread { [self] in router(of: node)?.abandonConnection(failure) ?? links[node].abandonConnection(failure)
+        }
     }
 
     func usable(of nodes: NodeSet) -> NodeSet {

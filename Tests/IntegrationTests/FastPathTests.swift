@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import LocalRedis
+import RedlockTesting
+import TestSupport
+import Testing
+
+@testable import Redlock
+
+@Suite(.timeLimit(.minutes(2)))
+struct FastPathTests {
+    private func cycle(_ client: RedlockClient, times: Int = 200) async throws {
+        for _ in 0..<times { try await client.acquire("warm", wait: .seconds(20)).release() }
+    }
+
+    @Test
+    func aCallerThatBlocksAfterADirectCallKeepsItsLease() async throws {
+        func block() { usleep(2_500_000) }
+        weak var directCalls: DirectCalls?
+        try await Layout.one.withClient { client, _ in
+            directCalls = client.engine.context.inbox.directCalls
+            let control = try await client.acquire("control", ttl: .seconds(2))
+            try await cycle(client)
+            let lease = try await client.acquire("a", ttl: .seconds(2), renewal: .automatic)
+            block()
+            #expect(lease.isValid && !control.isValid)
+        }
+        try await eventually("the private loop is returned") { directCalls == nil }
+    }
+
+    @Test
+    func directCallsSurviveFaultsOfAMinority() async throws {
+        try await Layout.three.withClient { client, redis in
+            let count = Shared(0)
+            let caller = Task {
+                var last = FencingToken(rawValue: 0)
+                while !Task.isCancelled {
+                    let lease = try await client.acquire("a")
+                    #expect(exchange(&last, with: lease.fencingToken) < lease.fencingToken)
+                    await lease.release()
+                    count.change { $0 += 1 }
+                }
+            }
+            let faults: [() async throws -> Void] = [
+                {}, { _ = try await redis[0].send("SCRIPT", "FLUSH") },
+                { _ = try await redis[0].send("CLIENT", "KILL", "TYPE", "normal") },
+                { _ = try await redis[0].send("CLIENT", "PAUSE", "300") }, { await redis[0].kill() },
+            ]
+            for fault in faults {
+                try await fault()
+                let target = count.value + 1_000
+                try await eventually { count.value > target }
+            }
+            caller.cancel()
+            _ = await caller.result
+        }
+    }
+
+    @Test
+    func anUnawaitedReleaseReturnsFirstAndIsFlushedAtShutdown() async throws {
+        try await Layout.one.withClient(configuration: .init(nodeTimeout: .seconds(3))) { client, redis in
+            var options = LockOptions(ttl: .seconds(30), wait: .never)
+            options.awaitsRelease = false
+            for _ in 0..<200 { try await client.withLock("a", options: options) { _ in } }
+            let lease = try await client.acquire("a", options: options)
+            _ = try await redis[0].send("CLIENT", "PAUSE", "1000")
+            await lease.release()
+            #expect(lease.releaseOutcome == nil && !lease.isValid)
+            await client.shutdown()
+            #expect(lease.releaseOutcome == .released)
+        }
+    }
+
+    @Test(arguments: [NativeDelete.delex, .delifeq], [false, true])
+    func aNativeDeleteIsUsedUnlessItIsDenied(command: NativeDelete, isDenied: Bool) async throws {
+        let (name, releases) = (command == .delex ? "DELEX" : "DELIFEQ", Shared<[String]>([]))
+        let node = FakeRedisNode { words in
+            if words.contains(Script.probe.text) || words.contains(Script.probe.digest) {
+                return .integer(.init(command.rawValue))
+            }
+            if words[0] == "SET" { return .ok }
+            guard words.contains("a") else { return nil }
+            releases.change { $0.append(words[0]) }
+            return isDenied && words[0] == name ? .error("NOPERM denied") : .integer(1)
+        }
+        try await withScriptedServer(.healthyNode(node)) { server in
+            let client = try CompatibleRedlockClient(
+                nodes: ["redis://127.0.0.1:\(server.port)"],
+                configuration: .init(nodeTimeout: .seconds(1))
+            )
+            for _ in 1...2 { try await client.withLock("a") { _ in } }
+            await client.shutdown()
+        }
+        #expect(releases.value == (isDenied ? [name, "EVALSHA", "EVALSHA"] : [name, name]))
+    }
+
+    @Test
+    func aForeignPollerGetsItsTurn() async throws {
+        try await withLocalRedis(nodes: 1) { redis in
+            let (client, count) = (try CompatibleRedlockClient(nodes: redis.urls), Shared(0))
+            let tasks = (0..<16).map { _ in
+                Task {
+                    while true {
+                        try await client.withLock("a") { _ in try await Task.sleep(for: .milliseconds(1)) }
+                        count.change { $0 += 1 }
+                    }
+                }
+            }
+            try await eventually { count.value > 0 }
+            var polls = 0
+            while polls < 50, try await redis[0].send("SET", "a", "foreign", "NX", "PX", "100") == nil {
+                polls += 1
+                try await Task.sleep(for: .milliseconds(100))
+            }
+            #expect(polls < 50)
+            for task in tasks { task.cancel() }
+            await client.shutdown()
+        }
+    }
+}
