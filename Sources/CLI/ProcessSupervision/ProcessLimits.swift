@@ -25,8 +25,9 @@ package enum ProcessLimits {
     /// of tasks, one for each processor and some more.
     ///
     /// Where one is missing later, the libraries below crash or wait for ever.
-    package static func requireThreads() throws {
-        let count = Int32(ProcessInfo.processInfo.activeProcessorCount) + 6
+    package static func requireThreads(loopCount: Int) throws {
+        // Signals, the timers of Dispatch, one worker, and name resolution.
+        let count: Int32 = Int32(loopCount) + 4
         let error = cprocess_try_threads(count)
         guard error != 0 else { return }
         throw CommandFailure(

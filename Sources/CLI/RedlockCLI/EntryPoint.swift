@@ -6,6 +6,7 @@ import CommandSupport
 import Foundation
 import InventoryManagement
 import MicroservicesCoordination
+import NIOCore
 import ProcessSupervision
 import RedisTransport
 import Redlock
@@ -33,12 +34,21 @@ enum EntryPoint {
                 throw CommandFailure(systemError: standardError, "standard input, output or error is closed")
             }
             try ProcessLimits.raiseDescriptorLimit()
-            try ProcessLimits.requireThreads()
+
             try CommandArguments.checkText()
             try CommandArguments.checkEnvironment(inherited.environment)
             let arguments: [String] = Array(CommandArguments.words.dropFirst())
             if arguments.count == 2, arguments[0] == "help", let topic = HelpTopic(rawValue: arguments[1]) {
                 printWhatWasAskedFor(HelpLayout.page(topic.text))
+            }
+            // A client uses one loop; only the commands that serve connections need more.
+            let loopCount: Int = ["serve", "pool"].contains(arguments.first) ? System.coreCount : 1
+            NIOSingletons.groupLoopCountSuggestion = loopCount
+            try ProcessLimits.requireThreads(loopCount: loopCount)
+            if let run = LockedRun(withoutOptions: arguments) {
+                resource = arguments[1]
+                try checkName(arguments[1])
+                return try run.run()
             }
             var command = try RedlockCommand.parseAsRoot(StockLinesArgument.packed(arguments))
             if var lockCommand = command as? any ResourceCommand {

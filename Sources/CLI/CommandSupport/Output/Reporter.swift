@@ -55,7 +55,7 @@ package struct Reporter: Sendable {
         package static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
     }
 
-    var verbosity: Verbosity
+    package var verbosity: Verbosity
     package var usesJSON: Bool
     /// The lock that the reports are about, if there is one.
     package var resource: String?

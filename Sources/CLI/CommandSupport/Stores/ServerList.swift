@@ -7,7 +7,7 @@ import Redlock
 package enum ServerList {
     /// The URLs of a comma-separated list; blanks and empty entries say nothing.
     package static func urls(in list: String) -> [String] {
-        list.split(separator: ",").map(\.withoutBlankEnds).filter { !$0.isEmpty }
+        list.utf8.split(separator: UInt8(ascii: ",")).map { Substring($0).withoutBlankEnds }.filter { !$0.isEmpty }
     }
 
     /// The list for a command that must not know the passwords: each URL without user and password.

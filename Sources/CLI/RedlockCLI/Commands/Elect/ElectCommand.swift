@@ -146,7 +146,7 @@ struct ElectCommand: ResourceCommand {
         let session = ElectionSession(
             client: client,
             elector: elector,
-            notice: WaitingNotice(output),
+            notice: WaitingNotice(reporter),
             mailbox: mailbox
         )
         let task = Task { await session.run() }

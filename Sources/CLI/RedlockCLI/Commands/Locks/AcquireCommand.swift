@@ -54,7 +54,9 @@ struct AcquireCommand: ResourceCommand {
         var options = connection.partialSettings.or(profile.partialSettings).or(waiting.partialSettings)
         options.ttl = ttl
         let (complete, path, name, printsJSON) = (options, connection.config, name, output.json)
-        let (reporter, notice, mode) = (output.reporter(resource: name), WaitingNotice(output), mode)
+        let (reporter, notice, mode) = (
+            output.reporter(resource: name), WaitingNotice(output.reporter(resource: name)), mode
+        )
         try InterruptibleOperation.run {
             let settings = try await Settings.resolve(options: complete, configurationPath: path)
             let sharing = try mode.sharingClient(settings, for: "acquire", reporter)

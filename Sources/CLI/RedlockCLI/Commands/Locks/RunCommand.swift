@@ -169,56 +169,20 @@ struct RunCommand: ResourceCommand {
     func run() throws {
         try requireUsage()
         let wish = try lockWish()
-        // Before anything that starts a thread.
-        let mailbox = try Supervisor.startWatchingSignals()
-        let reporter = output.reporter(resource: wish.lock.resource)
-        let settings = try settings()
-        try wish.requireProfile(settings)
-        try requireProfileForRecord(settings)
-        let shell: ShellAsLockName? = ShellAsLockName(names: names, hasShellLine: child.shellLine != nil)
-        if let shell { reporter.report(.warning(shell.explanation)) }
-        let client = try settings.makeClient(reporter)
-        let timing = try RunTiming(settings.values)
-        if let warning = timing.deadlines.warning(killAfter: settings.values.killAfter) {
-            reporter.report(.warning(warning))
-        }
-        let session = LockSession(
-            client: client,
+        try LockedRun(
             wish: wish,
-            options: timing.lockOptions(settings.values, wish, priority: priority ?? 0),
+            command: command,
+            shellLine: child.shellLine,
+            options: partialSettings,
+            configurationPath: connection.config,
+            reporter: output.reporter(resource: wish.lock.resource),
+            priority: priority ?? 0,
             waitsForQuarantine: waitQuarantine,
-            notice: WaitingNotice(output),
-            shell: shell,
-            mailbox: mailbox
-        )
-        let task = Task { await session.run() }
-        let supervisor = Supervisor(
-            plan: Supervisor.Plan(
-                lock: wish.lock,
-                arguments: CommandArguments.bytes(command: command, shellLine: child.shellLine),
-                deadlines: timing.deadlines,
-                signal: settings.values.signal ?? SignalName(number: SIGTERM),
-                maximumHold: settings.values.maximumHold,
-                conflictExitCode: settings.values.conflictExitCode ?? ExitStatus.conflict,
-                nodesAreDefault: settings.nodesAreDefault,
-                endsGroup: background.killBackground
-            ),
-            reporter: reporter,
-            cancelWaiting: { task.cancel() }
-        )
-        switch supervisor.run(mailbox) {
-        case .ended(let code): throw supervisor.deathBySignal ?? ExitCode(code)
-        case .stoppedForLoss(let failure, _): throw failure
-        }
+            endsGroup: background.killBackground
+        ).run()
     }
 
-    /// - Throws: `UsageError` if a record was asked for that the compatible profile does not have.
-    private func requireProfileForRecord(_ settings: Settings) throws {
-        guard record != nil, settings.values.isCompatible == true else { return }
-        throw UsageError("--record and --compatible are mutually exclusive: that profile keeps no records")
-    }
-
-    private func settings() throws -> Settings {
+    private var partialSettings: PartialSettings {
         var options = connection.partialSettings.or(profile.partialSettings).or(waiting.partialSettings).or(
             child.partialSettings
         )
@@ -226,6 +190,6 @@ struct RunCommand: ResourceCommand {
         options.maximumHold = maximumHold
         options.minimumHold = minimumHold
         options.recordedGrants = record
-        return try Settings.resolved(options: options, configurationPath: connection.config)
+        return options
     }
 }

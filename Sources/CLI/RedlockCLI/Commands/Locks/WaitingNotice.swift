@@ -13,9 +13,9 @@ struct WaitingNotice: Sendable {
     let delay: Duration
 
     /// Nil where nothing would be told.
-    init?(_ output: OutputOptions, isTerminal: Bool = isatty(STDERR_FILENO) == 1) {
-        guard !output.quiet else { return nil }
-        delay = isTerminal || output.verbose || output.json ? Self.soon : Self.late
+    init?(_ reporter: Reporter, isTerminal: Bool = isatty(STDERR_FILENO) == 1) {
+        guard reporter.verbosity != .quiet else { return nil }
+        delay = isTerminal || reporter.verbosity == .verbose || reporter.usesJSON ? Self.soon : Self.late
     }
 
     func tell(_ wish: LockWish, _ client: any LockClient, _ report: @Sendable (Obstacle) -> Void) async {

@@ -148,7 +148,7 @@ struct ClaimCommand: ParsableCommand {
             priority: priority,
             leavesClean: leavesClean,
             stopsAfter: maxHold.map { $0 - timing.deadlines.margin },
-            notice: WaitingNotice(output),
+            notice: WaitingNotice(reporter),
             mailbox: mailbox
         )
         let task = Task { await session.run() }
