@@ -24,6 +24,8 @@ struct TargetTests {
     @Test
     func whatDoesNotIsMissed() throws {
         #expect(try !judge(579).isMet)
+        #expect(try !judge(579).hasRegressed)
+        #expect(try judge(400).hasRegressed)
     }
 
     @Test

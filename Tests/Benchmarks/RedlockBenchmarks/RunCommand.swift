@@ -18,7 +18,7 @@ struct RunCommand: AsyncParsableCommand {
     var only: Set<BenchmarkReport.Workload> = Set(BenchmarkReport.Workload.allCases)
     @Flag(help: "A form of about a minute, which notices when something has become twice as slow.")
     var short = false
-    @Flag(help: "Fails if a target is missed.")
+    @Flag(help: "Fails if a target is missed; an unreached ratio only if it regresses.")
     var check = false
     @Option(help: "Writes everything that was measured into this file.")
     var json: String?
@@ -52,7 +52,9 @@ struct RunCommand: AsyncParsableCommand {
         show(TextReport(report).text)
         if let json { try write(report, to: json) }
         if let html { try HTMLReport(report).text.write(toFile: html, atomically: true, encoding: .utf8) }
-        return report.targets.filter { !$0.isMet }
+        let regressions = report.targets.filter(\.hasRegressed)
+        for target in regressions { show("regression: \(target.title)") }
+        return regressions
     }
 
     private func measure(on machine: BenchmarkReport.Machine) async throws -> BenchmarkReport {

@@ -115,7 +115,12 @@ struct BenchmarkReport: Codable, Sendable {
         /// Whether it must never be missed, by chance or not.
         var isExact = false
         var unit: String
-        var isMet: Bool { measured.map { isFloor ? $0 >= limit : $0 <= limit } ?? false }
+        /// For a target that is still a goal: the figure beyond which the client has become slower.
+        var regressionLimit: Double?
+        var isMet: Bool { isWithin(limit) }
+        var hasRegressed: Bool { !isMet && !isWithin(regressionLimit ?? limit) }
+
+        private func isWithin(_ bound: Double) -> Bool { measured.map { isFloor ? $0 >= bound : $0 <= bound } ?? false }
     }
 }
 

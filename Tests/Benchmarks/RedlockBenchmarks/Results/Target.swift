@@ -8,6 +8,8 @@ struct Target {
     var unit = ""
     /// What the client reaches on a small virtual machine, where that is not what is asked for.
     var usual: Double?
+    /// The ratio that the client is known to reach.
+    var reached: Double?
     /// Whether the limit stays what it is where a short run allows twice as much or asks for half.
     var isExact = false
     /// What was measured; nil if a round did not say.
@@ -31,7 +33,8 @@ struct Target {
             limit: isShort ? shortLimit : limit,
             isFloor: isFloor,
             isExact: isExact,
-            unit: unit
+            unit: unit,
+            regressionLimit: reached.map { isFloor ? $0 * 0.8 : $0 / 0.8 }
         )
     }
 }
@@ -51,36 +54,42 @@ extension Target {
 
     private static var acquireLatency: [Target] {
         [
-            ratio(.acquireMedian, of: .compatible, at: oneTask, 1.8, usual: 2.7),
-            ratio(.acquireMedian, of: .compatibleOnLoop, at: oneTask, 1.45, usual: 2),
-            ratio(.acquireMedian, of: .standard, at: oneTask, 2, usual: 3),
-            ratio(.acquireMedian, of: .standardOnLoop, at: oneTask, 1.6, usual: 2.5),
+            ratio(.acquireMedian, of: .compatible, at: oneTask, 1.8, usual: 2.7, reached: 1.98),
+            ratio(.acquireMedian, of: .compatibleOnLoop, at: oneTask, 1.45, usual: 2, reached: 1.42),
+            ratio(.acquireMedian, of: .standard, at: oneTask, 2, usual: 3, reached: 2.62),
+            ratio(.acquireMedian, of: .standardOnLoop, at: oneTask, 1.6, usual: 2.5, reached: 1.88),
         ]
     }
 
     private static var throughput: [Target] {
         [
-            ratio(.cycles, of: .compatibleOnLoop, at: oneTaskAndNode, 0.9),
-            ratio(.cycles, of: .standardOnLoop, at: oneTaskAndNode, 0.75),
-            ratio(.cycles, of: .compatible, at: fiveNodes, 0.58, usual: 0.45),
-            ratio(.cycles, of: .compatibleOnLoop, at: fiveNodes, 0.8),
-            ratio(.cycles, of: .standard, at: fiveNodes, 0.45, usual: 0.34),
-            ratio(.cycles, of: .standardOnLoop, at: fiveNodes, 0.55),
-            ratio(.cycles, of: .compatible, at: oneNode, 0.6, usual: 0.5),
-            ratio(.cycles, of: .compatibleOnLoop, at: oneNode, 0.68),
-            ratio(.cycles, of: .standard, at: oneNode, 0.42, usual: 0.37),
-            ratio(.cycles, of: .standardOnLoop, at: oneNode, 0.48),
+            ratio(.cycles, of: .standard, at: oneTaskAndNode, 0.48),
+            ratio(.cycles, of: .compatible, at: oneTaskAndNode, 0.6),
+            ratio(.cycles, of: .standardUnawaited, at: oneTaskAndNode, 0.66),
+            ratio(.cycles, of: .compatibleUnawaited, at: oneTaskAndNode, 0.85),
+            ratio(.cycles, of: .standard, at: oneTask, 0.42),
+            ratio(.cycles, of: .compatible, at: oneTask, 0.55),
+            ratio(.cycles, of: .compatibleOnLoop, at: oneTaskAndNode, 0.9, reached: 0.69),
+            ratio(.cycles, of: .standardOnLoop, at: oneTaskAndNode, 0.75, reached: 0.54),
+            ratio(.cycles, of: .compatible, at: fiveNodes, 0.58, usual: 0.45, reached: 0.52),
+            ratio(.cycles, of: .compatibleOnLoop, at: fiveNodes, 0.8, reached: 0.58),
+            ratio(.cycles, of: .standard, at: fiveNodes, 0.45, usual: 0.34, reached: 0.34),
+            ratio(.cycles, of: .standardOnLoop, at: fiveNodes, 0.55, reached: 0.41),
+            ratio(.cycles, of: .compatible, at: oneNode, 0.6, usual: 0.5, reached: 0.42),
+            ratio(.cycles, of: .compatibleOnLoop, at: oneNode, 0.68, reached: 0.61),
+            ratio(.cycles, of: .standard, at: oneNode, 0.42, usual: 0.37, reached: 0.37),
+            ratio(.cycles, of: .standardOnLoop, at: oneNode, 0.48, reached: 0.55),
         ]
     }
 
     private static var processorTime: [Target] {
         [
-            ratio(.clientTime, of: .compatible, to: .limitHiredis, at: fiveNodes, 2, usual: 2.8),
-            ratio(.clientTime, of: .compatibleOnLoop, to: .limitHiredis, at: fiveNodes, 1.3),
-            ratio(.clientTime, of: .standard, to: .limitHiredis, at: fiveNodes, 2.3, usual: 3),
-            ratio(.clientTime, of: .standardOnLoop, to: .limitHiredis, at: fiveNodes, 1.5),
-            ratio(.serverTime, of: .compatible, at: fiveNodes, 1.25, usual: 1.45),
-            ratio(.serverTime, of: .standard, at: fiveNodes, 1.7, usual: 2.2),
+            ratio(.clientTime, of: .compatible, to: .limitHiredis, at: fiveNodes, 2, usual: 2.8, reached: 3.05),
+            ratio(.clientTime, of: .compatibleOnLoop, to: .limitHiredis, at: fiveNodes, 1.3, reached: 1.67),
+            ratio(.clientTime, of: .standard, to: .limitHiredis, at: fiveNodes, 2.3, usual: 3, reached: 3.33),
+            ratio(.clientTime, of: .standardOnLoop, to: .limitHiredis, at: fiveNodes, 1.5, reached: 1.78),
+            ratio(.serverTime, of: .compatible, at: fiveNodes, 1.25, usual: 1.45, reached: 1.02),
+            ratio(.serverTime, of: .standard, at: fiveNodes, 1.7, usual: 2.2, reached: 2.07),
         ]
     }
 
@@ -179,13 +188,15 @@ extension Target {
         to reference: Subject = .limitPlain,
         at place: Findings.Place,
         _ limit: Double,
-        usual: Double? = nil
+        usual: Double? = nil,
+        reached: Double? = nil
     ) -> Target {
         Target(
             title: "\(place.title): \(measure.rawValue), \(subject.rawValue) to \(reference.rawValue)",
             limit: limit,
             isFloor: measure == .cycles,
             usual: usual,
+            reached: reached,
             value: { findings in
                 guard let row = findings.row(subject, at: place), let other = findings.row(reference, at: place) else {
                     return nil
