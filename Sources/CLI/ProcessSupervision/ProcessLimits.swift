@@ -26,8 +26,8 @@ package enum ProcessLimits {
     ///
     /// Where one is missing later, the libraries below crash or wait for ever.
     package static func requireThreads(loopCount: Int) throws {
-        // Signals, the timers of Dispatch, one worker, and name resolution.
-        let count: Int32 = Int32(loopCount) + 4
+        // Signals, the timers of Dispatch, workers, name resolution, and the command and its guardian, which count too.
+        let count: Int32 = Int32(loopCount) + 7
         let error = cprocess_try_threads(count)
         guard error != 0 else { return }
         throw CommandFailure(
