@@ -56,12 +56,13 @@ extension SagaBarrier {
             if let verdict = try await transaction.withRow(of: call, { try $0.begin() }) {
                 return verdict
             }
-            let answer: SagaAnswer = try await body()
+            let answer: SagaAnswer
+            do { answer = try await body() } catch { throw SagaFailure(violatedConstraint: error) ?? error }
             return .success(
                 try await transaction.withRow(of: call) { try $0.complete(with: answer) }
             )
         } catch {
-            return try await transaction.rollBack(call, after: SagaFailure(violatedConstraint: error) ?? error)
+            return try await transaction.rollBack(call, after: error)
         }
     }
 }

@@ -90,7 +90,10 @@ public struct SagaBarrier: Sendable {
         do {
             return try await decide(call) { row in
                 if let verdict = try row.begin() { return verdict }
-                let answer = try SagaAnswer(body(row.transaction))
+                let answer: SagaAnswer
+                do { answer = try SagaAnswer(body(row.transaction)) } catch {
+                    throw SagaFailure(violatedConstraint: error) ?? error
+                }
                 try witness?(call, row.transaction)
                 return .success(try row.complete(with: answer))
             }
@@ -126,11 +129,7 @@ public struct SagaBarrier: Sendable {
         _ body: @escaping @Sendable (BarrierRow) throws -> Result<Value, any Error>
     ) async throws -> Value {
         try call.validate()
-        do {
-            return try await database.write { try body(BarrierRow(call: call, transaction: $0)) }.get()
-        } catch let error as StorageError {
-            throw SagaFailure(violatedConstraint: error) ?? SagaError(error)
-        }
+        return try await database.writeSagas { try body(BarrierRow(call: call, transaction: $0)) }.get()
     }
 
     /// Forgets the sagas whose IDs are older than a time, and refuses their calls with `tooOld` from then on.
