@@ -38,20 +38,21 @@ final class DirectCalls: @unchecked Sendable {
         loop.recall()
     }
 
-    /// Resumes a caller at the end of this tick, so that a burst of replies wakes the pool together.
+    /// Resumes a caller; after a fast call, at the end of this tick, when the loop can be lent to it.
     func complete(callBegunAt start: Instant, _ resume: @escaping () -> Void) {
-        guard sockets == nil else { return resume() }
+        guard sockets == nil, let now = engine?.context.now, start.nanoseconds(until: now) < Self.longestCallNanoseconds
+        else { return resume() }
         guard bypassCount.load(ordering: .relaxed) <= 0 else {
             bypassCount.subtract(1, ordering: .relaxed)
             return resume()
         }
         resumptions.append(resume)
-        if resumptions.count == 1 { loop.eventLoop.execute { self.resumeCallers(begunAt: start) } }
+        if resumptions.count == 1 { loop.eventLoop.execute { self.resumeCallers() } }
     }
 
-    private func resumeCallers(begunAt start: Instant) {
+    private func resumeCallers() {
         let callers: [() -> Void] = exchange(&resumptions, with: [])
-        if callers.count == 1, mayLend(afterCallBegunAt: start) { sockets = LentSockets(links) }
+        if callers.count == 1, mayLend { sockets = LentSockets(links) }
         guard sockets != nil else {
             for resume in callers { resume() }
             return
@@ -60,10 +61,10 @@ final class DirectCalls: @unchecked Sendable {
         sockets.take()?.withdraw()
     }
 
-    private func mayLend(afterCallBegunAt start: Instant) -> Bool {
+    private var mayLend: Bool {
         guard let engine, !engine.context.isShuttingDown else { return false }
         let now: Instant = engine.context.now
-        return start.nanoseconds(until: now) < Self.longestCallNanoseconds && now > lastShortTimer
+        return now > lastShortTimer
             && engine.context.quorum.isReached(by: engine.sender.idleNodes) && !engine.waitingRoom.wakeUps.hasLines
             && engine.keeper.nextDue > now.advanced(byNanoseconds: 2 * LendableLoop.loanTime.nanoseconds)
     }
