@@ -246,12 +246,12 @@ struct OuterLockTests {
     @Test("A reader in a reader would wait for a writer that waits for both")
     func aReaderInAReaderGivesWayToAWriter() async throws {
         try await withEnrolledRedis(nodes: 3) { redis in
-            let line = """
-                $REDLOCK run -s a -c 'sleep 1; $REDLOCK run -s a -- echo inner; echo inner $?' &
-                sleep 0.5; $REDLOCK run a -- echo writer; wait
-                """
-            let result = try await Executable.shell(line, redis: redis.urls)
-            #expect(result.output == "inner 64\nwriter\n", "\(result)")
+            let reader = try await holder(["-s"], then: "$REDLOCK run -s a -- echo inner; echo inner $?", redis)
+            let writer = try Executable.Running(["run", "a", "--", "echo", "writer"], redis: redis.urls)
+            try await waitForQueue(redis)
+            reader.send(SIGUSR1)
+            #expect(try await reader.result().output == "held\ninner 64\n", "\(reader.errors)")
+            #expect(try await writer.result().output == "writer\n", "\(writer.errors)")
         }
     }
 
@@ -259,10 +259,37 @@ struct OuterLockTests {
     @Test
     func anotherHolderIsWaitedFor() async throws {
         try await withEnrolledRedis(nodes: 3) { redis in
-            let line =
-                "$REDLOCK run a -c 'echo first; sleep 1; echo over' & sleep 0.5; REDLOCK_HELD=a $REDLOCK run a -- echo second; wait"
-            let result = try await Executable.shell(line, redis: redis.urls)
-            #expect(result.output == "first\nover\nsecond\n", "\(result)")
+            let first = try await holder([], then: "true", redis)
+            let second = try Executable.Running(
+                ["run", "-v", "a", "--", "echo", "second"],
+                environment: Executable.environment(redis.urls, ["REDLOCK_HELD": "a"])
+            )
+            try await second.waitFor("waiting for")
+            #expect(second.output.isEmpty)
+            first.send(SIGUSR1)
+            #expect(try await first.result().exitCode == 0, "\(first.errors)")
+            #expect(try await second.result().output == "second\n", "\(second.errors)")
+        }
+    }
+
+    /// Returns once a command holds `a`; on USR1 it runs the line and exits.
+    private func holder(_ options: [String], then line: String, _ redis: LocalRedisSet) async throws
+        -> Executable.Running
+    {
+        let script = "trap 'go=1' USR1; go=; echo held; until [ $go ]; do sleep 0.1; done; \(line)"
+        let running = try Executable.Running(
+            ["run"] + options + ["a", "-c", script],
+            environment: Executable.environment(redis.urls, ["REDLOCK": Executable.path])
+        )
+        try await running.waitFor("held")
+        return running
+    }
+
+    private func waitForQueue(_ redis: LocalRedisSet) async throws {
+        for node in redis.urls.indices {
+            try await eventually("a waiter is queued") {
+                try await redis[node].send("EVAL", "return redis.call('KEYS', '*queue*')[1]", "0") != nil
+            }
         }
     }
 }

@@ -139,12 +139,23 @@ struct KindsOfLockTests {
                 )
             }
             for holder in holders { try await holder.waitFor("started") }
-            let waiting = ["run", "--wait", "1", "--slots", "2", "gpu", "--", "true"]
-            let told = try await Executable.run(["run", "-v"] + waiting.dropFirst(), redis: redis.urls)
-            let notice = try #require(told.errorLines.first { $0.contains("waiting for \"gpu\", held by ") })
+            func waiter(_ option: String) async throws -> Executable.Result {
+                let running = try Executable.Running(
+                    ["run", option, "--slots", "2", "gpu", "--", "true"],
+                    environment: environment
+                )
+                try await running.waitFor("waiting")
+                running.send(SIGTERM)
+                return try await running.result()
+            }
+            let verbose = try await waiter("-v")
+            let notice = try #require(verbose.errorLines.first { $0.contains("waiting for \"gpu\", held by ") })
             #expect(notice.contains("one") && notice.contains("; by ") && notice.contains("two"), "\(notice)")
-            let json = try await Executable.run(["run", "--json"] + waiting.dropFirst(), redis: redis.urls)
-            for event in ["waiting", "error"] {
+            let timedOut = try await Executable.run(
+                ["run", "--json", "--wait", "1", "--slots", "2", "gpu", "--", "true"],
+                redis: redis.urls
+            )
+            for (event, json) in [("waiting", try await waiter("--json")), ("error", timedOut)] {
                 let fields = try #require(json.event(event), "\(json.errors)")
                 let others = try #require(fields["otherHolders"] as? [[String: Any]])
                 let labels = [fields["holder"] as? String] + others.map { $0["owner"] as? String }
