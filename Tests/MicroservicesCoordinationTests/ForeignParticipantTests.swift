@@ -73,6 +73,38 @@
         }
 
         @Test
+        func theDocumentedStatementsShareOurBarrierInPostgreSQL() async throws {
+            let page = try String(
+                contentsOf: URL(filePath: #filePath).appending(path: "../../../docs/participants.md").standardized,
+                encoding: .utf8
+            )
+            let statements = page.components(separatedBy: "```sql\n")[1].components(separatedBy: "```")[0].split(
+                separator: ";\n"
+            )
+            try await Store.postgreSQL.withAccount { account in
+                let id = SagaID()
+                func enter(token: Int) async throws -> (token: Int, phase: String?) {
+                    let values = [":shard": "'shard'", ":token": "\(token)", ":saga": "'\(id)'", ":step": "'step'"]
+                    let rows = try await account.barrier.database.write { transaction in
+                        try statements.map {
+                            try transaction.rows(
+                                SQL(stringLiteral: values.reduce(String($0)) { $0.replacing($1.key, with: $1.value) })
+                            )
+                        }
+                    }
+                    return try (rows[1][0].get("token"), rows[3].first?.get("phase"))
+                }
+                #expect(try await enter(token: 4) == (4, nil))
+                try await account.run(id.call(token: 5))
+                #expect(try await enter(token: 4) == (5, "done"))
+                #expect(try await enter(token: 6) == (6, "done"))
+                #expect(
+                    try await errorCode { try await account.run(id.call(.compensation, token: 5)) } == .staleCoordinator
+                )
+            }
+        }
+
+        @Test
         func emptyResponsesAndRetryAfterAreUnderstood() async throws {
             let router = Router()
             router.post("status/:code") { _, context in

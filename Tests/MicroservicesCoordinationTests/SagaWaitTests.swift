@@ -121,6 +121,24 @@
             }
         }
 
+        @Test
+        func aCoordinatorWithTooManyAbandonedCallsHandsOverItsShard() async throws {
+            try await Store.sqlite.withSite { site in
+                let gate = Gate()
+                defer { gate.open() }
+                let hanging = try quickSaga(shards: 1, attempts: .max, [.retriable("a", .waiting(at: gate))])
+                try await site.coordinate(hanging) { ($0.callTimeout, $0.lockTTL) = (.milliseconds(300), .seconds(6)) }
+                for _ in 0..<22 { _ = try await site.start(hanging) }
+                try await gate.awaitArrivals(64)
+                // A single shard is never moved for balance.
+                try await site.coordinate(
+                    quickSaga(shards: 1, attempts: .max, [.retriable("a", .nothing)]),
+                    as: "second"
+                )
+                try await eventually("all sagas end") { try await site.log.sagas(in: [.running, .stuck]).isEmpty }
+            }
+        }
+
         @Test(arguments: Store.allCases)
         func aConstraintViolationIsARefusal(store: Store) async throws {
             try await store.withSite { site in
