@@ -136,3 +136,8 @@ package final class LendableLoop: Sendable {
         }
     }
 }
+
+extension LendableLoop? {
+    /// Runs work on the thread of the loop, where the owner of a loop that cannot be lent always is.
+    package func onLoopThread(_ work: @escaping () -> Void) { self?.onOwnThread(work) ?? work() }
+}

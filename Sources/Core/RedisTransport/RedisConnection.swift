@@ -138,14 +138,12 @@ final class RedisConnection: ChannelInboundHandler {
         where awaited[index].deadline == Self.unwritten {
             awaited[index].deadline = now + awaited[index].timeout
         }
-        if deadlineTimer == nil { onLoopThread(scheduleDeadlineTimer) }
+        if deadlineTimer == nil { lendableLoop.onLoopThread(scheduleDeadlineTimer) }
         if !writeToLentSocket(&outgoing) {
-            onLoopThread { [self] in context.writeAndFlush(wrapOutboundOut(outgoing), promise: nil) }
+            lendableLoop.onLoopThread { [self] in context.writeAndFlush(wrapOutboundOut(outgoing), promise: nil) }
         }
         outgoing.clear()
     }
-
-    private func onLoopThread(_ work: @escaping () -> Void) { lendableLoop?.onOwnThread(work) ?? work() }
 
     // MARK: Deadlines
 
@@ -194,7 +192,7 @@ final class RedisConnection: ChannelInboundHandler {
     /// same connection, and undoes them if they are ever carried out.
     func end(_ failure: NodeFailure) {
         guard state == .open else { return }
-        if lendableLoop?.eventLoop.inEventLoop == false { return onLoopThread { self.end(failure) } }
+        if lendableLoop?.eventLoop.inEventLoop == false { return lendableLoop.onLoopThread { self.end(failure) } }
         lentSocket = nil
         state = .ending
         deadlineTimer?.cancel()

@@ -18,6 +18,7 @@ import RedisTransport
 final class NIOSurroundings: Surroundings {
     private let eventLoop: any EventLoop
     private let directCalls: DirectCalls?
+    private var lendableLoop: LendableLoop? { directCalls?.loop }
     /// One moment as callers know it, and as the clock shows it that is read for every lease.
     private let origin = ContinuousClock.now
     private let originNanoseconds = NIOSurroundings.continuousNanoseconds()
@@ -123,11 +124,8 @@ final class NIOSurroundings: Surroundings {
     }
 
     func runOnLoop(_ work: @escaping @Sendable () -> Void) {
-        directCalls?.loop.execute(work) ?? eventLoop.execute(work)
+        lendableLoop?.execute(work) ?? eventLoop.execute(work)
     }
-
-    /// For work on channels, which a borrower of the loop must not do itself.
-    private func onLoopThread(_ work: @escaping () -> Void) { directCalls?.loop.onOwnThread(work) ?? work() }
 
     func schedule(at instant: Instant, _ work: @escaping () -> Void) -> any LoopTimer {
         let delay = max(0, now.nanoseconds(until: instant))
@@ -160,7 +158,7 @@ final class NIOSurroundings: Surroundings {
     }
 
     func disconnect() {
-        onLoopThread { [self] in for link in links { router(of: link.node)?.close() ?? link.close() } }
+        lendableLoop.onLoopThread { [self] in for link in links { router(of: link.node)?.close() ?? link.close() } }
         directCalls?.engine = nil
         directCalls?.links = []
         stopListening()
@@ -195,16 +193,17 @@ final class NIOSurroundings: Surroundings {
                 listener.subscriptionLost(node, failure: error)
             }
         }
-        onLoopThread { [self] in for subscription in subscriptions { subscription.start() } }
+        lendableLoop.onLoopThread { [self] in for subscription in subscriptions { subscription.start() } }
     }
 
     func stopListening() {
-        onLoopThread { [self] in for subscription in subscriptions { subscription.close() } }
+        lendableLoop.onLoopThread { [self] in for subscription in subscriptions { subscription.close() } }
         subscriptions = []
     }
 
     func abandonConnection(to node: Int, _ failure: NodeFailure) {
-        onLoopThread { [self] in router(of: node)?.abandonConnection(failure) ?? links[node].abandonConnection(failure)
+        lendableLoop.onLoopThread { [self] in
+            router(of: node)?.abandonConnection(failure) ?? links[node].abandonConnection(failure)
         }
     }
 
