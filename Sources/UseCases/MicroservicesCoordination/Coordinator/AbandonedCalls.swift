@@ -11,7 +11,6 @@ import Synchronization
 final class AbandonedCalls: Sendable {
     private final class Attempt: Sendable {
         let call: PreparedCall
-
         let hasEnded: AtomicFlag = AtomicFlag()
 
         init(_ call: PreparedCall) { self.call = call }
@@ -64,10 +63,8 @@ final class AbandonedCalls: Sendable {
             )
         }
         let attempt: Attempt = Attempt(call)
-
         defer { if !attempt.hasEnded.isSet, !Task.isCancelled { attempts.withLock { $0.append(attempt) } } }
         return try await runtime.withTimeLimit(timeout) { [runtime] in
-
             defer { attempt.hasEnded.set() }
             guard !ofStep.isEmpty, runtime.executor == nil else { return try await call.perform(under: grant) }
             return try await withTaskExecutorPreference(DedicatedThread()) { try await call.perform(under: grant) }

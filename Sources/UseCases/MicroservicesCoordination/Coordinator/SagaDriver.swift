@@ -106,7 +106,7 @@ package struct SagaDriver: Sendable {
 
     private func prepare(_ planned: PlannedCall, of record: SagaRecord, at now: UnixTime) -> PreparedCall {
         // Marks expire by this deadline, and must outlast the waits ahead. An undecodable input fails the call itself.
-        let ahead: [String] = definition.plan.stages[record.saga.progress.stage...].flatMap(\.steps)
+        let ahead: some Sequence<String> = definition.plan.stages[record.saga.progress.stage...].lazy.flatMap(\.steps)
         let waits: Duration = (try? definition.waitTime(of: ahead, input: record.input, at: now)) ?? .zero
         let call = SagaCall(
             saga: record.saga.id,

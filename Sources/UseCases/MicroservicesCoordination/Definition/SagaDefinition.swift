@@ -123,6 +123,7 @@ public struct AnySagaDefinition: Sendable {
 
     /// The longest that these steps can wait from now, capped at a thousand years to keep deadlines representable.
     func waitTime(of steps: some Sequence<String>, input: String, at now: UnixTime) throws -> Duration {
+        guard !waits.isEmpty else { return .zero }
         let cap: Duration = .seconds(1_000 * 366 * 86_400)
         return try steps.reduce(.zero) { min(cap, $0 + max(.zero, try waits[$1]?(input, now) ?? .zero)) }
     }
