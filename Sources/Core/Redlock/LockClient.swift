@@ -294,18 +294,13 @@ extension LockClientCore {
     /// Waits for the lease, as a part of its caller: each async function has a frame for as long as it waits.
     @inline(__always)
     nonisolated(nonsending) func acquire<Kind>(_ operation: AcquireOperation) async throws -> Lease<Kind> {
-        let engine: LockEngine = if let partitions { try await partitions.engine(for: operation) } else { self.engine }
+        operation.engine = if let partitions { try await partitions.engine(for: operation) } else { engine }
+        // The closures capture one object, so that the frames of a waiter fit into its task's first allocation.
         let held = try await withTaskCancellationHandler {
             // Unsafe only in name: the engine completes every operation exactly once, and this is the hot path.
-            try await withUnsafeThrowingContinuation { continuation in
-                operation.completion = continuation
-                engine.context.inbox.call(
-                    { [engine] in engine.begin(operation) },
-                    until: { operation.completion == nil }
-                )
-            }
+            try await withUnsafeThrowingContinuation { operation.start(resuming: $0) }
         } onCancel: {
-            engine.submit { $0.waitingRoom.cancel(operation) }
+            operation.cancel()
         }
         return Lease(held, of: self)
     }

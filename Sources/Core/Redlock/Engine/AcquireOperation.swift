@@ -16,6 +16,8 @@ final class AcquireOperation: @unchecked Sendable {
     let wait: WaitPolicy
     /// Whether an error about contention is to name the holder.
     let looksUpHolder: Bool
+    /// Set by the caller before the start.
+    @exclusivity(unchecked) var engine: LockEngine?
 
     /// Nil once the operation has its answer.
     @exclusivity(unchecked) var completion: Completion?
@@ -48,4 +50,13 @@ final class AcquireOperation: @unchecked Sendable {
     }
 
     var asWaiter: WaitingLine.Waiter { WaitingLine.Waiter(isPatient: isPatient, isFair: terms.isFair) }
+
+    @inline(never)
+    func start(resuming caller: Completion) {
+        guard let engine else { preconditionFailure("an operation was started without an engine") }
+        completion = caller
+        engine.context.inbox.call({ engine.begin(self) }, until: { completion == nil })
+    }
+
+    func cancel() { engine?.submit { $0.waitingRoom.cancel(self) } }
 }
