@@ -53,7 +53,7 @@ struct RunCommand: AsyncParsableCommand {
         if let json { try write(report, to: json) }
         if let html { try HTMLReport(report).text.write(toFile: html, atomically: true, encoding: .utf8) }
         let regressions = report.targets.filter(\.hasRegressed)
-        for target in regressions { show("regression: \(target.title)") }
+        for target in regressions { show("fails the check: \(target.title)") }
         return regressions
     }
 

@@ -54,9 +54,9 @@ extension Target {
 
     private static var acquireLatency: [Target] {
         [
-            ratio(.acquireMedian, of: .compatible, at: oneTask, 1.8, usual: 2.7, reached: 1.98),
+            ratio(.acquireMedian, of: .compatible, at: oneTask, 1.8, usual: 2.7),
             ratio(.acquireMedian, of: .compatibleOnLoop, at: oneTask, 1.45, usual: 2, reached: 1.42),
-            ratio(.acquireMedian, of: .standard, at: oneTask, 2, usual: 3, reached: 2.62),
+            ratio(.acquireMedian, of: .standard, at: oneTask, 2, usual: 3, reached: 2.1),
             ratio(.acquireMedian, of: .standardOnLoop, at: oneTask, 1.6, usual: 2.5, reached: 1.88),
         ]
     }
@@ -84,9 +84,9 @@ extension Target {
 
     private static var processorTime: [Target] {
         [
-            ratio(.clientTime, of: .compatible, to: .limitHiredis, at: fiveNodes, 2, usual: 2.8, reached: 3.05),
+            ratio(.clientTime, of: .compatible, to: .limitHiredis, at: fiveNodes, 2, usual: 2.8, reached: 2.18),
             ratio(.clientTime, of: .compatibleOnLoop, to: .limitHiredis, at: fiveNodes, 1.3, reached: 1.67),
-            ratio(.clientTime, of: .standard, to: .limitHiredis, at: fiveNodes, 2.3, usual: 3, reached: 3.33),
+            ratio(.clientTime, of: .standard, to: .limitHiredis, at: fiveNodes, 2.3, usual: 3, reached: 2.09),
             ratio(.clientTime, of: .standardOnLoop, to: .limitHiredis, at: fiveNodes, 1.5, reached: 1.78),
             ratio(.serverTime, of: .compatible, at: fiveNodes, 1.25, usual: 1.45, reached: 1.02),
             ratio(.serverTime, of: .standard, at: fiveNodes, 1.7, usual: 2.2, reached: 2.07),
