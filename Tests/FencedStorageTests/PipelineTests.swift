@@ -27,5 +27,19 @@
                 #expect(rows.map { $0.map(\.values) } == [[], [[.integer(3)]]])
             }
         }
+
+        @Test
+        func onlyAWriteHasAnUnknownOutcome() async throws {
+            try await withPostgreSQL { server in
+                let database = try await PostgreSQLDatabase(server.url)
+                for (access, code) in [(SQLAccess.writing, StorageError.Code.outcomeUnknown), (.reading, .unreachable)]
+                {
+                    let error = await #expect(throws: StorageError.self) {
+                        try await database.pipeline(["SELECT pg_terminate_backend(pg_backend_pid())"], access)
+                    }
+                    #expect(error?.code == code)
+                }
+            }
+        }
     }
 #endif

@@ -81,7 +81,7 @@
             guard !isPooled, rendered.count == 1 || PostgreSQLRequest.fitPipeline(rendered) else {
                 return try await transaction(access, by: nil) { try $0.rows(ofEach: statements) }
             }
-            return try await cancellable { try $0.runAlone(rendered) }
+            return try await cancellable { try $0.runAlone(rendered, access) }
         }
 
         /// Begins a transaction and compares the token, in one hop.

@@ -221,9 +221,11 @@
 
         // MARK: Statements that are alone
 
-        /// Runs one statement as a transaction of its own.
-        func runAlone(_ statements: [(text: String, values: [SQLValue])]) throws(StorageError) -> [[SQLRow]] {
-            access = .writing
+        /// Runs statements as one implicit transaction.
+        func runAlone(_ statements: [(text: String, values: [SQLValue])], _ access: SQLAccess = .writing)
+            throws(StorageError) -> [[SQLRow]]
+        {
+            self.access = access
             deadline = nil
             try forgetStatements()
             try prepareForStatementsAlone()
@@ -231,7 +233,7 @@
             do throws(StorageError) {
                 answers = try run(statements, isPrepared: true)
             } catch {
-                throw Self.outcome(ofCommitThatFailed: error)
+                throw access == .reading ? error : Self.outcome(ofCommitThatFailed: error)
             }
             guard PQtransactionStatus(connection) == PQTRANS_IDLE else {
                 throw lost(StorageError(.refused, "a standalone statement cannot begin a transaction"))

@@ -91,13 +91,12 @@ final class ResultWatcher: Sendable {
     }
 
     private func rows(of sagas: [String]) async throws -> [String: SQLRow] {
-        try await database.readSagas { transaction in
-            let rows = try transaction.rows(
-                """
-                SELECT \(sql: Saga.columns), due_ms, plan FROM sagas JOIN saga_definitions USING (version)
-                WHERE \(sql: transaction.dialect.isOne("id", of: sagas))
-                """
-            )
+        try await SagaError.translating {
+            let query: SQL = try """
+            SELECT \(sql: Saga.columns), due_ms, plan FROM sagas JOIN saga_definitions USING (version)
+            WHERE \(sql: database.dialect.isOne("id", of: sagas))
+            """
+            let rows: [SQLRow] = try await database.pipeline([query], .reading)[0]
             return Dictionary(uniqueKeysWithValues: try rows.map { (try $0.get("id"), $0) })
         }
     }
