@@ -45,7 +45,8 @@ struct CommitQueue<Key: Hashable & Sendable>: Sendable {
         waiting.prepend(contentsOf: skipped)
         guard let first = group.first else { return nil }
         open[first.id] = group.reduce(into: []) { $0.formUnion($1.keys) }
-        return group.map(\.id)
+        // A key path into a generic type would be instantiated at each call.
+        return group.map { $0.id }
     }
 
     mutating func finish(_ group: [UInt64]) { open[group[0]] = nil }

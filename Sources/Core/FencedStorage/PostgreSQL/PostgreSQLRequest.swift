@@ -14,7 +14,7 @@
             (self.statement, texts, types) = (
                 statement, parameters.map(\.postgreSQLText), parameters.map(\.postgreSQLType)
             )
-            guard !texts.contains(where: { $0?.utf8.contains(0) == true }), !statement.utf8.contains(0) else {
+            guard !texts.contains(where: { $0?.containsNUL == true }), !statement.containsNUL else {
                 throw StorageError(.refused, cause: .encoding, "PostgreSQL text cannot contain a NUL byte")
             }
             guard parameters.count <= 65_535 else {

@@ -24,7 +24,7 @@ extension StockBook {
 /// A table of the stock, whose rows are written all at once.
 private struct StockTable {
     let name: String
-    let columns: KeyValuePairs<String, SQL>
+    let columns: KeyValuePairs<String, String>
     /// The columns of the primary key.
     let key: [String]
 
@@ -65,12 +65,6 @@ private struct StockTable {
 
     private func list(_ text: (String) -> SQL) -> SQL { columns.map(\.key).list(text) }
 
-    /// The rows as one parameter.
-    private func parameter(_ rows: [[SQLValue]], for dialect: SQLDialect) -> JSONTable {
-        let text = StoredJSON.text(ofRows: rows, named: columns.map(\.key))
-        return JSONTable("\(text)", as: "input", columns, for: dialect)
-    }
-
     /// Inserts the values that are new, and updates those that differ from what they were.
     func write<Key, Value: Equatable>(
         _ values: [Key: Value],
@@ -85,7 +79,7 @@ private struct StockTable {
 
     func insert(_ rows: [[SQLValue]], in transaction: any SQLTransaction) throws {
         guard !rows.isEmpty else { return }
-        let input = parameter(rows, for: transaction.dialect)
+        let input: JSONTable = JSONTable(rows: rows, as: "input", columns, for: transaction.dialect)
         // In the order of their names, so that no two transactions wait for each other.
         let count = try transaction.run(
             """
@@ -101,7 +95,7 @@ private struct StockTable {
 
     func update(_ rows: [[SQLValue]], in transaction: any SQLTransaction) throws {
         guard !rows.isEmpty else { return }
-        let input = parameter(rows, for: transaction.dialect)
+        let input: JSONTable = JSONTable(rows: rows, as: "input", columns, for: transaction.dialect)
         try transaction.run(
             """
             UPDATE \(identifier: name) SET \(sql: list { "\(identifier: $0) = \(sql: input[$0])" })

@@ -32,8 +32,8 @@ extension SQLTransaction {
 }
 
 extension SQLDialect {
-    /// Rows as one parameter, which a statement knows as `given`.
-    func given(_ columns: KeyValuePairs<String, SQL>, _ rows: [[SQLValue]]) -> JSONTable {
-        JSONTable("\(StoredJSON.text(ofRows: rows, named: columns.map(\.key)))", as: "given", columns, for: self)
+    /// Binds rows under the name `given`.
+    func given(_ columns: KeyValuePairs<String, String>, _ rows: [[SQLValue]]) -> JSONTable {
+        JSONTable(rows: rows, as: "given", columns, for: self)
     }
 }

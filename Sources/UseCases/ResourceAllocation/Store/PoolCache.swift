@@ -134,9 +134,8 @@ struct PoolCache: Sendable {
             try Self.rows(book.units, .unit) + Self.rows(book.claims, .claim) + Self.rows(book.clients, .client) + [
                 [.text("commit"), commit.sqlValue, .null]
             ]
-        let columns: KeyValuePairs<String, SQL> = ["kind": "text", "name": "text", "value": "text"]
-        let text = StoredJSON.text(ofRows: rows, named: columns.map(\.key))
-        let input = JSONTable("\(text)", as: "input", columns, for: transaction.dialect)
+        let columns: KeyValuePairs<String, String> = ["kind": "text", "name": "text", "value": "text"]
+        let input: JSONTable = JSONTable(rows: rows, as: "input", columns, for: transaction.dialect)
         try transaction.run(
             """
             INSERT INTO pool_records (pool, kind, name, version, value, changed_ms)
@@ -157,7 +156,7 @@ struct PoolCache: Sendable {
 
     private func writeUses(to pool: String, in transaction: any SQLTransaction) throws {
         guard !book.uses.isEmpty else { return }
-        let columns: KeyValuePairs<String, SQL> = [
+        let columns: KeyValuePairs<String, String> = [
             "unit": "text", "token": "bigint", "claim": "text", "label": "text", "began_ms": "bigint",
             "ended_ms": "bigint", "trouble": "text", "is_cleaning": "bigint",
         ]
@@ -169,8 +168,7 @@ struct PoolCache: Sendable {
                 use.ended.sqlValue, use.trouble.sqlValue, .integer(use.isCleaning ? 1 : 0),
             ]
         }
-        let text = StoredJSON.text(ofRows: rows, named: columns.map(\.key))
-        let input = JSONTable("\(text)", as: "input", columns, for: transaction.dialect)
+        let input: JSONTable = JSONTable(rows: rows, as: "input", columns, for: transaction.dialect)
         try transaction.run(
             """
             INSERT INTO pool_uses (pool, unit, token, claim, label, began_ms, ended_ms, trouble, is_cleaning)
