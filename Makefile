@@ -47,6 +47,8 @@ BENCH_FOLDER ?= .build
 ifeq ($(shell uname -s),Linux)
 # No other program looks up symbols in the command, and their table takes its room.
 RELEASE_FLAGS += --static-swift-stdlib -Xlinker --no-export-dynamic
+# To instantiate a type from its mangled name, the runtime scans every protocol conformance, which dominates startup.
+RELEASE_FLAGS += -Xswiftc -Xfrontend -Xswiftc -disable-concrete-type-metadata-mangled-name-accessors
 BENCHMARK_FLAGS += --static-swift-stdlib
 endif
 
