@@ -43,7 +43,7 @@ extension Simulation {
 
     private func reboot(_ node: SimulatedNode, keeping memory: SimulatedServer.Memory) {
         node.kill()
-        node.start(keeping: memory)
+        start(node, keeping: memory)
     }
 
     // MARK: Actions; each returns its second half

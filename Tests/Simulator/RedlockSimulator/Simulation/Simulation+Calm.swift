@@ -51,8 +51,8 @@ extension Simulation {
         judge.violated(.starved, "\(total - count.value) of \(total) locks were not obtained")
     }
 
-    /// Clients release what they have and end; no lock may stay, unless it was forgotten on purpose or belonged to a
-    /// process that died.
+    /// Clients release what they have and end; no lock may stay, unless it was forgotten on purpose, belonged to a
+    /// process that died, or was restored by a server that lost its release.
     func lookForWhatIsLeftBehind() {
         for member in members {
             let client = member.client
@@ -72,12 +72,14 @@ extension Simulation {
         // Where it stands still, never: what a client could not release before its time was over stays.
         for node in nodes.dropFirst(scenario.clocksThatStop) {
             for resource in resources {
-                let slots = (0..<Wish.mostSlots).flatMap { node.server.owners(of: resource, slot: $0) }
-                for value in node.server.owners(of: resource) + slots {
+                for value in owners(of: resource, on: node) where restoredOwners[node.number]?.contains(value) != true {
                     guard let owner = owner(of: value), !dead.contains(owner), isConnected(owner, to: node) else {
                         continue
                     }
-                    judge.violated(.leftBehind, "\(resource) is left behind on node \(node.number)")
+                    judge.violated(
+                        .leftBehind,
+                        "\(resource) is left behind on node \(node.number) as \(value.prefix(6))"
+                    )
                 }
             }
         }

@@ -68,7 +68,7 @@ extension Simulation {
             node.kill()
             // As often at once as after a while: a server needs milliseconds to be back.
             let downtime = Bool.random(using: &random) ? scenario.delays.lowerBound : fault.duration
-            world.schedule(after: downtime) { node.start(keeping: memory) }
+            world.schedule(after: downtime) { [unowned self] in start(node, keeping: memory) }
         }
     }
 
@@ -106,8 +106,8 @@ extension Simulation {
         let memory: SimulatedServer.Memory =
             Bool.random(using: &random)
             ? .nothing : scenario.isDurable ? .everything : .allButTheLast(microseconds: 500_000)
-        world.schedule(after: scenario.delays.upperBound) {
-            node.start(keeping: memory)
+        world.schedule(after: scenario.delays.upperBound) { [unowned self] in
+            start(node, keeping: memory)
             node.server.promote()
         }
     }
@@ -230,7 +230,7 @@ extension Simulation {
     /// From now on, nothing goes wrong any more.
     func calmDown() {
         for node in nodes {
-            if !node.isUp { node.start(keeping: scenario.isDurable || scenario.hasOperator ? .everything : .nothing) }
+            if !node.isUp { start(node, keeping: scenario.isDurable || scenario.hasOperator ? .everything : .nothing) }
             node.goOn()
             node.server.acceptAgain()
             if scenario.setup != .evicting { node.server.settings.evictionPolicy = "noeviction" }

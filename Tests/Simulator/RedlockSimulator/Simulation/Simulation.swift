@@ -96,6 +96,8 @@ final class Simulation: @unchecked Sendable {
     var clockSetBack: Int64 = 0
     /// The processes that died.
     private(set) var dead: Set<Int> = []
+    /// By node, the owner tokens of locks that a restart or failover restored.
+    var restoredOwners: [Int: Set<String>] = [:]
     /// What each node knew early on.
     private(set) var oldSnapshots: [SimulatedServer.Snapshot] = []
 

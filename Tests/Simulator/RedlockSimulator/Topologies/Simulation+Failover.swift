@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// SPDX-License-Identifier: Apache-2.0
-
 import RedlockSimulation
 import RedlockTesting
 
@@ -15,7 +13,7 @@ extension Simulation {
             (random.pick([true, false]) ? state.demoted.removeValue(forKey: node.number) : nil) ?? node.makeServer()
         new.becomeReplica(copying: old.snapshot(lagMicroseconds: random.pick([0, 10_000, 500_000, 2_000_000])))
         new.promote()
-        let index: Int = node.replacePrimary(with: new)
+        let index: Int = trackRestoredLocks(on: node) { node.replacePrimary(with: new) }
         // The bound is measured by clocks that drift.
         let fork: Int64 = bound * random.pick([0, 30, 95, 95]) / 100
         let isPartitioned: Bool = random.pick([true, false, false])
