@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 #if PostgreSQL
-    import FencedStorage
     import TestSupport
     import Testing
 
+    @testable import FencedStorage
+
     struct PipelineTests {
-        /// The larger size falls back to a transaction.
-        @Test(arguments: [1, 100_000])
+        /// The sizes give one pipeline, two, and one for each statement.
+        @Test(arguments: [1, 3_000, 100_000])
         func aPipelineCommitsWhollyOrNotAtAll(size: Int) async throws {
             try await withPostgreSQL { server in
                 let database = try await PostgreSQLDatabase(server.url, configuration: .init(maximumConnections: 1))
@@ -20,11 +21,37 @@
                 // In the middle, at the commit, and by the end of the connection.
                 for failing in [insert(0), insert(1), "SELECT pg_terminate_backend(pg_backend_pid())"] {
                     await #expect(throws: StorageError.self) {
-                        try await database.pipeline([insert(1), failing, insert(2)])
+                        try await database.pipeline([insert(1), failing, insert(2), insert(4)])
                     }
                 }
                 let rows = try await database.pipeline([insert(3), "SELECT n FROM t"])
                 #expect(rows.map { $0.map(\.values) } == [[], [[.integer(3)]]])
+            }
+        }
+
+        /// Only the fallback, an explicit transaction, sets the idle timeout.
+        @Test(arguments: [(size: 3_900, isPipelined: true), (size: 4_100, isPipelined: false)])
+        func aPipelineIsSmallerThanTheOutputBufferOfLibpq(size: Int, isPipelined: Bool) async throws {
+            try await withPostgreSQL { server in
+                let database = try await PostgreSQLDatabase(server.url)
+                let padding = String(repeating: "x", count: size)
+                let query: SQL =
+                    "SELECT current_setting('idle_in_transaction_session_timeout') WHERE length(\(padding)) > 0"
+                let rows = try await database.pipeline([query, query])
+                #expect(rows[1].map(\.values) == [[.text(isPipelined ? "0" : "5s")]])
+            }
+        }
+
+        @Test
+        func aLargeGroupIsSplitInOrder() async throws {
+            try await withPostgreSQL { server in
+                let database = try await PostgreSQLDatabase(server.url)
+                let sizes = [9_000, 3_000, 3_001, 3_002, 1, 9_001, 2]
+                let statements: [SQL] = sizes.map { "SELECT length(\(String(repeating: "x", count: $0)))::bigint" }
+                let rendered = statements.map { $0.rendered(for: .postgreSQL) }
+                #expect(PostgreSQLRequest.pipelines(of: rendered).map(\.count) == [1, 2, 2, 1, 1])
+                let rows = try await database.pipeline(statements)
+                #expect(rows.map { $0.map(\.values) } == sizes.map { [[.integer(Int64($0))]] })
             }
         }
 

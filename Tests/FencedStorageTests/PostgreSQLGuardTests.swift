@@ -87,55 +87,6 @@
             }
         }
 
-        @Test("A holder that is stopped inside a transaction holds up the next one for a bounded time")
-        func idleTransactionsEnd() async throws {
-            try await withStore { store, server in
-                var configuration = PostgreSQLGuard.Configuration()
-                configuration.idleTransactionTimeout = .milliseconds(300)
-                let stoppedStore = try await PostgreSQLGuard(server.url, configuration: configuration)
-                let isOvertaken = AsyncStream.makeStream(of: Void.self)
-                let isInside = AsyncStream.makeStream(of: Void.self)
-                let stopped = Task {
-                    try await stoppedStore.write(ReceivedGrant("log", FencingToken(rawValue: 1))) { transaction in
-                        try await Self.append(
-                            FencedStoreEntry(token: FencingToken(rawValue: 1), number: 1),
-                            in: transaction
-                        )
-                        isInside.continuation.yield()
-                        for await _ in isOvertaken.stream {}
-                        try await Self.append(
-                            FencedStoreEntry(token: FencingToken(rawValue: 1), number: 2),
-                            in: transaction
-                        )
-                    }
-                }
-                for await _ in isInside.stream { break }
-                let next = FencedStoreEntry(token: FencingToken(rawValue: 2), number: 3)
-                try await store.write(ReceivedGrant("log", next.token)) { try await Self.append(next, in: $0) }
-                isOvertaken.continuation.finish()
-                await #expect(throws: StorageError.self) { try await stopped.value }
-                #expect(try await Self.entries(store) == [next])
-            }
-        }
-
-        @Test("So does a holder that is stopped while it reads")
-        func readersThatAreStopped() async throws {
-            try await withStore { store, server in
-                let process = Process()
-                process.executableURL = URL(filePath: BuiltProgram.path("FencedWriter"))
-                process.arguments = ["postgresql-reader", server.url]
-                let output = Pipe()
-                process.standardOutput = output
-                try process.run()
-                defer { kill(process.processIdentifier, SIGKILL) }
-                _ = output.fileHandleForReading.availableData
-                kill(process.processIdentifier, SIGSTOP)
-                try await store.write(ReceivedGrant("log", FencingToken(rawValue: 2))) {
-                    try await $0.query("SELECT 1")
-                }
-            }
-        }
-
         @Test("What a body sets for its session changes neither the limits nor the tokens of the next write")
         func sessionSettings() async throws {
             var configuration = PostgreSQLGuard.Configuration()
@@ -270,7 +221,7 @@
                     let error = await #expect(throws: StorageError.self) {
                         try await store.write(ReceivedGrant("a", FencingToken(rawValue: 1))) { transaction in
                             await proxy.set(.stall)
-                            try await transaction.query("SELECT $1", [String(repeating: "x", count: 10_000_000)])
+                            try await transaction.query("SELECT '\(String(repeating: "x", count: 10_000_000))'")
                         }
                     }
                     #expect(error?.code == .timedOut)

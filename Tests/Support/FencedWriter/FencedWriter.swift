@@ -11,8 +11,8 @@ import Redlock
 /// Writes through a guard until it is killed: FencedWriter sqlite PATH, or postgresql
 /// CONNECTION, or file PATH.
 ///
-/// With sqlite-in-steps, every statement is a transaction of its own, as it must not be. With postgresql-reader, it reads for a
-/// while in one transaction.
+/// With sqlite-in-steps, every statement is a transaction of its own, as it must not be. With postgresql-reader, it waits
+/// for advisory lock 1 inside a write, and then reads 800 MB.
 ///
 /// Every transaction has a token higher by one, and two entries of the same number, with a moment before, between and
 /// behind them: a kill is likely to come in the middle of one.
@@ -72,13 +72,15 @@ struct FencedWriter {
                     try await store.highestToken(of: "log")
                 }
             case "postgresql-reader":
-                var configuration = PostgreSQLGuard.Configuration()
-                configuration.idleTransactionTimeout = .seconds(1)
-                let store = try await PostgreSQLGuard(arguments[2], configuration: configuration)
+                let store = try await PostgreSQLGuard(
+                    arguments[2],
+                    configuration: .init(statementTimeout: .seconds(600))
+                )
                 try await store.write(ReceivedGrant("log", FencingToken(rawValue: 1))) { transaction in
-                    try FileHandle.standardOutput.write(contentsOf: Data("1\n".utf8))
-                    // More than fits into the buffers between the two, after a moment in which this process can be stopped.
-                    try await transaction.query("SELECT pg_sleep(1), repeat('x', 100000000)")
+                    // Small rows fill the socket buffers at once; one large row would have to be built first.
+                    try await transaction.query(
+                        "SELECT repeat('x', 8000), generate_series(1, 100000) FROM pg_advisory_xact_lock(1)"
+                    )
                 }
         #endif
         case "file":

@@ -76,12 +76,15 @@
 
         /// Runs statements as one transaction, in one round trip if possible.
         func run(_ statements: [SQL], _ access: SQLAccess) async throws -> [[SQLRow]] {
-            let rendered: [(text: String, values: [SQLValue])] = statements.map { $0.rendered(for: .postgreSQL) }
             // Behind a pooler, only a transaction can have its own settings.
-            guard !isPooled, rendered.count == 1 || PostgreSQLRequest.fitPipeline(rendered) else {
-                return try await transaction(access, by: nil) { try $0.rows(ofEach: statements) }
+            guard !isPooled else { return try await transaction(access, by: nil) { try $0.rows(ofEach: statements) } }
+            let pipelines: [[(text: String, values: [SQLValue])]] = PostgreSQLRequest.pipelines(
+                of: statements.map { $0.rendered(for: .postgreSQL) }
+            )
+            if pipelines.count == 1 { return try await cancellable { try $0.runAlone(pipelines[0], access) } }
+            return try await transaction(access, by: nil) { [session] _ in
+                try pipelines.flatMap { try session.run($0, isPrepared: true).map(\.rows) }
             }
-            return try await cancellable { try $0.runAlone(rendered, access) }
         }
 
         /// Begins a transaction and compares the token, in one hop.

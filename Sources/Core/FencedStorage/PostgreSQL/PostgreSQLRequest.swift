@@ -31,14 +31,40 @@
             }
         }
 
-        /// Whether statements may be sent as a pipeline.
-        ///
-        /// No timeout of the server applies between them, so they must leave in one write, which a paused process cannot interrupt.
-        static func fitPipeline(_ statements: [(text: String, values: [SQLValue])]) -> Bool {
-            let byteCount: Int = statements.flatMap(\.values).reduce(64 * statements.count) {
-                $0 + 4 + ($1.postgreSQLText?.utf8.count ?? 0)
+        /// Whether libpq sends the unprepared statement and its parameters in one write.
+        var fitsOneWrite: Bool {
+            Self.byteCount(of: texts) + statement.utf8.count + 4 * types.count < Self.flushThreshold
+        }
+
+        /// Splits prepared statements, in order, into pipelines that each fit one write or have a single statement.
+        static func pipelines(
+            of statements: [(text: String, values: [SQLValue])]
+        ) -> [[(text: String, values: [SQLValue])]] {
+            guard statements.count > 1 else { return [statements] }
+            let limit: Int = PQlibVersion() >= 140_000 ? flushThreshold : 0
+            var pipelines: [[(text: String, values: [SQLValue])]] = []
+            var room: Int = 0
+            for statement in statements {
+                let size: Int = byteCount(of: statement.values.map(\.postgreSQLText))
+                if size >= room {
+                    pipelines.append([])
+                    room = limit
+                }
+                pipelines[pipelines.count - 1].append(statement)
+                room -= size
             }
-            return PQlibVersion() >= 140_000 && byteCount < 32_000
+            return pipelines
+        }
+
+        /// The buffer size at which libpq writes without waiting for the end of a request.
+        ///
+        /// The server's idle timeout covers only the first message of a request, and its statement timeout does not interrupt a
+        /// read. A process that pauses between two writes of one request therefore keeps its row locks.
+        private static let flushThreshold: Int = 8_192
+
+        /// An upper bound for the messages that execute a prepared statement.
+        private static func byteCount(of parameters: [String?]) -> Int {
+            parameters.reduce(64) { $0 + 4 + ($1?.utf8.count ?? 0) }
         }
     }
 #endif

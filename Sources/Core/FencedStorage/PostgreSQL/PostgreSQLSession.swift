@@ -77,12 +77,15 @@
             isPooled = !configuration.keepsPreparedStatements || facts.first != "\(PQbackendPID(connection))"
             guard !isPooled else { return }
             isServerCrowded = facts.last == "t"
+            // Keepalives end the transaction of a host that dies in the middle of a request.
+            try execute("SET tcp_keepalives_idle = 10; SET tcp_keepalives_interval = 2" + settings(isLocal: false))
+        }
+
+        /// The statements that configure a session, or each transaction behind a pooler.
+        private func settings(isLocal: Bool) -> String {
             // No other timeout applies while the server cannot send to a stopped process, and its rows would stay locked.
-            // Keepalives do the same for a host that dies in the middle of a pipeline.
-            try execute(
-                "SET tcp_user_timeout = \(idleTransactionTimeout); SET tcp_keepalives_idle = 10; SET tcp_keepalives_interval = 2"
-                    + searchPath(isLocal: false)
-            )
+            "; SET \(isLocal ? "LOCAL" : "SESSION") tcp_user_timeout = \(idleTransactionTimeout)"
+                + searchPath(isLocal: isLocal)
         }
 
         /// The statement that puts the configured schema first; its name was validated.
@@ -137,7 +140,7 @@
                 """
                 BEGIN ISOLATION LEVEL READ COMMITTED \(access == .reading ? "READ ONLY" : "");
                 SET LOCAL statement_timeout = \(statementTimeout);
-                SET LOCAL idle_in_transaction_session_timeout = \(idleTransactionTimeout)\(isPooled ? searchPath(isLocal: true) : "")
+                SET LOCAL idle_in_transaction_session_timeout = \(idleTransactionTimeout)\(isPooled ? settings(isLocal: true) : "")
                 """
             )
         }
@@ -273,12 +276,18 @@
         }
 
         /// Several statements are pipelined; outside a transaction, they commit together.
-        private func run(_ statements: [(text: String, values: [SQLValue])], isPrepared: Bool) throws(StorageError)
+        func run(_ statements: [(text: String, values: [SQLValue])], isPrepared: Bool) throws(StorageError)
             -> [PostgreSQLAnswer]
         {
             let requests: [PostgreSQLRequest] = try statements.map { statement throws(StorageError) in
                 var request: PostgreSQLRequest = try PostgreSQLRequest(statement.text, statement.values)
-                if isPrepared, !isPooled { request.preparedName = try prepare(statement.text, request.types) }
+                if isPrepared, !isPooled {
+                    request.preparedName = try prepare(statement.text, request.types)
+                } else if !request.fitsOneWrite {
+                    // Alone in the first message of a request, the parameters are covered by the idle timeout.
+                    try prepare(statement.text, request.types, as: "")
+                    request.preparedName = ""
+                }
                 return request
             }
             let isPipeline: Bool = requests.count > 1
@@ -314,10 +323,15 @@
                 _ = try answer()
             }
             let name = prepared.nextName()
-            try send { PQsendPrepare($0, name, statement, Int32(types.count), types) }
-            _ = try answer()
+            try prepare(statement, types, as: name)
             prepared.insert(name, for: statement, types)
             return name
+        }
+
+        /// The empty name selects the unnamed statement, which also works behind a pooler.
+        private func prepare(_ statement: String, _ types: [Oid], as name: String) throws(StorageError) {
+            try send { PQsendPrepare($0, name, statement, Int32(types.count), types) }
+            _ = try answer()
         }
 
         private func send(_ send: (OpaquePointer) -> Int32) throws(StorageError) {
