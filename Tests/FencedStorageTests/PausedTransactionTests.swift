@@ -86,6 +86,25 @@
         }
 
         @Test(arguments: [false, true])
+        func theConfiguredTimeoutReachesTheServer(isPooled: Bool) async throws {
+            try await withPostgreSQL { server in
+                try await withAddress(of: server, isPooled: isPooled) { address in
+                    let store = try await PostgreSQLGuard(
+                        address,
+                        configuration: .init(idleTransactionTimeout: .seconds(42))
+                    )
+                    let result = try await store.write(holder) {
+                        try await $0.query(
+                            "SELECT setting FROM pg_settings WHERE name IN ($1, $2)",
+                            ["idle_in_transaction_session_timeout", "tcp_user_timeout"]
+                        )
+                    }
+                    #expect(result.rows == [["42000"], ["42000"]])
+                }
+            }
+        }
+
+        @Test(arguments: [false, true])
         func aLargeParameterArrivesWhole(isPooled: Bool) async throws {
             try await withPostgreSQL { server in
                 try await withAddress(of: server, isPooled: isPooled) { address in
