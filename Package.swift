@@ -310,6 +310,7 @@ let testPrograms: [Target] = [
         ]
     ),
     executable("Tests/Support/FencedWriter", ["FencedStorage", "Redlock", grdb]),
+    executable("Tests/Compatibility/ClientOfRelease3", ["FencedStorage", "MicroservicesCoordination", "Redlock"]),
     executable(
         "Tests/Compatibility/ClientOfRelease2",
         [
@@ -376,7 +377,8 @@ let integrationTests: [Target] = [
     tests(
         "RedlockCLITests",
         [
-            "ClientOfRelease2", "CommandSupport", "Dashboard", "FencedStorage", "HTMLMarkup", "Hiredis",
+            "ClientOfRelease2", "ClientOfRelease3", "CommandSupport", "Dashboard", "FencedStorage", "HTMLMarkup",
+            "Hiredis",
             "InventoryManagement", "LocalRedis", "MicroservicesCoordination", "ProcessSupervision", "RedisTransport",
             "Redlock", "RedlockCLI", "RedlockTesting", "ResourceAllocation", "SessionManagement", "TaskScheduling",
             "TestSupport", "TrialSupport",

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Compares the Swift API with that of 0.2.0, and compiles a client of each release.
+"""Compares the Swift API with that of each release, and compiles a client of each.
 
-api.py BUILD            BUILD is the folder with the programs of the test build
-api.py BUILD --record   writes the baseline, from the test build of a release
+api.py BUILD                    BUILD is the folder with the programs of the test build
+api.py BUILD --record VERSION   writes the baseline, from the test build of a release
 """
 
 import json
@@ -15,7 +15,6 @@ import tempfile
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-BASELINE = HERE / "api-0.2.0.json.xz"
 MODULES = """Hiredis RedisTransport Redlock FencedStorage LeaderElection TaskScheduling
     SessionManagement HummingbirdSessionManagement InventoryManagement ResourceAllocation
     MicroservicesCoordination SagaHTTP SagaTesting RedlockTesting LocalRedis""".split()
@@ -94,12 +93,14 @@ def main(build, folder):
         json.loads((folder / "dump").read_text(), object_hook=public_api)
     )
     if "--record" in sys.argv:
-        BASELINE.write_bytes(lzma.compress(current.encode()))
+        baseline = HERE / f"api-{sys.argv[3]}.json.xz"
+        baseline.write_bytes(lzma.compress(current.encode()))
         return
-    released = lzma.decompress(BASELINE.read_bytes()).decode()
     allowed = set((HERE / "compatible-changes.txt").read_text().splitlines())
-    if broken := breakages(digester, released, current, folder) - allowed:
-        sys.exit("\n".join(["The API of 0.2.0 is broken:", *sorted(broken)]))
+    for baseline in sorted(HERE.glob("api-*.json.xz")):
+        released = lzma.decompress(baseline.read_bytes()).decode()
+        if broken := breakages(digester, released, current, folder) - allowed:
+            sys.exit("\n".join([f"{baseline.name} is broken:", *sorted(broken)]))
     control = json.dumps(json.loads(current, object_hook=without_a_conformance))
     if not breakages(digester, released, control, folder) - allowed:
         sys.exit("The digester does not detect a removed conformance.")
@@ -109,7 +110,7 @@ def main(build, folder):
             "-typecheck -wmo -parse-as-library -swift-version 6 -DSQLite -DPostgreSQL"
         )
         run("swiftc", *options.split(), *flags, *client.glob("*.swift"))
-    print("the API of 0.2.0 is intact, and the client of each release compiles")
+    print("the API of each release is intact, and its client compiles")
 
 
 if __name__ == "__main__":

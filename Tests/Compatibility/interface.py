@@ -17,7 +17,8 @@ from scenario import SAGA, retrying, site_of
 HERE = Path(__file__).resolve().parent
 BASELINE = HERE / "interface.txt"
 QUERIES = f"""status:deploy, status:archive, list:, history:report, doctor:, fence:report --at-least 1,
-    schedule check:crontab, schedule explain:@daily, schedule runs:report, schedule resume:report,
+    schedule check:crontab, schedule explain:@daily, schedule runs:report, schedule logs:report, schedule failures:,
+    schedule resume:report,
     session list:ada, session stats:, stock levels:, stock holds:, stock history:mug, stock audit:,
     pool list:, pool show:board-1, pool history:board-1, saga list:, saga show:{SAGA}, saga stats:"""
 PARTS = "servers locks elections schedules pools sagas stock sessions stores".split()

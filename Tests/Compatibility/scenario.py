@@ -15,7 +15,7 @@ SAGA = "01a2aefc-bf7f-7bf0-b6d5-85e58205d9cc"
 
 
 class Site:
-    """Private lock servers, and the two programs of one build."""
+    """Private lock servers, and the programs of one build."""
 
     def __init__(self, programs, folder):
         self.programs, self.folder = Path(programs).resolve(), folder
@@ -73,7 +73,7 @@ class Site:
             self.run("run", "report --record 4 -c true")
 
     def ledger(self):
-        tasks = "#: name=backup\n0 0 29 2 * true\n#: name=report\n0 0 29 2 * false\n"
+        tasks = "#: name=backup\n0 0 29 2 * true\n#: name=report\n0 0 29 2 * echo no paper; false\n"
         (self.folder / "crontab").write_text("CRON_TZ=UTC\n" + tasks)
         with self.background("schedule run crontab") as worker:
             assert any("ready for" in line for line in worker.stderr)
@@ -87,6 +87,9 @@ class Site:
 
     def sagas(self):
         self.call("ClientOfRelease2", f"sagas {SAGA} crash")
+
+    def waits(self):
+        self.call("ClientOfRelease3", SAGA)
 
     def stock(self):
         self.run("stock init")

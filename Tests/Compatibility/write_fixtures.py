@@ -4,7 +4,7 @@
 
     write_fixtures.py BUILD FOLDER POSTGRESQL
 
-BUILD has redlock and ClientOfRelease2. POSTGRESQL is the URL of a new, private server, without a database.
+BUILD has redlock and the clients of the releases. POSTGRESQL is the URL of a new, private server, without a database.
 """
 
 import json
@@ -52,7 +52,7 @@ def main(build, folder, postgresql):
             cookies[kind] = dict(zip(("ada", "bob"), values))
 
     with site_of(build) as site, site.redis("data", 1) as [data]:
-        for module in ("ledger", "sessions", "sagas", "stock", "pools"):
+        for module in ("ledger", "sessions", "sagas", "waits", "stock", "pools"):
             fill(module, "sqlite", f"sqlite:{module}.db")
             lines = sqlite3.connect(site.folder / f"{module}.db").iterdump()
             (folder / f"{module}.sqlite.sql").write_text("\n".join(lines) + "\n")
@@ -65,7 +65,7 @@ def main(build, folder, postgresql):
             (folder / f"{module}.postgresql.sql").write_text(
                 re.sub(r"(?m)^(--.*|\\.*)?\n", "", dump)
             )
-            if module not in ("stock", "pools"):
+            if module not in ("waits", "stock", "pools"):
                 redis(data, "FLUSHALL")
                 fill(module, "redis", data)
                 (folder / f"{module}.redis.json").write_text(dump_redis(data))
@@ -83,6 +83,11 @@ def main(build, folder, postgresql):
         site.locks("--ttl 1h --max-ttl 1h")
         for number, node in enumerate(site.nodes, 1):
             (folder / f"node-{number}.redis.json").write_text(dump_redis(node))
+            redis(node, "FLUSHALL")
+        site.run("init", f"--redis {named[0]} --max-ttl 1s --failover-bound 1s")
+        site.run("init", "--online --max-ttl 1s --failover-bound 1s")
+        for number, node in enumerate(site.nodes, 1):
+            (folder / f"grown-{number}.redis.json").write_text(dump_redis(node))
 
 
 if __name__ == "__main__":

@@ -16,8 +16,8 @@
     struct UpgradeTests {
         enum Store: String, CaseIterable { case sqlite, postgresql, redis }
 
-        /// The folders of fixtures: earlier commits, and 878f949.
-        static let versions = [".", "0.2.0"]
+        /// The folders of fixtures: earlier commits, and the releases.
+        static let versions = [".", "0.2.0", "0.3.0"]
 
         @Test(arguments: versions)
         func nodes(of version: String) async throws {
@@ -55,6 +55,9 @@
                         list.contains("succeeded") && list.contains("exit code 1") && list.contains("\"broken\""),
                         "\(list)"
                     )
+                    if version == "0.3.0" {
+                        #expect(try await run("schedule logs report", environment).output.contains("no paper"))
+                    }
                     try Data(scheduledTask("backup", "true").utf8).write(to: folder.appending(path: "crontab"))
                     let worker = try Executable.Running(
                         ["schedule", "run", folder.path + "/crontab"],
@@ -127,9 +130,37 @@
             }
         }
 
-        @Test(arguments: Store.allCases)
-        func guardBarrierAndUnfinishedSaga(in store: Store) async throws {
-            try await withStore(store, "0.2.0/sagas") { url, _ in
+        @Test
+        func nodesWithAFailoverBoundAfterAnOnlineChange() async throws {
+            try await withLocalRedis(nodes: 3) { redis in
+                for index in 0..<3 { try Fixture("0.3.0/grown-\(index + 1).redis.json").load(into: redis[index]) }
+                let urls = (0..<3).map { "\(redis[$0].url)#127.0.0.1:740\($0 + 1)" }.joined(separator: ",")
+                #expect(try await run("run --max-ttl 1s a -- true", ["REDLOCK_REDIS": urls]).exitCode == 0)
+                let record = try #require(try await redis[0].send("GET", "redlock:node"))
+                #expect(
+                    record.contains("reason=restarted") && record.contains("epoch=3")
+                        && record.contains("failover-bound=1000")
+                )
+            }
+        }
+
+        @Test(arguments: [Store.sqlite, .postgresql])
+        func waitingSaga(in store: Store) async throws {
+            try await withStore(store, "0.3.0/waits") { url, _ in
+                try await withEnrolledRedis(nodes: 1) { redis in
+                    let result = try await Executable.Running(
+                        program: BuiltProgram.path("ClientOfRelease3"),
+                        ["01a2aefc-bf7f-7bf0-b6d5-85e58205d9cc"],
+                        environment: Executable.environment(redis.urls, ["REDLOCK_SAGAS": url])
+                    ).result()
+                    #expect(result.output == "pay\ncompleted\n", "\(result)")
+                }
+            }
+        }
+
+        @Test(arguments: Store.allCases, versions.dropFirst())
+        func guardBarrierAndUnfinishedSaga(in store: Store, of version: String) async throws {
+            try await withStore(store, "\(version)/sagas") { url, _ in
                 try await withEnrolledRedis(nodes: 1) { redis in
                     let result = try await Executable.Running(
                         program: BuiltProgram.path("ClientOfRelease2"),
@@ -144,12 +175,12 @@
             }
         }
 
-        @Test
-        func guardedFile() async throws {
+        @Test(arguments: versions.dropFirst())
+        func guardedFile(of version: String) async throws {
             try await withFolder { folder in
                 for name in ["guarded.txt", "guarded.txt.fence"] {
                     try FileManager.default.copyItem(
-                        at: Fixture.folder.appending(path: "0.2.0/\(name)"),
+                        at: Fixture.folder.appending(path: "\(version)/\(name)"),
                         to: folder.appending(path: name)
                     )
                 }
