@@ -57,7 +57,7 @@
             #expect(second.terminationStatus == 0)
             store.create("go-\(name)")
             // The command alone, so that its guardian does not end it before it writes.
-            let guardians = stopped.filter { ProcessTree.name(of: $0) == "redlock" }
+            let guardians = stopped.filter { ProcessTree.name(of: $0) == "lock-guardian" }
             for process in stopped where !guardians.contains(process) { kill(process, SIGCONT) }
             try await eventually { store.has("\(name).tried-first") }
             for process in guardians + [first.processIdentifier] { kill(process, SIGCONT) }

@@ -130,24 +130,24 @@ struct CommandArgumentsTests {
 
 /// What a command that does not end is told, and what is told of it.
 @Suite
-struct CommandStopTests {
+struct TerminationTests {
     private let start = ContinuousClock.now
 
     @Test
     func aCommandThatEndsWhenKilledHasNoObstacle() {
-        var stop = CommandStop(.lost, killAt: start + .seconds(1))
+        var stop = Termination(of: .all, killAt: start + .seconds(1))
         var isNews = stop.sent(SIGTERM, isKill: false, .delivered, at: start)
         #expect(!isNews)
         isNews = stop.sent(SIGKILL, isKill: true, .delivered, at: start + .seconds(1))
         #expect(!isNews)
-        isNews = stop.sent(SIGKILL, isKill: true, .groupIsGone, at: start + .seconds(5))
+        isNews = stop.sent(SIGKILL, isKill: true, .noProcess, at: start + .seconds(5))
         #expect(!isNews)
         #expect(stop.obstacle == nil)
     }
 
     @Test
     func aRefusedSignalIsNewsOnce() {
-        var stop = CommandStop(.lost, killAt: start + .seconds(1))
+        var stop = Termination(of: .all, killAt: start + .seconds(1))
         var isNews = stop.sent(SIGTERM, isKill: false, .refused("not permitted"), at: start)
         #expect(isNews)
         isNews = stop.sent(SIGKILL, isKill: true, .refused("not permitted"), at: start + .seconds(1))
@@ -158,7 +158,7 @@ struct CommandStopTests {
 
     @Test
     func whatOutlivesItsKillForLongCannotBeStopped() {
-        var stop = CommandStop(.maximumHold, killAt: start)
+        var stop = Termination(of: .all, killAt: start)
         var isNews = stop.sent(SIGKILL, isKill: true, .delivered, at: start)
         #expect(!isNews)
         isNews = stop.sent(SIGKILL, isKill: true, .delivered, at: start + .milliseconds(900))

@@ -104,6 +104,7 @@
                 #expect(result.exitCode == 75)
                 let message = try #require(result.event("error")?["message"] as? String)
                 #expect(message.contains("the lock was kept until it had ended"))
+                #expect(message.contains(/sleep\[\d+\]/), "\(message)")
             }
         }
     }

@@ -4,22 +4,22 @@ import CSpawn
 import CommandSupport
 import Foundation
 
-/// The command that runs under the lock, leader of a process group of its own.
-struct ChildProcess {
-    let processID: pid_t
-
-    enum Change: Equatable {
-        case ended(ChildEnd)
-        case stopped(by: Int32)
-    }
+/// Starts and reaps the children of this process.
+enum ChildProcess {
+    /// False for the first process of a container, and for one that inherited children through exec.
+    ///
+    /// First read before any command starts.
+    private static let hasOnlyOwnChildren: Bool = {
+        var information = siginfo_t()
+        return getpid() != 1 && waitid(P_ALL, 0, &information, WEXITED | WNOHANG | WNOWAIT) != 0
+    }()
 
     /// Starts the command with the descriptors, signals and limits that this process was started with.
     ///
-    /// Only to be called on the main thread: the child is killed when the thread that started it ends.
     /// - Parameters:
     ///   - descriptors: open files of this process that it gets besides.
     ///   - terminal: the terminal whose foreground group the child becomes.
-    ///   - deadline: when the guardian kills the group unless it hears of a later time.
+    ///   - deadline: when the guardian kills the job unless the deadline is extended.
     /// - Throws: `CommandFailure` with the exit code a shell would give.
     static func start(
         arguments: [[UInt8]],
@@ -27,9 +27,10 @@ struct ChildProcess {
         place: ChildPlace,
         passingOn descriptors: [Int32],
         terminal: Int32?,
-        guardian: inout cguardian,
         guardedUntil deadline: ContinuousClock.Instant
-    ) throws -> ChildProcess {
+    ) throws -> Job {
+        let ownsOrphans: Bool = hasOnlyOwnChildren
+        var guardian = cguardian()
         var processID: pid_t = 0
         let folder = place.folder.map { [Array($0.utf8)] } ?? []
         let error = withCStrings(arguments) { arguments in
@@ -50,7 +51,7 @@ struct ChildProcess {
                         request.parent_death_signal = SIGKILL
                         return withUnsafeMutablePointer(to: &guardian) { guardian in
                             request.guardian = guardian
-                            request.guardian_deadline = JobControl.guardianTime(of: deadline)
+                            request.guardian_deadline = Job.guardianTime(of: deadline)
                             guard let user = place.user, !user.isCurrent else { return cspawn(&request, &processID) }
                             return user.groups.withUnsafeBufferPointer { groups in
                                 (request.user, request.groups, request.group_count) = (
@@ -64,52 +65,13 @@ struct ChildProcess {
             }
         }
         guard error == 0 else { throw StartFailure(error, program: arguments[0], environment: environment).failure }
-        return ChildProcess(processID: processID)
-    }
-
-    /// What became of a signal to the process group.
-    enum Delivery: Equatable {
-        /// One process of the group at least has it.
-        case delivered
-        /// The group has no process any more.
-        case groupIsGone
-        /// The system refused to signal the group, which may run as another user; with the error in words.
-        case refused(String)
-    }
-
-    /// Sends a signal to the whole process group.
-    func signalGroup(_ number: Int32) -> Delivery {
-        if kill(-processID, number) == 0 { return .delivered }
-        return errno == ESRCH ? .groupIsGone : .refused(SystemError.text(of: errno))
-    }
-
-    /// Lets the process group go on if it is stopped.
-    ///
-    /// The system allows it among all processes of a session, whatever user they run as.
-    func continueGroup() {
-        kill(-processID, SIGCONT)
-    }
-
-    /// Whether any process of the group runs: the child, or a process that it started.
-    var groupRuns: Bool { cprocess_group_runs(processID) }
-
-    /// Whether the child has ended; it stays unreaped, so that the system gives its id to no other process group.
-    var hasEnded: Bool {
-        var information = siginfo_t()
-        let result = waitid(P_PID, id_t(processID), &information, WEXITED | WNOHANG | WNOWAIT)
-        return result != 0 || information.si_signo == SIGCHLD
-    }
-
-    /// What happened since the last call, if anything.
-    ///
-    /// Reaps an ended child.
-    func nextChange() -> Change? {
-        var status: Int32 = 0
-        let result = waitpid(processID, &status, WNOHANG | WUNTRACED)
-        guard result == processID else { return nil }
-        if cspawn_stopped(status) { return .stopped(by: cspawn_stop_signal(status)) }
-        if cspawn_signaled(status) { return .ended(.killed(by: cspawn_termination_signal(status))) }
-        return .ended(.exited(cspawn_exit_code(status)))
+        return Job(
+            command: processID,
+            session: place.hasTerminal ? getsid(0) : processID,
+            guardian: guardian,
+            deadline: deadline,
+            ownsOrphans: ownsOrphans
+        )
     }
 
     /// A child of this process that has ended and was not waited for, whichever started it; nil if there is none.

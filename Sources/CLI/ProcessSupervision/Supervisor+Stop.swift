@@ -4,35 +4,81 @@ import CommandSupport
 import Foundation
 import Redlock
 
-/// The end of the command before it ends by itself: when its hold ends, because the lock is lost or was held for long
-/// enough.
+/// Stops a job: when its hold ends, and when its command leaves processes that must not continue without the lock.
 extension Supervisor {
-    /// Tells the command to end, and will kill it.
+    /// Signals every process of the job, and schedules their kill.
     func stopCommand(because reason: LossReason) {
-        guard let child = runningChild, let grant, stop == nil else { return }
+        guard let child = awaitedChild, let grant, stopReason == nil else { return }
         let now = ContinuousClock.now
         let killTime = plan.deadlines.killTime(toldAt: now, validUntil: endOfHold(grant))
-        stop = CommandStop(reason, killAt: killTime)
+        stopReason = reason
         if reason == .maximumHold { grant.planRelease("stopped at the end of --max-hold") }
-        jobControl.guardCommand(until: killTime)
+        child.setDeadline(killTime)
         reporter.report(.lost(reason: reason, signal: plan.signal, killAfter: max(.zero, killTime - now)))
-        guard killTime > now else { return killGroup(child) }
-        take(child.signalGroup(plan.signal.number), of: plan.signal.number)
-        child.continueGroup()
+        terminate(child, signalling: .all, killAt: killTime)
     }
 
-    func killGroup(_ child: ChildProcess) {
-        take(child.signalGroup(SIGKILL), of: SIGKILL, isKill: true)
+    func handleRemainingProcesses(of child: Job, after end: ChildEnd) {
+        if child.wasGuardianKilled {
+            warnOfSurvivors(
+                "the guardian process was killed, which ends the job"
+                    + (child.ownsOrphans ? "" : "; processes outside the command's process group may continue")
+            )
+        }
+        // Services reload on HUP.
+        let wasInterrupted: Bool =
+            end.signal != nil || lastEndingSignal.map { $0 != SIGHUP || end != .exited(0) } == true
+        if stopReason != nil {
+            if child.hasProcesses(in: .all) { kill(child) }
+        } else if wasInterrupted {
+            let grace: Duration = plan.endsGroup || child.wasGuardianKilled ? .zero : plan.deadlines.killAfter
+            // Many programs abort their shutdown at a second signal.
+            terminate(
+                child,
+                signalling: lastEndingSignal == plan.signal.number ? .outsideGroup : .all,
+                killAt: .now + grace
+            )
+        } else if plan.endsGroup {
+            termination = Termination(of: .session, killAt: .now)
+        } else {
+            if child.hasProcesses(in: .session) {
+                let names: String = child.describeProcesses(in: .session).map { " (\($0))" } ?? ""
+                warnOfSurvivors(
+                    "background processes of the command continue without the lock\(names); --kill-background stops them"
+                )
+            }
+            commandIsOver()
+        }
     }
 
-    /// Looks at what became of a signal, and says at once if the command cannot be stopped.
-    private func take(_ delivery: ChildProcess.Delivery, of number: Int32, isKill: Bool = false) {
+    private func warnOfSurvivors(_ warning: String) {
+        survivorWarning = warning
+        reporter.report(.warning(warning))
+    }
+
+    private func terminate(_ child: Job, signalling scope: Job.Scope, killAt killTime: ContinuousClock.Instant) {
+        termination = Termination(of: .all, killAt: killTime)
+        guard killTime > .now else { return kill(child) }
+        send(plan.signal.number, to: scope, of: child)
+        child.signal(SIGCONT, to: .all)
+    }
+
+    private func kill(_ child: Job) {
+        if let termination { send(SIGKILL, to: termination.scope, of: child, isKill: true) }
+    }
+
+    /// Sends a signal, and reports at once if the job cannot be stopped.
+    private func send(_ number: Int32, to scope: Job.Scope, of child: Job, isKill: Bool = false) {
+        let delivery: Job.Delivery = child.signal(number, to: scope)
         let now = ContinuousClock.now
-        guard let grant, stop?.sent(number, isKill: isKill, delivery, at: now) == true else { return }
+        let isUnstoppable: Bool? = termination?.sent(number, isKill: isKill, delivery, at: now) {
+            child.describeProcesses(in: scope)
+        }
+        guard let grant, isUnstoppable == true else { return }
         let left = grant.validUntil() - now
         reporter.report(
             .unstoppable(
-                reason: stop?.obstacle ?? "",
+                reason: termination?.obstacle ?? "",
                 keepsLock: grant.isHeld() && left > plan.deadlines.margin / 2,
                 lockEndsAfter: max(.zero, left)
             )
@@ -46,28 +92,24 @@ extension Supervisor {
     func attendToStop() {
         guard let child = awaitedChild, let grant else { return }
         let now = ContinuousClock.now
-        guard let stop else {
-            if childEnd != nil {
-                // A killed process keeps its devices until it has exited.
-                if child.groupRuns { killGroup(child) } else { commandIsOver() }
-            } else if reachesMaximumHold(now) {
-                stopCommand(because: .maximumHold)
-            } else if now >= grant.validUntil() - plan.deadlines.margin / 2 {
-                stopCommand(because: .lost)
-            }
-            return
+        // A killed process keeps its devices until it has exited.
+        if let termination, childEnd != nil, !child.hasProcesses(in: termination.scope) { return commandIsOver() }
+        if reachesMaximumHold(now) {
+            stopCommand(because: .maximumHold)
+        } else if now >= grant.validUntil() - plan.deadlines.margin / 2 {
+            stopCommand(because: .lost)
         }
-        if childEnd != nil, !child.groupRuns { return commandIsOver() }
-        if now >= stop.killAt { killGroup(child) }
-        if !stop.isOverrun, now >= grant.validUntil(), child.groupRuns {
-            self.stop?.isOverrun = true
+        guard let termination else { return }
+        if now >= termination.killAt { kill(child) }
+        if !isOverrun, now >= grant.validUntil(), child.hasProcesses(in: termination.scope) {
+            isOverrun = true
             reporter.report(.overrun)
         }
     }
 
-    func timeUntilNextStep(of stop: CommandStop, _ grant: Grant, _ now: ContinuousClock.Instant) -> Duration {
-        let untilKill = stop.killAt - now
-        // The end of what the command started is told by no signal.
+    func timeUntilNextStep(of termination: Termination, _ grant: Grant, _ now: ContinuousClock.Instant) -> Duration {
+        let untilKill = termination.killAt - now
+        // While a daemon remains, the guardian does not report the end of the other processes.
         let untilNextLook: Duration = childEnd == nil ? untilKill : min(untilKill, .milliseconds(20))
         let untilEnd = grant.validUntil() - now
         return untilEnd > .zero ? min(untilNextLook, untilEnd) : untilNextLook
@@ -79,18 +121,18 @@ extension Supervisor {
 
     /// Stopped ourselves, we learn of the end of the hold from what the guardian did.
     func noticeKillByGuardian(_ end: ChildEnd) {
-        guard let deadline = jobControl.guardedUntil, stop == nil, end.signal == SIGKILL, .now >= deadline else {
+        guard let deadline = child?.deadline, stopReason == nil, end.signal == SIGKILL, .now >= deadline else {
             return
         }
         let reason: LossReason = reachesMaximumHold(deadline) ? .maximumHold : .lost
-        stop = CommandStop(reason, killAt: .now)
+        (stopReason, termination) = (reason, Termination(of: .all, killAt: .now))
         reporter.report(.lost(reason: reason, signal: SignalName(number: SIGKILL), killAfter: .zero))
     }
 
     /// Tells the guardian when to kill the command in our place; `stopCommand` tells it the last time.
     func guardCommand() {
-        guard runningChild != nil, let grant, stop == nil else { return }
-        jobControl.guardCommand(until: endOfHold(grant) - plan.deadlines.safety)
+        guard let grant, stopReason == nil else { return }
+        awaitedChild?.setDeadline(endOfHold(grant) - plan.deadlines.safety)
     }
 
     func endOfHold(_ grant: Grant) -> ContinuousClock.Instant {
@@ -99,14 +141,14 @@ extension Supervisor {
     }
 
     /// What is told at the end of a command that was to be stopped.
-    package func failure(of stop: CommandStop, _ error: (any Error)?) -> CommandFailure {
+    func failure(of stopReason: LossReason, _ error: (any Error)?) -> CommandFailure {
         let cause =
-            switch stop.reason {
+            switch stopReason {
             case .maximumHold: "the maximum hold of \((plan.maximumHold ?? .zero).readable) ended;"
             case .lost: "\(plan.lossText), and"
             }
         let outcome =
-            switch (stop.obstacle, stop.isOverrun) {
+            switch (termination?.obstacle, isOverrun) {
             case (nil, false): "the command was stopped"
             case (nil, true): "the command was stopped, though not before the lock had ended"
             case (let obstacle?, true): "the command could not be stopped and continued without the lock (\(obstacle))"
@@ -114,10 +156,10 @@ extension Supervisor {
                 "the command could not be stopped, and the lock was kept until it had ended (\(obstacle))"
             }
         let reason = error.map { ($0 as? RedlockError)?.lossDescription ?? CommandFailure($0).description }
-        let detail = stop.reason == .lost ? reason.map { ": \($0)" } ?? "" : ""
+        let detail = stopReason == .lost ? reason.map { ": \($0)" } ?? "" : ""
         return CommandFailure(
             exitCode: ExitStatus.lost,
-            code: stop.reason.rawValue,
+            code: stopReason.rawValue,
             "\"\(plan.lock.resource)\": \(cause) \(outcome)\(detail)"
         )
     }

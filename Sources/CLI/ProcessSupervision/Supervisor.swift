@@ -21,7 +21,7 @@ package final class Supervisor {
         var isService: Bool
         /// What is told of a command that was stopped.
         var lossText: String
-        /// Whether what the command leaves behind in its process group ends with it.
+        /// Whether background processes, other than daemons, are killed when the command exits normally.
         package var endsGroup: Bool
         /// What the command finds besides what it is told of its lock.
         package var environment: [[UInt8]]
@@ -63,14 +63,20 @@ package final class Supervisor {
 
     package private(set) var grant: Grant?
     private(set) var acquiredAt = ContinuousClock.now
-    private(set) var child: ChildProcess?
+    private(set) var child: Job?
     package private(set) var childEnd: ChildEnd?
     package private(set) var startFailure: CommandFailure?
     private var interruption: (signal: Int32, giveUpAt: ContinuousClock.Instant)?
     /// The first signal that asked for the end of the command.
     private var endingSignal: Int32?
-    /// How the command is being stopped; nil as long as it is not.
-    package var stop: CommandStop?
+    /// The latest of those signals.
+    private(set) var lastEndingSignal: Int32?
+    /// Why the hold ended before the job did; nil as long as it has not.
+    package internal(set) var stopReason: LossReason?
+    /// Set while the job is being stopped, or what its command has left behind.
+    var termination: Termination?
+    /// Whether the lease expired while the job continued.
+    var isOverrun: Bool = false
 
     package init(
         plan: Plan,
@@ -132,6 +138,7 @@ package final class Supervisor {
         case nil:
             break
         }
+        childChanged()
         attendToStop()
         guardCommand()
         if child == nil, let interruption, .now >= interruption.giveUpAt { return conclude(nil) }
@@ -150,18 +157,18 @@ package final class Supervisor {
     }
 
     /// The command, while it runs.
-    var runningChild: ChildProcess? { childEnd == nil ? child : nil }
+    var runningChild: Job? { childEnd == nil ? child : nil }
 
-    /// The command, while it runs or anything of its group that is to be stopped with it.
-    var awaitedChild: ChildProcess? { isCommandOver ? nil : child }
+    /// The job, while the command runs or any process that is to be stopped with it.
+    var awaitedChild: Job? { isCommandOver ? nil : child }
     private var isCommandOver = false
-    package private(set) var hasLeftProcesses: Bool = false
-    package static let backgroundWarning: String =
-        "background processes of the command continue without the lock; --kill-background stops them"
+    /// What may continue without the lock, for callers whose reporter omits warnings.
+    package internal(set) var survivorWarning: String?
 
     /// The command, and what is to be stopped with it, has ended: the lock may go.
     func commandIsOver() {
         isCommandOver = true
+        child?.dismissGuardian()
         if let childEnd { grant?.tellEnd(childEnd) }
         grant?.commandEnded.open()
     }
@@ -207,28 +214,21 @@ package final class Supervisor {
 
     func childChanged() {
         guard let child = runningChild else { return }
-        if child.hasEnded {
-            // What the command started and left behind must not go on without the lock either.
-            if stop != nil || plan.endsGroup { killGroup(child) }
-            jobControl.dismissGuardian()
-        }
         while let change = child.nextChange() {
             switch change {
             case .stopped(let signal):
                 // It has been told to end, and stopped it cannot.
-                if stop != nil { child.continueGroup() } else { jobControl.childStopped(child, by: signal) }
+                if stopReason != nil {
+                    child.signal(SIGCONT, to: .group)
+                } else {
+                    jobControl.childStopped(child, by: signal)
+                }
             case .ended(let end):
                 noticeKillByGuardian(end)
                 childEnd = end
-                jobControl.dismissGuardian()
                 jobControl.childEnded(child, killed: end.signal != nil)
                 reporter.report(.exited(code: end.exitCode, signal: end.signal.map(SignalName.init(number:))))
-                if stop == nil, !plan.endsGroup {
-                    hasLeftProcesses = end.signal == nil && endingSignal == nil && child.groupRuns
-                    if hasLeftProcesses { reporter.report(.warning(Self.backgroundWarning)) }
-                    commandIsOver()
-                }
-                return
+                return handleRemainingProcesses(of: child, after: end)
             }
         }
         if jobControl.wantsToResume { resume() }
@@ -246,14 +246,15 @@ package final class Supervisor {
     private func handle(signal number: Int32) {
         switch number {
         case SIGCHLD:
-            childChanged()
-            Self.reapChildren { _ in self }
+            Self.reapChildren { $0 == child?.guardian?.process ? child : nil }
         case SIGCONT:
             resume()
         case SIGTSTP:
             if case .refused(let error)? = jobControl.stopRequested(runningChild) { tellRefusal(of: number, error) }
         default:
-            if child != nil, endingSignal == nil, SignalWatcher.ending.contains(number) { endingSignal = number }
+            if child != nil, SignalWatcher.ending.contains(number) {
+                (endingSignal, lastEndingSignal) = (endingSignal ?? number, number)
+            }
             if let child = awaitedChild {
                 handOn(number, to: child)
             } else if child == nil, SignalWatcher.ending.contains(number) {
@@ -262,11 +263,11 @@ package final class Supervisor {
         }
     }
 
-    private func handOn(_ number: Int32, to child: ChildProcess) {
-        switch child.signalGroup(number) {
+    private func handOn(_ number: Int32, to child: Job) {
+        switch child.signal(number, to: childEnd == nil ? .group : termination?.scope ?? .group) {
         case .delivered: reporter.report(.signal(SignalName(number: number)))
         case .refused(let error): tellRefusal(of: number, error)
-        case .groupIsGone: break
+        case .noProcess: break
         }
     }
 
@@ -275,19 +276,12 @@ package final class Supervisor {
         reporter.report(.warning("\(signal) was not forwarded to the command, which continues: \(error)"))
     }
 
-    /// Passes each child that has exited to its supervisor.
+    /// Passes each guardian that has died to its job.
     ///
     /// Reaps the others: orphans, if this is the first process of a container, and those of a shell that became this process.
-    static func reapChildren(owner: (pid_t) -> Supervisor?) {
+    static func reapChildren(jobOfGuardian: (pid_t) -> Job?) {
         while let ended = ChildProcess.firstEnded() {
-            let supervisor: Supervisor? = owner(ended)
-            if supervisor?.runningChild?.processID == ended {
-                supervisor?.childChanged()
-            } else if supervisor?.jobControl.guardianProcess == ended {
-                supervisor?.jobControl.dismissGuardian()
-            } else {
-                ChildProcess.reap(ended)
-            }
+            if let job = jobOfGuardian(ended) { job.receiveReports() } else { ChildProcess.reap(ended) }
         }
     }
 
@@ -303,9 +297,9 @@ package final class Supervisor {
         let now = ContinuousClock.now
         if let interruption, child == nil { return interruption.giveUpAt - now }
         guard awaitedChild != nil, let grant else { return nil }
-        if let stop { return timeUntilNextStep(of: stop, grant, now) }
-        // No signal announces the end of background processes.
-        if childEnd != nil { return .milliseconds(20) }
+        // Sending a signal may have consumed the report.
+        if runningChild?.hasCommandEnded == true { return .zero }
+        if let termination { return timeUntilNextStep(of: termination, grant, now) }
         let untilLate = min(grant.validUntil() - plan.deadlines.margin / 2 - now, plan.deadlines.checkInterval)
         guard let maximumHold = plan.maximumHold else { return untilLate }
         return min(untilLate, acquiredAt + maximumHold - plan.deadlines.margin - now)
@@ -329,7 +323,7 @@ package final class Supervisor {
             )
         }
         if let startFailure { return fail(startFailure) }
-        if let stop { return .stoppedForLoss(failure(of: stop, error), signal: endingSignal) }
+        if let stopReason { return .stoppedForLoss(failure(of: stopReason, error), signal: endingSignal) }
         if let childEnd, grant?.releaseOutcome() == .lost || (error as? RedlockError)?.code == .lost {
             let reason: String = (error as? RedlockError)?.lossDescription.map { ": \($0)" } ?? ""
             return fail(

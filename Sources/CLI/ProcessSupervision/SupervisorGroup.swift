@@ -14,14 +14,11 @@ package struct SupervisorGroup {
 
     private struct Member {
         let supervisor: Supervisor
-        /// The command and its guardian.
-        let processes: [pid_t]
         /// Other timers of this member are obsolete.
         var nextCheck: ContinuousClock.Instant?
     }
 
     private var members: [ObjectIdentifier: Member] = [:]
-    private var owners: [pid_t: ObjectIdentifier] = [:]
     private var timers: Heap<Timer> = []
 
     package init() {}
@@ -32,9 +29,7 @@ package struct SupervisorGroup {
 
     package mutating func start(_ supervisor: Supervisor, under grant: Grant, as id: ObjectIdentifier) {
         _ = supervisor.take(.acquired(grant))
-        let processes: [pid_t] = [supervisor.child?.processID, supervisor.jobControl.guardianProcess].compactMap(\.self)
-        members[id] = Member(supervisor: supervisor, processes: processes)
-        for process in processes { owners[process] = id }
+        members[id] = Member(supervisor: supervisor)
         send(nil, to: id)
     }
 
@@ -47,19 +42,21 @@ package struct SupervisorGroup {
     }
 
     package mutating func remove(_ id: ObjectIdentifier) -> Supervisor? {
-        let member: Member? = members.removeValue(forKey: id)
-        for process in member?.processes ?? [] where owners[process] == id { owners[process] = nil }
-        return member?.supervisor
+        members.removeValue(forKey: id)?.supervisor
     }
 
     package mutating func reapChildren() {
-        var changed: [ObjectIdentifier] = []
-        Supervisor.reapChildren { process in
-            guard let id = owners[process] else { return nil }
-            changed.append(id)
-            return members[id]?.supervisor
+        let jobs: [(id: ObjectIdentifier, job: Job)] = members.compactMap { id, member in
+            member.supervisor.awaitedChild.map { (id, $0) }
         }
-        for id in changed { send(nil, to: id) }
+        var channels: [pollfd] = jobs.map {
+            pollfd(fd: $0.job.guardian?.channel ?? -1, events: Int16(POLLIN), revents: 0)
+        }
+        while poll(&channels, nfds_t(channels.count), 0) < 0, errno == EINTR {}
+        Supervisor.reapChildren { process in jobs.first { $0.job.guardian?.process == process }?.job }
+        for ((id, job), channel) in zip(jobs, channels) where channel.revents != 0 || job.wasGuardianKilled {
+            send(nil, to: id)
+        }
     }
 
     package mutating func fireTimers() {

@@ -4,43 +4,24 @@
 #endif
 
 #include "cguardian.h"
-#include "pipe.h"
+#include "ctree.h"
+#include "internal.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <poll.h>
-#include <pthread.h>
 #include <signal.h>
+#include <sys/select.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
 #if defined(__linux__)
-#include <sys/syscall.h>
+#include <sys/prctl.h>
 #endif
 
-/// Only async-signal-safe functions: the process that forked may have had other threads.
-static void close_all_but(int kept, int limit) {
-#if defined(__linux__) && defined(SYS_close_range)
-    if ((kept == 0 || syscall(SYS_close_range, 0u, (unsigned)kept - 1, 0u) == 0)
-        && syscall(SYS_close_range, (unsigned)kept + 1, ~0u, 0u) == 0) {
-        return;
-    }
-#endif
-    for (int descriptor = 0; descriptor < limit; descriptor++) {
-        if (descriptor != kept) close(descriptor);
-    }
-}
-
-/// The clock that poll sleeps by stands still while the machine does, so a sleep must not be long.
-#define LONGEST_SLEEP_MILLISECONDS 100
-
-static int milliseconds_until(int64_t deadline) {
-    int64_t left = deadline - cguardian_now();
-    if (left <= 0) return 0;
-    return left > LONGEST_SLEEP_MILLISECONDS * INT64_C(1000000) ? LONGEST_SLEEP_MILLISECONDS
-                                                                : (int)((left + 999999) / 1000000);
-}
+#define MILLISECOND INT64_C(1000000)
+/// Timeouts do not advance while the machine is suspended, so a sleep must not be long.
+#define LONGEST_SLEEP (100 * MILLISECOND)
 
 int64_t cguardian_now(void) {
     struct timespec now;
@@ -52,67 +33,138 @@ int64_t cguardian_now(void) {
     return (int64_t)now.tv_sec * 1000000000 + now.tv_nsec;
 }
 
-static void watch(pid_t group, int pipe, int limit) {
-    // All signals are blocked here. A session of its own keeps the terminal's signals and hang-ups away as well.
-    setsid();
-    close_all_but(pipe, limit);
-    int64_t deadline = INT64_MAX;
+bool cguardian_adopt_orphans(bool adopts) {
+#if defined(__linux__)
+    return prctl(PR_SET_CHILD_SUBREAPER, (unsigned long)adopts, 0, 0, 0) == 0;
+#else
+    (void)adopts;
+    return false;
+#endif
+}
+
+// MARK: In the guardian. Only async-signal-safe functions: the process that forked had other threads.
+
+static struct cguardian_job job;
+static bool is_command_reaped, is_empty, is_supervisor_dead;
+
+static void signal_supervisor(int number) {
+    if (getppid() == job.supervisor) kill(job.supervisor, number);
+}
+
+/// A job that signals its parent means the supervisor. Other senders, such as pkill -f, reach the supervisor themselves.
+static void relay(int number, siginfo_t *information, void *context) {
+    (void)context;
+    if (number == SIGCHLD) return;
+    pid_t sender = information->si_pid;
+    while (sender > 1 && sender != job.command && sender != getpid()) sender = cprocess_parent(sender);
+    if (sender > 1) signal_supervisor(number);
+}
+
+/// Returns the signal mask for sleeping.
+static sigset_t install_handlers(void) {
+    static const int numbers[] = {SIGCHLD, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGTSTP};
+    struct sigaction action = {.sa_sigaction = relay, .sa_flags = SA_SIGINFO};
+    sigfillset(&action.sa_mask);
+    sigset_t mask = action.sa_mask;
+    for (size_t index = 0; index < sizeof numbers / sizeof *numbers; index++) {
+        sigaction(numbers[index], &action, NULL);
+        sigdelset(&mask, numbers[index]);
+    }
+    return mask;
+}
+
+static void reap_and_report(void) {
+    if (is_empty) return;
+    struct cguardian_report report = {.status = -1};
+    int status;
+    pid_t child;
+    while ((child = waitpid(-1, &status, WNOHANG | WUNTRACED)) > 0) {
+        if (child != job.command || is_command_reaped) continue;
+        report.status = status;
+        is_command_reaped = !WIFSTOPPED(status);
+    }
+    report.is_empty = is_empty = child < 0 && (job.adopts_orphans || (kill(-job.command, 0) != 0 && errno == ESRCH));
+    if (report.status == -1 && !is_empty) return;
+    // Reports of stops must never block, or fill the channel: a suspended supervisor does not read it.
+    fd_set writable;
+    FD_ZERO(&writable);
+    FD_SET(STDIN_FILENO, &writable);
+    if (!is_command_reaped && select(1, NULL, &writable, NULL, &(struct timeval){0}) != 1) return;
+    send(STDIN_FILENO, &report, sizeof report, MSG_DONTWAIT);
+    signal_supervisor(SIGCHLD);
+}
+
+static void receive_deadlines(void) {
+    while (!is_supervisor_dead) {
+        ssize_t count = recv(STDIN_FILENO, &job.deadline, sizeof job.deadline, MSG_DONTWAIT);
+        if (count < 0 && errno == EAGAIN) return;
+        is_supervisor_dead = count != (ssize_t)sizeof job.deadline;
+    }
+    job.deadline = 0;
+}
+
+/// The first round reads only the job's session: all guardians of a worker may be here at the same time.
+static void kill_job(bool is_first_round) {
+    if (!is_command_reaped) kill(-job.command, SIGKILL);
+    if (!ctree_scan(is_first_round ? job.session : 0) || !job.adopts_orphans) kill(-job.command, SIGKILL);
+    struct cprocess process;
+    for (size_t cursor = 0; ctree_next(getpid(), false, &cursor, &process);) ctree_signal(&process, SIGKILL);
+}
+
+/// Returns early for a signal or a new deadline.
+static void sleep_until(int64_t time, const sigset_t *mask) {
+    int64_t left = time - cguardian_now();
+    struct timespec timeout = {.tv_nsec = left < 0 ? 0 : left < LONGEST_SLEEP ? left : LONGEST_SLEEP};
+    fd_set readable;
+    FD_ZERO(&readable);
+    if (!is_supervisor_dead) FD_SET(STDIN_FILENO, &readable);
+    pselect(1, &readable, NULL, NULL, &timeout, mask);
+}
+
+void cguardian_run(struct cguardian_job given) {
+    job = given;
+    sigset_t mask = install_handlers();
+    int64_t next_round = 0, backoff = 4 * MILLISECOND;
     for (;;) {
-        struct pollfd request = {.fd = pipe, .events = POLLIN};
-        int ready = poll(&request, 1, milliseconds_until(deadline));
-        if (ready < 0 && errno == EINTR) continue;
-        if (ready == 0) {
-            // Judged only when nothing is left to read: a newer deadline may have come while this process could not run.
-            if (cguardian_now() < deadline) continue;
-            kill(-group, SIGKILL);
-            // Again and again, should the group have grown in that moment, until the starter writes or closes the pipe.
-            if (poll(&request, 1, LONGEST_SLEEP_MILLISECONDS) == 0) continue;
+        // The clock is read first: a later deadline may have arrived while this process could not run.
+        int64_t now = cguardian_now();
+        receive_deadlines();
+        reap_and_report();
+        if (is_empty && is_supervisor_dead) _exit(0);
+        int64_t due = is_empty ? INT64_MAX : job.deadline > next_round ? job.deadline : next_round;
+        if (now < due) {
+            sleep_until(due, &mask);
+            continue;
         }
-        // Written in one piece, so read in one piece; all else is the end of the pipe.
-        ssize_t count = read(pipe, &deadline, sizeof deadline);
-        if (count != (ssize_t)sizeof deadline && !(count < 0 && errno == EINTR)) break;
+        // Repeated until no child is left, because a process may fork during the scan.
+        kill_job(next_round == 0);
+        next_round = cguardian_now() + backoff;
+        if (backoff < 1000 * MILLISECOND) backoff += backoff / 4;
     }
-    kill(-group, SIGKILL);
-    _exit(0);
 }
 
-int cguardian_start(pid_t group, struct cguardian *guardian) {
-    int ends[2];
-    int error = cspawn_open_pipe(ends);
-    if (error != 0) return error;
-    long open_max = sysconf(_SC_OPEN_MAX);
-    int limit = open_max < 0 || open_max > 1 << 20 ? 1 << 20 : (int)open_max;
-
-    sigset_t all, previous;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &previous);
-    pid_t process = fork();
-    if (process < 0) error = errno;
-    if (process == 0) watch(group, ends[0], limit);
-    pthread_sigmask(SIG_SETMASK, &previous, NULL);
-
-    close(ends[0]);
-    if (process < 0) {
-        close(ends[1]);
-        return error;
-    }
-    // A guardian that was suspended reads nothing, and must not block its starter.
-    fcntl(ends[1], F_SETFL, O_NONBLOCK);
-    guardian->process = process;
-    guardian->lifeline = ends[1];
-    return 0;
-}
+// MARK: In the supervisor
 
 void cguardian_set_deadline(const struct cguardian *guardian, int64_t nanoseconds) {
-    ssize_t written;
-    do {
-        written = write(guardian->lifeline, &nanoseconds, sizeof nanoseconds);
-    } while (written < 0 && errno == EINTR);
+    send(guardian->channel, &nanoseconds, sizeof nanoseconds, MSG_DONTWAIT | MSG_NOSIGNAL);
+    kill(guardian->process, SIGCONT);
+}
+
+int cguardian_receive(const struct cguardian *guardian, struct cguardian_report *report) {
+    ssize_t count = recv(guardian->channel, report, sizeof *report, MSG_DONTWAIT);
+    if (count == (ssize_t)sizeof *report) return 1;
+    if (count < 0 && errno == EAGAIN) return 0;
+    // The channel closes before the children are reparented.
+    siginfo_t information;
+    while (waitid(P_PID, (id_t)guardian->process, &information, WEXITED | WNOWAIT) < 0 && errno == EINTR) {}
+    return -1;
 }
 
 void cguardian_dismiss(const struct cguardian *guardian) {
-    // Before the pipe is closed: the end of the pipe is what makes it kill.
+    cguardian_adopt_orphans(false);
+    // Before the channel is closed, which would make it kill the job.
     kill(guardian->process, SIGKILL);
     while (waitpid(guardian->process, NULL, 0) < 0 && errno == EINTR) {}
-    close(guardian->lifeline);
+    cguardian_adopt_orphans(true);
+    close(guardian->channel);
 }

@@ -4,7 +4,7 @@
 #endif
 
 #include "cspawn.h"
-#include "pipe.h"
+#include "internal.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -15,6 +15,7 @@
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #if defined(__linux__)
@@ -36,8 +37,7 @@ struct prepared {
     char *listener;        // LISTEN_PID=, and room for the number of the child; NULL if none was named
     int descriptor_limit;  // for systems without close_range
     pid_t parent;
-    int report;            // write end of the error pipe, close-on-exec
-    int gate[2];           // the child waits at its read end until the guardian stands guard; -1 without a guardian
+    int report;            // write end of the error channel, close-on-exec
 };
 
 static const char *path_of(char *const *environment) {
@@ -92,13 +92,13 @@ static void dispose(struct prepared *prepared) {
     free(prepared->listener);
 }
 
-/// A close-on-exec pipe, its descriptors above 2 so that the child's standard descriptors cannot overwrite them.
-int cspawn_open_pipe(int ends[2]) {
+/// A close-on-exec socket pair, its descriptors above 2 so that the child's standard descriptors cannot overwrite them.
+static int open_channel(int ends[2]) {
     int raw[2];
 #if defined(__linux__)
-    if (pipe2(raw, O_CLOEXEC) != 0) return errno;
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, raw) != 0) return errno;
 #else
-    if (pipe(raw) != 0) return errno;
+    if (socketpair(AF_UNIX, SOCK_STREAM, 0, raw) != 0) return errno;
 #endif
     int error = 0;
     for (int i = 0; i < 2; i++) {
@@ -112,7 +112,7 @@ int cspawn_open_pipe(int ends[2]) {
     return error;
 }
 
-// From here to the end of run_child: only async-signal-safe functions, no allocation, no lock.
+// From here to the end of run_guardian: only async-signal-safe functions, no allocation, no lock.
 
 static int take_group_and_terminal(const struct cspawn_request *request) {
     if (request->process_group == CSPAWN_GROUP_OWN && setpgid(0, 0) != 0) return errno;
@@ -168,7 +168,7 @@ static void close_range_of(int first, int last, const struct prepared *prepared)
     for (int descriptor = first; descriptor <= last; descriptor++) close(descriptor);
 }
 
-/// Closes all but the standard ones, those that were inherited, and the end of the pipe by which a failure is reported.
+/// Closes all but the standard ones, those that were inherited, and the end of the channel by which a failure is reported.
 static void close_other_descriptors(const struct prepared *prepared) {
     const struct cinheritance *inheritance = prepared->request->inheritance;
     size_t count = inheritance == NULL || prepared->request->groups != NULL ? 0 : inheritance->descriptor_count;
@@ -200,17 +200,6 @@ static void set_signals(const struct cinheritance *inheritance) {
     sigset_t none;
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
-}
-
-/// Writes the number of this process behind `LISTEN_PID=`, by hand: what formats numbers may allocate.
-static void name_listener(char *listener) {
-    if (listener == NULL) return;
-    char digits[20];
-    size_t count = 0;
-    for (pid_t rest = getpid(); rest > 0; rest /= 10) digits[count++] = (char)('0' + rest % 10);
-    char *next = listener + strlen(listener);
-    while (count > 0) *next++ = digits[--count];
-    *next = '\0';
 }
 
 static int execute_file(const struct prepared *prepared, const char *file) {
@@ -259,32 +248,8 @@ static int execute(const struct prepared *prepared) {
     }
 }
 
-/// Returns when the parent opens the gate; ends with a parent that died before it did.
-static void wait_at_gate(const struct prepared *prepared) {
-    if (prepared->gate[0] < 0) return;
-    close(prepared->gate[1]);
-    char go;
-    ssize_t count;
-    do {
-        count = read(prepared->gate[0], &go, 1);
-    } while (count < 0 && errno == EINTR);
-    if (count != 1) _exit(127);
-}
-
-/// Starts the guardian, and lets the child go on with or without it.
-static void open_gate(const struct prepared *prepared, pid_t child) {
-    if (prepared->gate[0] < 0) return;
-    close(prepared->gate[0]);
-    const struct cspawn_request *request = prepared->request;
-    // Its `process` stays 0 if it cannot be started.
-    if (child > 0 && cguardian_start(child, request->guardian) == 0 && request->guardian_deadline != 0) {
-        cguardian_set_deadline(request->guardian, request->guardian_deadline);
-    }
-    ssize_t written;
-    do {
-        written = write(prepared->gate[1], "", 1);
-    } while (written < 0 && errno == EINTR);
-    close(prepared->gate[1]);
+static void write_number(int descriptor, int number) {
+    while (write(descriptor, &number, sizeof number) < 0 && errno == EINTR) {}
 }
 
 static void run_child(const struct prepared *prepared) {
@@ -294,7 +259,6 @@ static void run_child(const struct prepared *prepared) {
     if (error == 0) error = become_user(request);
     if (error == 0) {
         die_with_parent(prepared);
-        wait_at_gate(prepared);
         error = place_standard_descriptors(request);
     }
     if (error == 0) {
@@ -302,41 +266,62 @@ static void run_child(const struct prepared *prepared) {
         if (request->working_directory != NULL && chdir(request->working_directory) != 0) error = errno;
     }
     if (error == 0) {
-        name_listener(prepared->listener);
+        if (prepared->listener != NULL) cspawn_append_decimal(prepared->listener, getpid());
         // Raised for this process alone, perhaps.
         if (request->inheritance != NULL) setrlimit(RLIMIT_NOFILE, &request->inheritance->descriptor_limit);
         set_signals(request->inheritance);
         error = execute(prepared);
     }
-    ssize_t written;
-    do {
-        written = write(prepared->report, &error, sizeof error);
-    } while (written < 0 && errno == EINTR);
+    write_number(prepared->report, error);
     _exit(127);
 }
 
-/// Waits for the child's exec: 0 if the pipe closed by it, else the error the child wrote.
-static int read_report(int descriptor) {
-    int error = 0;
+/// Forks the command, sends its id to the supervisor, and guards it.
+static void run_guardian(struct prepared *prepared, int channel) {
+    struct cguardian_job job = {.supervisor = prepared->parent, .deadline = prepared->request->guardian_deadline};
+    // Out of reach of signals to the supervisor's group. Job control needs the command's parent in the command's session.
+    bool has_own_session = prepared->request->process_group == CSPAWN_SESSION_OWN;
+    if (has_own_session) setsid(); else setpgid(0, 0);
+#if defined(__linux__)
+    prctl(PR_SET_NAME, CGUARDIAN_NAME, 0, 0, 0);
+#endif
+    job.adopts_orphans = cguardian_adopt_orphans(true);
+    prepared->parent = getpid();
+    job.command = fork();
+    if (job.command < 0) {
+        write_number(prepared->report, errno);
+        _exit(127);
+    }
+    if (job.command == 0) run_child(prepared);
+    write_number(channel, job.command);
+    job.session = has_own_session ? job.command : getsid(0);
+    dup2(channel, STDIN_FILENO);
+    close_range_of(1, INT_MAX, prepared);
+    cguardian_run(job);
+}
+
+/// Waits for a number; 0 if the channel closes without one.
+static int read_number(int descriptor) {
+    int number = 0;
     ssize_t count;
     do {
-        count = read(descriptor, &error, sizeof error);
+        count = read(descriptor, &number, sizeof number);
     } while (count < 0 && errno == EINTR);
-    return count == (ssize_t)sizeof error ? error : 0;
+    return count == (ssize_t)sizeof number ? number : 0;
 }
 
 int cspawn(const struct cspawn_request *request, pid_t *pid) {
     // The leader of a session leads a process group as well.
     if (request->guardian != NULL && request->process_group == CSPAWN_GROUP_INHERITED) return EINVAL;
     if (request->terminal >= 0 && request->process_group != CSPAWN_GROUP_OWN) return EINVAL;
-    if (request->guardian != NULL) request->guardian->process = 0;
     struct prepared prepared;
-    int ends[2] = {-1, -1};
+    int ends[2] = {-1, -1}, channel[2] = {-1, -1};
     int error = prepare(&prepared, request);
-    prepared.gate[0] = prepared.gate[1] = -1;
-    if (error == 0) error = cspawn_open_pipe(ends);
+    if (error == 0) error = open_channel(ends);
     if (error == 0 && request->guardian != NULL) {
-        error = cspawn_open_pipe(prepared.gate);
+        // If the guardian is killed, this process adopts the job.
+        cguardian_adopt_orphans(true);
+        error = open_channel(channel);
         if (error != 0) {
             close(ends[0]);
             close(ends[1]);
@@ -353,22 +338,27 @@ int cspawn(const struct cspawn_request *request, pid_t *pid) {
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &previous);
     pid_t child = fork();
+    if (child == 0 && request->guardian != NULL) run_guardian(&prepared, channel[1]);
     if (child == 0) run_child(&prepared);
     if (child < 0) error = errno;
     pthread_sigmask(SIG_SETMASK, &previous, NULL);
 
     close(ends[1]);
-    open_gate(&prepared, child);
-    if (child > 0) {
-        // The child sets its group before exec and we wait for exec, so setpgid here as well would add nothing.
-        error = read_report(ends[0]);
-        if (error != 0) {
-            if (request->guardian != NULL && request->guardian->process != 0) cguardian_dismiss(request->guardian);
-            while (waitpid(child, NULL, 0) < 0 && errno == EINTR) {}
-        }
-    }
+    // The child sets its group before exec and we wait for exec, so setpgid here as well would add nothing.
+    if (child > 0) error = read_number(ends[0]);
     close(ends[0]);
+    pid_t command = child;
+    if (request->guardian != NULL) {
+        close(channel[1]);
+        *request->guardian = (struct cguardian){.process = child, .channel = channel[0]};
+        if (error == 0 && (command = read_number(channel[0])) == 0) error = ECHILD;
+        // The guardian then reaps the command, and exits.
+        if (error != 0) close(channel[0]);
+    }
+    if (error != 0 && child > 0) {
+        while (waitpid(child, NULL, 0) < 0 && errno == EINTR) {}
+    }
     dispose(&prepared);
-    if (error == 0) *pid = child;
+    if (error == 0) *pid = command;
     return error;
 }

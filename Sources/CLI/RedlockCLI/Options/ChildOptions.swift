@@ -48,6 +48,6 @@ struct ChildOptions: ParsableArguments {
 }
 
 struct BackgroundOption: ParsableArguments {
-    @Flag(help: "Kill what the command leaves in its process group, before the lock is released.")
+    @Flag(help: "Kill the background processes of the command, except daemons, before the lock is released.")
     var killBackground: Bool = false
 }

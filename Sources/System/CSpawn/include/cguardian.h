@@ -2,33 +2,43 @@
 #ifndef CGUARDIAN_H
 #define CGUARDIAN_H
 
+#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
-/// A process that does nothing but watch over another process group: when its starter ends without dismissing it,
-/// killed with KILL for example, it kills that group. The parent-death signal does that for one child; this does it
-/// for everything the child started in its group, and on systems that have no parent-death signal. It also kills the
-/// group at a deadline that its starter did not move on in time, because it is stopped for example.
+/// Without "redlock" in it, so that `pkill -9 redlock` leaves the guardian to kill the job.
+#define CGUARDIAN_NAME "lock-guardian"
+
+/// The parent process of a command, started by `cspawn`.
+///
+/// It adopts the command's orphans, so a job is exactly the guardian's descendants, whichever group or session they move to.
+/// It kills them when the supervisor dies, or fails to extend the deadline. Outside Linux, a job is one process group.
 struct cguardian {
     pid_t process;
-    /// Only the starter holds this end of a pipe, so the guardian sees the pipe end when the starter ends. Deadlines go
-    /// through it.
-    int lifeline;
+    /// A socket that carries deadlines and reports. Only the supervisor has this end, so it closes when that dies.
+    int channel;
 };
 
-/// Starts a guardian of the process group `group`. Returns 0 or an errno. The guardian is in a session of its own,
-/// holds no descriptor but its pipe, and ignores every signal that can be ignored.
-int cguardian_start(pid_t group, struct cguardian *guardian);
+/// A change of the job. The guardian sends SIGCHLD to the supervisor after each report.
+struct cguardian_report {
+    /// The command's status as waitpid returns it, or -1 if that has not changed.
+    int status;
+    /// Non-zero if no process of the job is left.
+    int is_empty;
+};
 
 /// The time on the clock of the deadlines, in nanoseconds. This clock goes on while the machine sleeps.
 int64_t cguardian_now(void);
 
-/// Sets when the group is killed, by the clock of `cguardian_now`; the last deadline that was set counts. There is none
-/// at first. Never blocks.
+/// Sets when the job is killed, by the clock of `cguardian_now`, and resumes a guardian that was suspended. Never blocks.
 void cguardian_set_deadline(const struct cguardian *guardian, int64_t nanoseconds);
 
-/// Ends a guardian without harm to the group. To be called while the group is still known to be the same one: before
-/// its leader is waited for.
+/// Returns 1 with the next report, 0 if there is none, or -1 if the guardian has died. Never blocks.
+///
+/// The supervisor adopts the processes of a guardian that has died.
+int cguardian_receive(const struct cguardian *guardian, struct cguardian_report *report);
+
+/// Ends and reaps a guardian. The remaining processes of its job continue, and no longer descend from the supervisor.
 void cguardian_dismiss(const struct cguardian *guardian);
 
 #endif

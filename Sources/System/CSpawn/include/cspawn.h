@@ -41,12 +41,10 @@ struct cspawn_request {
     /// (`LISTEN_PID` in `environment`) if that was this one. NULL for a clean start: no other descriptor is open, and every
     /// signal has its default disposition, whatever this process ignores. In both cases no signal is blocked.
     const struct cinheritance *inheritance;
-    /// Where to put the guardian of the child's process group (not CSPAWN_GROUP_INHERITED), or NULL for none. It starts
-    /// before the program does, so that the group is never without a guardian. If it cannot be started, its `process`
-    /// is 0 and the child runs all the same.
+    /// Where to put the guardian (not with CSPAWN_GROUP_INHERITED), or NULL for none. The program is then the guardian's
+    /// child, and its status arrives through `cguardian_receive`.
     struct cguardian *guardian;
-    /// The first deadline of the guardian, by the clock of `cguardian_now`; 0 for none. The program is not started before
-    /// the guardian has it, so that it holds also if this process is stopped at once.
+    /// The first deadline of the guardian, by the clock of `cguardian_now`.
     int64_t guardian_deadline;
     /// The groups of the user that the child becomes, the primary one first; NULL to stay this user. Another user inherits
     /// no descriptors above 2.
@@ -62,7 +60,7 @@ enum {
 };
 
 /// Starts a program. Returns 0 once the program itself runs (exec succeeded), with its process id in `pid`; the caller
-/// must wait for it. Otherwise returns the errno of the step that failed, and no child is left.
+/// must wait for it, or dismiss its guardian. Otherwise returns the errno of the step that failed, and no child is left.
 ///
 /// After a failed lookup or exec: ENOENT where a shell says 127 (nothing of that name), any other error where it says
 /// 126 (found, but EACCES, a directory, ...).

@@ -21,8 +21,8 @@ struct ElectCommand: ResourceCommand {
             """,
         discussion: """
             Campaigns in the election NAME, and runs the command while this candidate leads. If the command exits, \
-            redlock resigns and exits with the same code. If the term is lost or handed over, the process group \
-            gets --signal and then KILL before another candidate can lead, and redlock campaigns again.
+            redlock resigns and exits with the same code. If the term is lost or handed over, all processes of the job \
+            get --signal and then KILL before another candidate can lead, and redlock campaigns again.
 
             The command runs as under `redlock run`. REDLOCK_FENCING_TOKEN is the term number. The command is \
             stopped after two thirds of --ttl without a renewal; give all candidates the same --ttl. A higher \

@@ -16,7 +16,7 @@ struct RunCommand: ResourceCommand {
             Waits for the lock, runs the command, renews the lock, releases it, and exits with the command's code. \
             Several names are acquired atomically.
 
-            If renewal fails, the command's process group gets --signal and then KILL before the lease expires. A \
+            If renewal fails, all processes of the job get --signal and then KILL before the lease expires. A \
             forced release or data loss on the servers is detected at the next renewal or the release, so the \
             command may overlap the next holder for up to one TTL. Both exit with 75. If redlock is suspended \
             (Ctrl-Z), the command is killed before the lease expires.

@@ -140,11 +140,11 @@ final class CommandFleet {
 
     private func conclude(_ run: CommandRun) {
         guard let supervisor = supervisors.remove(ObjectIdentifier(run)) else { return }
-        if supervisor.hasLeftProcesses { reporter.report(.warning("\(run.name): \(Supervisor.backgroundWarning)")) }
+        if let warning = supervisor.survivorWarning { reporter.report(.warning("\(run.name): \(warning)")) }
         if let failure = supervisor.startFailure {
             run.end(as: .notStarted(failure))
-        } else if let stop = supervisor.stop {
-            run.end(as: stop.reason == .maximumHold ? .tookTooLong : .stopped)
+        } else if let reason = supervisor.stopReason {
+            run.end(as: reason == .maximumHold ? .tookTooLong : .stopped)
         } else {
             run.end(as: supervisor.childEnd.map { .ended($0) } ?? .stopped)
         }

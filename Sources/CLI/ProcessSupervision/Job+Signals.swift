@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import CSpawn
+import CommandSupport
+import Foundation
+import RedisTransport
+
+/// Finds and signals the processes of a job.
+extension Job {
+    enum Scope {
+        /// The command's process group, which a terminal would signal.
+        case group
+        case outsideGroup
+        /// All but the daemons, which have a session of their own.
+        case session
+        case all
+    }
+
+    enum Delivery: Equatable {
+        /// At least one process received the signal.
+        case delivered
+        case noProcess
+        /// The system refused it for all processes, which may run as another user; with the error text.
+        case refused(String)
+    }
+
+    @discardableResult
+    func signal(_ number: Int32, to scope: Scope) -> Delivery {
+        receiveReports()
+        guard guardian != nil || wasGuardianKilled else { return .noProcess }
+        var members: [cprocess]? = scope == .group && !hasCommandEnded ? [] : processes(in: scope)
+        var results: [Int32] = []
+        // A signal to a group cannot miss a fork, but the group's id is ours only while it has a member.
+        if scope != .outsideGroup, !hasCommandEnded || members?.contains(where: { $0.group == processID }) != false {
+            results.append(kill(-processID, number) == 0 ? 0 : errno)
+            members?.removeAll { $0.group == processID }
+        }
+        for var member in members ?? [] { results.append(ctree_signal(&member, number)) }
+        if results.contains(0) { return .delivered }
+        return results.first { $0 != ESRCH }.map { .refused(SystemError.text(of: $0)) } ?? .noProcess
+    }
+
+    func hasProcesses(in scope: Scope) -> Bool {
+        receiveReports()
+        guard guardian != nil || wasGuardianKilled else { return false }
+        if scope == .all, guardian != nil { return true }
+        // A scan misses the child of a process that exits during it, and a cached scan misses new processes.
+        return kill(-processID, 0) == 0 || errno != ESRCH || processes(in: scope)?.isEmpty == false
+            || ctree_scan(0) && processes(in: scope)?.isEmpty == false
+    }
+
+    /// Names the first few processes, as in "rsync[4711], ssh[4712]"; nil if none is visible.
+    func describeProcesses(in scope: Scope) -> String? {
+        if processes(in: scope)?.isEmpty == true { ctree_scan(0) }
+        guard let members = processes(in: scope), !members.isEmpty else { return nil }
+        let names: [String] = members.prefix(8).map { member in
+            let name: String = withUnsafeBytes(of: member.name) {
+                String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self)
+            }
+            return "\(name.printable())[\(member.id)]"
+        }
+        return names.joined(separator: ", ")
+            + (members.count > names.count ? " and \(members.count - names.count) more" : "")
+    }
+
+    /// Nil if the process table cannot be read.
+    private func processes(in scope: Scope) -> [cprocess]? {
+        guard let root = wasGuardianKilled ? getpid() : guardian?.process else { return [] }
+        guard ctree_refresh() else { return nil }
+        var (members, member, cursor): ([cprocess], cprocess, Int) = ([], cprocess(), 0)
+        while ctree_next(root, wasGuardianKilled, &cursor, &member) {
+            if includes(member, in: scope) { members.append(member) }
+        }
+        return members
+    }
+
+    private func includes(_ member: cprocess, in scope: Scope) -> Bool {
+        if wasGuardianKilled, !ownsOrphans, member.group != processID, member.session != processID { return false }
+        return switch scope {
+        case .group: member.group == processID
+        case .outsideGroup: member.group != processID
+        case .session: member.session == session
+        case .all: true
+        }
+    }
+}

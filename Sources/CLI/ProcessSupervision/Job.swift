@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import CSpawn
+import CommandSupport
+import Foundation
+import Redlock
+
+/// A command and all its descendants, as their guardian reports them.
+///
+/// Only the main thread may use it.
+final class Job {
+    enum Change: Equatable {
+        case ended(ChildEnd)
+        case stopped(by: Int32)
+    }
+
+    /// The command, which leads a process group.
+    let processID: pid_t
+    let session: pid_t
+    /// Whether every orphan that this process adopts comes from a guardian that was killed.
+    let ownsOrphans: Bool
+    /// Nil once it has been dismissed or killed.
+    private(set) var guardian: cguardian?
+    /// When the guardian kills the job.
+    private(set) var deadline: ContinuousClock.Instant
+    private(set) var hasCommandEnded: Bool = false
+    private(set) var wasGuardianKilled: Bool = false
+    private var pendingChange: Change?
+
+    init(command: pid_t, session: pid_t, guardian: cguardian, deadline: ContinuousClock.Instant, ownsOrphans: Bool) {
+        (processID, self.session, self.guardian) = (command, session, guardian)
+        (self.deadline, self.ownsOrphans) = (deadline, ownsOrphans)
+    }
+
+    /// The latest change of the command since the last call.
+    func nextChange() -> Change? {
+        receiveReports()
+        return pendingChange.take()
+    }
+
+    func receiveReports() {
+        var report = cguardian_report()
+        while var guardian {
+            switch cguardian_receive(&guardian, &report) {
+            case 0: return
+            case 1:
+                if report.status != -1 { record(Change(status: report.status)) }
+                if report.is_empty != 0 { dismissGuardian() }
+            default:
+                wasGuardianKilled = true
+                dismissGuardian()
+                // The command receives the parent-death signal.
+                if !hasCommandEnded { record(.ended(.killed(by: SIGKILL))) }
+            }
+        }
+    }
+
+    private func record(_ change: Change) {
+        pendingChange = change
+        if case .ended = change { hasCommandEnded = true }
+    }
+
+    /// Moves the time at which the guardian kills the job.
+    func setDeadline(_ new: ContinuousClock.Instant) {
+        guard var guardian, new != deadline else { return }
+        deadline = new
+        cguardian_set_deadline(&guardian, Self.guardianTime(of: new))
+    }
+
+    /// Leaves the remaining processes to themselves.
+    func dismissGuardian() {
+        if var guardian = guardian.take() { cguardian_dismiss(&guardian) }
+    }
+
+    /// A time by the clock of the guardian.
+    static func guardianTime(of deadline: ContinuousClock.Instant) -> Int64 {
+        // In this order: a stop between the two readings makes the deadline earlier, never later.
+        let guardianNow: Int64 = cguardian_now()
+        return guardianNow + (deadline - .now).nanoseconds
+    }
+}
+
+extension Job.Change {
+    fileprivate init(status: Int32) {
+        if cspawn_stopped(status) {
+            self = .stopped(by: cspawn_stop_signal(status))
+        } else if cspawn_signaled(status) {
+            self = .ended(.killed(by: cspawn_termination_signal(status)))
+        } else {
+            self = .ended(.exited(cspawn_exit_code(status)))
+        }
+    }
+}

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+#if defined(__linux__)
+#define _GNU_SOURCE
+#endif
+
+#include "ctree.h"
+#include "cguardian.h"
+#include "internal.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <sys/mman.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+/// The last scan, sorted by id as /proc lists it.
+static struct {
+    struct cprocess *entries;
+    size_t count, capacity;
+    int64_t expiry;
+} table;
+
+#if defined(__linux__)
+
+/// Uses mmap, because a guardian must not call malloc.
+static bool reserve_entry(void) {
+    if (table.count < table.capacity) return true;
+    size_t capacity = table.capacity * 2 + 1024, size = sizeof *table.entries;
+    void *larger = mmap(NULL, capacity * size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (larger == MAP_FAILED) return false;
+    if (table.entries != NULL) {
+        memcpy(larger, table.entries, table.count * size);
+        munmap(table.entries, table.capacity * size);
+    }
+    table.entries = larger;
+    table.capacity = capacity;
+    return true;
+}
+
+/// The ids in the /proc of another PID namespace would name unrelated processes.
+static bool is_own_namespace(void) {
+    char id[16] = "";
+    return readlink("/proc/self", id, sizeof id - 1) > 0 && (pid_t)cspawn_parse_decimal(id) == getpid();
+}
+
+bool ctree_scan(pid_t session) {
+    table.count = 0;
+    table.expiry = 0;
+    int64_t start = cguardian_now();
+    int folder = is_own_namespace() ? open("/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+    if (folder < 0) return false;
+    _Alignas(struct dirent64) char buffer[8192];
+    long length;
+    while ((length = syscall(SYS_getdents64, folder, buffer, sizeof buffer)) > 0) {
+        for (long offset = 0; offset < length;) {
+            const struct dirent64 *entry = (const struct dirent64 *)(buffer + offset);
+            offset += entry->d_reclen;
+            pid_t id = (pid_t)cspawn_parse_decimal(entry->d_name);
+            if (id == 0 || (session != 0 && getsid(id) != session)) continue;
+            if (reserve_entry() && cprocess_read(id, &table.entries[table.count])) table.count++;
+        }
+    }
+    close(folder);
+    // Scans take at most a quarter of the time; the cap is for one during which this process was stopped.
+    int64_t now = cguardian_now(), rest = 3 * (now - start), cap = 200000000;
+    if (session == 0) table.expiry = now + (rest < cap ? rest : cap);
+    return true;
+}
+
+#else
+
+bool ctree_scan(pid_t session) {
+    (void)session;
+    return false;
+}
+
+#endif
+
+bool ctree_refresh(void) { return cguardian_now() < table.expiry || ctree_scan(0); }
+
+static const struct cprocess *parent_of(const struct cprocess *child) {
+    for (size_t low = 0, high = table.count; low < high;) {
+        size_t middle = (low + high) / 2;
+        const struct cprocess *entry = &table.entries[middle];
+        // A process that is younger than the child has reused the id during the scan.
+        if (entry->id == child->parent) return entry->start <= child->start ? entry : NULL;
+        if (entry->id < child->parent) low = middle + 1; else high = middle;
+    }
+    return NULL;
+}
+
+static bool descends_from(pid_t root, bool skips_jobs, const struct cprocess *process) {
+    for (size_t depth = 0; process != NULL && depth < table.count; depth++, process = parent_of(process)) {
+        if (process->parent == root) return !skips_jobs || strcmp(process->name, CGUARDIAN_NAME) != 0;
+    }
+    return false;
+}
+
+static bool read_again(const struct cprocess *known, struct cprocess *current) {
+    return cprocess_read(known->id, current) && current->start == known->start && !current->is_zombie;
+}
+
+bool ctree_next(pid_t root, bool skips_jobs, size_t *cursor, struct cprocess *descendant) {
+    while (*cursor < table.count) {
+        const struct cprocess *entry = &table.entries[(*cursor)++];
+        if (descends_from(root, skips_jobs, entry) && read_again(entry, descendant)) return true;
+    }
+    return false;
+}
+
+int ctree_signal(const struct cprocess *process, int signal) {
+    struct cprocess current;
+#if defined(SYS_pidfd_open)
+    // The descriptor pins the process, so the check holds until the signal is sent. It needs Linux 5.3.
+    int handle = (int)syscall(SYS_pidfd_open, process->id, 0u);
+    if (handle >= 0) {
+        int error = ESRCH;
+        if (read_again(process, &current)) error = syscall(SYS_pidfd_send_signal, handle, signal, NULL, 0u) ? errno : 0;
+        close(handle);
+        // A seccomp filter may allow only one of the two calls.
+        if (error == 0 || error == ESRCH) return error;
+    }
+#endif
+    if (!read_again(process, &current)) return ESRCH;
+    return kill(process->id, signal) == 0 ? 0 : errno;
+}

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+#ifndef CTREE_H
+#define CTREE_H
+
+#include "cprocess.h"
+
+// Finds and signals the descendants of a process. Async-signal-safe, for guardians; only one thread may use it.
+
+/// Reads the process table; with a `session` other than 0, only that part, which is faster.
+/// Returns false without a usable /proc.
+bool ctree_scan(pid_t session);
+
+/// Reads the whole table unless the last scan is recent, so that stopping many jobs at once takes linear time.
+bool ctree_refresh(void);
+
+/// Iterates over the descendants of `root` in the last scan that still run; `cursor` starts at 0.
+/// With `skips_jobs`, omits the guardians that `root` has started, and their descendants.
+bool ctree_next(pid_t root, bool skips_jobs, size_t *cursor, struct cprocess *descendant);
+
+/// Signals a process, unless its id has been reused. Returns 0 or an errno.
+int ctree_signal(const struct cprocess *process, int signal);
+
+#endif

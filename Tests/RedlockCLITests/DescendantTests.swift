@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#if os(Linux)
+    import Foundation
+    import LocalRedis
+    import TestSupport
+    import Testing
+
+    /// Processes of a job that have left the command's process group.
+    @Suite(.timeLimit(.minutes(2)))
+    struct DescendantTests {
+        /// A process that ignores TERM, and prints its id.
+        private static let step = #"sh -c 'trap "" TERM; echo $$; exec sleep 100'"#
+        /// Without the descriptor by which `Process` detects the exit.
+        private static let prelude = #"eval exec $(seq -f "%g>&-" 3 255);"#
+        /// Prints the ids of the guardian, an orphaned daemon and a step in its own group.
+        private static let script = "\(prelude) echo $PPID; (setsid \(step) &); timeout 1h \(step); true"
+
+        enum Ending: CaseIterable {
+            case loss, maximumHold, forwardedSignal, supervisorKilled, supervisorSuspended, guardianKilled
+        }
+
+        private func processes(_ count: Int, of running: Executable.Running) async throws -> [pid_t] {
+            func printed() -> [pid_t] { running.output.split(whereSeparator: \.isWhitespace).compactMap { pid_t($0) } }
+            try await eventually("\(count) process ids") { printed().count >= count }
+            return printed()
+        }
+
+        @Test(arguments: Ending.allCases)
+        func everyDescendantEndsWithTheJob(_ ending: Ending) async throws {
+            try await withEnrolledRedis(nodes: 1) { redis in
+                let options = ["--ttl", "3s", "-k", "200ms"] + (ending == .maximumHold ? ["--max-hold", "2s"] : [])
+                let running = try Executable.Running(
+                    ["run"] + options + ["a", "--", "bash", "-c", Self.script],
+                    redis: redis.urls
+                )
+                let ids = try await processes(3, of: running)
+                switch ending {
+                case .loss: _ = try await redis[0].send("DEL", "redlock:lock:a")
+                case .maximumHold: break
+                case .forwardedSignal: running.send(SIGTERM)
+                case .guardianKilled: kill(ids[0], SIGKILL)
+                case .supervisorKilled, .supervisorSuspended:
+                    running.send(ending == .supervisorKilled ? SIGKILL : SIGSTOP)
+                    try await eventually("the guardian's kill") { !ids.dropFirst().contains(where: isRunning) }
+                    if ending == .supervisorSuspended { running.send(SIGCONT) }
+                }
+                let result = try await running.result()
+                #expect(!ids.dropFirst().contains(where: isRunning), "\(result)")
+                let codes: [Ending: Int32] = [.forwardedSignal: 143, .guardianKilled: 137, .supervisorKilled: 9]
+                #expect(result.exitCode == codes[ending] ?? 75, "\(result)")
+                try await eventually("the guardian's exit") { !isRunning(ids[0]) }
+            }
+        }
+
+        /// Also the control: the same processes survive unless they are stopped.
+        @Test(arguments: [false, true])
+        func aNormalExitLeavesDaemonsAndNamesOrKillsTheRest(killsBackground: Bool) async throws {
+            try await withEnrolledRedis(nodes: 1) { redis in
+                let script = "\(Self.prelude) head -1 <(setsid \(Self.step)); head -1 <(timeout 1h \(Self.step))"
+                let running = try Executable.Running(
+                    ["run"] + (killsBackground ? ["--kill-background"] : []) + ["a", "--", "bash", "-c", script],
+                    redis: redis.urls
+                )
+                let (ids, result) = (try await processes(2, of: running), try await running.result())
+                defer { for id in ids where isRunning(id) { kill(id, SIGKILL) } }
+                #expect(result.exitCode == 0 && ids.map(isRunning) == [true, !killsBackground], "\(result)")
+                #expect(ids.map { result.errors.contains("[\($0)]") } == [false, !killsBackground], "\(result)")
+            }
+        }
+
+        @Test(arguments: ["kill -KILL $PPID", "kill -TERM $PPID"])
+        func aChildThatRedlockInheritedIsNotTheJobs(_ ending: String) async throws {
+            try await withEnrolledRedis(nodes: 1) { redis in
+                let result = try await Executable.shell(
+                    "(\(Self.prelude) exec sleep 100) & echo $!; exec $REDLOCK run a -c 'sleep 100 & echo $!; sleep 0.2; \(ending); wait'",
+                    redis: redis.urls
+                )
+                let ids = result.output.split(separator: "\n").compactMap { pid_t($0) }
+                defer { for id in ids where isRunning(id) { kill(id, SIGKILL) } }
+                #expect(ids.map(isRunning) == [true, false], "\(result)")
+            }
+        }
+
+        #if SQLite
+            @Test
+            func cancellingARunSparesTheOtherJobsOfTheWorker() async throws {
+                try await withFolder { folder in
+                    try await withEnrolledRedis(nodes: 1) { redis in
+                        try Data(Self.script.utf8).write(to: folder.appending(path: "job"))
+                        let crontab = ["first", "second"].map { scheduledTask($0, "exec bash \(folder.path)/job") }
+                            .joined(separator: "\n")
+                        try Data(crontab.utf8).write(to: folder.appending(path: "crontab"))
+                        let environment = Executable.environment(
+                            redis.urls,
+                            ["REDLOCK_LEDGER": "sqlite:\(folder.path)/ledger"]
+                        )
+                        func schedule(_ words: String...) async throws -> String {
+                            try await Executable.Running(["schedule"] + words, environment: environment).result().output
+                        }
+                        let worker = try Executable.Running(
+                            ["schedule", "run", folder.path + "/crontab"],
+                            environment: environment
+                        )
+                        try await worker.waitFor("ready for")
+                        _ = try await schedule("trigger", "first")
+                        _ = try await processes(3, of: worker)
+                        _ = try await schedule("trigger", "second")
+                        let ids = try await processes(6, of: worker)
+                        _ = try await schedule("cancel", "first")
+                        try await eventually("the cancellation") {
+                            try await schedule("runs", "first").contains("cancelled")
+                        }
+                        #expect(ids.map(isRunning) == [false, false, false, true, true, true])
+                        worker.send(SIGKILL)
+                        try await eventually("the guardian's kill") { !ids.contains(where: isRunning) }
+                    }
+                }
+            }
+        #endif
+    }
+#endif
