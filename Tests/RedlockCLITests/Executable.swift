@@ -36,6 +36,9 @@ struct Executable {
     static func environment(_ redis: [String] = [], _ more: [String: String] = [:]) -> [String: String] {
         var environment = ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("REDLOCK") }
         environment["REDISCLI_AUTH"] = nil
+        // glibc overwrites freed memory, so that a use after free crashes; its thread cache would bypass that.
+        environment["MALLOC_PERTURB_"] = "165"
+        environment["GLIBC_TUNABLES"] = "glibc.malloc.tcache_count=0"
         if !redis.isEmpty { environment["REDLOCK_REDIS"] = redis.joined(separator: ",") }
         return environment.merging(more) { $1 }
     }

@@ -12,7 +12,8 @@
 ///
 /// Unlike that of a semaphore, its timeout does not depend on the wall clock.
 package final class WakeUpPipe: Sendable {
-    private let readEnd: Int32
+    /// Readable after a signal, for a thread that polls other descriptors too.
+    package let readEnd: Int32
     private let writeEnd: Int32
 
     package init() {

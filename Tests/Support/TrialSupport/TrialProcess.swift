@@ -87,15 +87,12 @@
         private let end = DispatchSemaphore(value: 0)
 
         init(_ read: @escaping @Sendable ([String]) -> Void) {
-            // The handler keeps the reader until the pipe has ended.
-            pipe.fileHandleForReading.readabilityHandler = { handle in
-                let data = handle.availableData
-                guard !data.isEmpty else {
-                    handle.readabilityHandler = nil
-                    self.end.signal()
-                    return
+            // Not a readability handler, whose dispatch source can access freed memory at a hang-up.
+            Thread.detachNewThread { [self] in
+                while case let data = pipe.fileHandleForReading.availableData, !data.isEmpty {
+                    read(wholeLines(with: data))
                 }
-                read(self.wholeLines(with: data))
+                end.signal()
             }
         }
 

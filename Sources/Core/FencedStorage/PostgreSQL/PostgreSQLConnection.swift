@@ -18,7 +18,7 @@
 
         var isPooled: Bool { session.isPooled }
         var isServerCrowded: Bool { session.isServerCrowded }
-        var isListening: Bool { !isAbandoned.isSet && reader.withLock { $0?.source.isCancelled == false } }
+        var isListening: Bool { !isAbandoned.isSet && reader.withLock { $0?.isActive == true } }
 
         /// Whether it can be used for another write; a server that ended the session meanwhile is noticed.
         var isUsable: Bool { !isAbandoned.isSet && queue.sync { session.isAlive } }
@@ -29,7 +29,7 @@
             }
         }
 
-        deinit { reader.withLock { $0?.source.cancel() } }
+        deinit { reader.withLock { $0?.cancel() } }
 
         /// Delivers change notifications from now on; the connection remains available for transactions.
         func listen(_ receive: @escaping @Sendable (String) -> Void) async throws {

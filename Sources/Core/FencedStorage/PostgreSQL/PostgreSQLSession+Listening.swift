@@ -17,7 +17,7 @@
     extension PostgreSQLSession {
         /// Subscribes to changes, and reads them on the session's queue between its statements.
         ///
-        /// - Returns: the reader, which is cancelled when the connection fails.
+        /// - Returns: the reader, which ends when the connection fails.
         func listen(on queue: DispatchQueue, _ receive: @escaping @Sendable (String) -> Void) throws(StorageError)
             -> NotificationReader
         {
@@ -26,17 +26,35 @@
             // A duplicate, because libpq closes its descriptor on failure.
             let socket: Int32 = fcntl(PQsocket(connection), F_DUPFD_CLOEXEC, 0)
             guard socket >= 0 else { throw lost(StorageError(.unreachable, "no file descriptor is left")) }
-            let source: any DispatchSourceRead = DispatchSource.makeReadSource(fileDescriptor: socket, queue: queue)
-            let reader: NotificationReader = NotificationReader(source: source)
-            source.setEventHandler { if !self.isAlive { reader.source.cancel() } }
-            source.setCancelHandler { close(socket) }
-            source.activate()
-            return reader
+            return NotificationReader(socket) { queue.sync { self.isAlive } }
         }
 
-        /// Unchecked, because dispatch sources are thread-safe but not `Sendable` on Linux.
-        struct NotificationReader: @unchecked Sendable {
-            let source: any DispatchSourceRead
+        /// Waits for input on a thread of its own.
+        ///
+        /// It is no dispatch read source: on Linux, those access freed memory when a cancellation races with a hang-up.
+        final class NotificationReader: Sendable {
+            private let socket: Int32
+            private let hasEnded: AtomicFlag = AtomicFlag()
+
+            var isActive: Bool { !hasEnded.isSet }
+
+            /// Takes over the descriptor, and calls `consumeInput` whenever it is readable, until that returns false.
+            init(_ socket: Int32, consumeInput: @escaping @Sendable () -> Bool) {
+                self.socket = socket
+                DispatchQueue(label: "redlock.postgresql.listen").async { [self] in
+                    var request = pollfd(fd: socket, events: Int16(POLLIN), revents: 0)
+                    repeat { _ = poll(&request, 1, -1) } while isActive && consumeInput()
+                    hasEnded.set()
+                }
+            }
+
+            deinit { close(socket) }
+
+            /// Ends the thread; the connection cannot be read afterwards.
+            func cancel() {
+                hasEnded.set()
+                shutdown(socket, Int32(SHUT_RD))
+            }
         }
 
         /// Takes what has come of others' announcements, with or without a question of this session.
