@@ -38,16 +38,13 @@ struct ChildEnvironmentTests {
         )
     }
 
-    /// Names end where the command begins, behind the first terminator that is no value of an option.
     @Test(arguments: [
-        ("redlock run a -- true", "a true", 1), ("redlock run a b -- sh -c x", "a b sh -c x", 3),
-        ("redlock run a -c x", "a", 0), ("redlock run a -- printf -- x", "a printf -- x", 3),
-        ("redlock run -c -- a", "a", 1), ("redlock run -- true", "true", 1),
+        ("redlock run a -- true", 1), ("redlock elect a -- sh -c x", 3), ("redlock run a -c x", 0),
+        ("redlock claim a -- printf -- x", 3), ("redlock pool cleaner -- true", 1), ("redlock status -- a", 0),
     ])
-    func namesAndCommandAreToldApart(_ line: String, _ words: String, _ count: Int) {
+    func theParserDoesNotSeeTheCommand(_ line: String, _ count: Int) {
         let all = line.split(separator: " ").map { Array($0.utf8) }
-        let words = words.split(separator: " ").map(String.init)
-        #expect(CommandArguments.countBehindTerminator(of: words, all: all) == count)
+        #expect(CommandArguments.split(all) == (all.dropLast(count), all.suffix(count)))
     }
 
     @Test
@@ -104,7 +101,7 @@ struct ChildEnvironmentTests {
 struct CommandArgumentsTests {
     @Test
     func aShellLineGoesToTheShell() {
-        let arguments = CommandArguments.bytes(command: [], shellLine: "a && b", all: [])
+        let arguments = CommandArguments.command(shellLine: "a && b")
         #expect(arguments.map { String(decoding: $0, as: UTF8.self) } == ["/bin/sh", "-c", "a && b"])
     }
 
@@ -123,8 +120,7 @@ struct CommandArgumentsTests {
     func theCommandGetsTheBytesThatWereWritten() {
         let odd: [UInt8] = [0x61, 0xFF]
         let all = ["redlock", "run", "x", "--", "echo"].map { Array($0.utf8) } + [odd]
-        let seen = ["echo", String(decoding: odd, as: UTF8.self)]
-        #expect(CommandArguments.bytes(command: seen, shellLine: nil, all: all) == [Array("echo".utf8), odd])
+        #expect(CommandArguments.split(all).command == [Array("echo".utf8), odd])
     }
 }
 

@@ -17,6 +17,11 @@ extension RedisEndpoint {
         do throws(Problem) {
             let text = RedisURLText(url)
             guard !text.scheme.isEmpty else { throw Problem("it is not a URL such as redis://127.0.0.1:6379") }
+            guard !text.isList else {
+                throw Problem(
+                    "it names several servers where one URL is expected; only the command's lock servers are a list, separated by commas"
+                )
+            }
             let user = try Self.userInformation(of: text)
             let name = try Self.name(of: text)
             switch text.scheme.lowercased() {

@@ -42,6 +42,15 @@ package struct RedisURLText: Sendable {
         fragment = behindPath.firstIndex(of: "#").map { behindPath[behindPath.index(after: $0)...] }
     }
 
+    /// Whether another server follows, which would otherwise become a part of the path, an option or the name.
+    var isList: Bool {
+        let afterName: Substring = fragment?.drop { !",;".contains($0) } ?? ""
+        return afterName.contains { ":#".contains($0) }
+            || [path, query ?? "", fragment ?? ""].contains { part in
+                part.drop { $0.isLetter || $0 == "+" }.dropFirst().firstRange(of: "://") != nil
+            }
+    }
+
     /// Whether there is a password in the text.
     package var hasPassword: Bool {
         userInformation?.contains(":") == true || query?.firstRange(of: "sentinel-password=") != nil

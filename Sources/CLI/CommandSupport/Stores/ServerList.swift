@@ -3,11 +3,22 @@
 import RedisTransport
 import Redlock
 
-/// The comma-separated URLs of REDLOCK_REDIS.
+/// Comma-separated server URLs.
 package enum ServerList {
     /// The URLs of a comma-separated list; blanks and empty entries say nothing.
     package static func urls(in list: String) -> [String] {
         list.utf8.split(separator: UInt8(ascii: ",")).map { Substring($0).withoutBlankEnds }.filter { !$0.isEmpty }
+    }
+
+    /// The URLs of repeated options or of a JSON array, each of which may be a list.
+    ///
+    /// A single URL keeps the commas in its password, path or name.
+    package static func urls(inEach entries: [String]) -> [String] {
+        entries.flatMap { entry in
+            let parts: [String] = urls(in: entry)
+            let isSingleURL: Bool = parts.count > 1 && (try? RedisEndpoint(url: entry, defaultPassword: "")) != nil
+            return isSingleURL || parts.isEmpty ? [entry] : parts
+        }
     }
 
     /// The list for a command that must not know the passwords: each URL without user and password.

@@ -7,27 +7,32 @@ import Redlock
 
 /// The arguments of the command as bytes.
 enum CommandArguments {
-    /// How many of the positional arguments stand behind the first `--` that is no value of an option.
-    static func countBehindTerminator(of words: [String], all: [[UInt8]] = ownArguments()) -> Int {
-        let terminators = all.indices.filter { all[$0] == Array("--".utf8) }
-        return terminators.map { all.count - $0 - 1 }.first { $0 <= words.count } ?? 0
+    /// Splits a command line after the first `--`, if its subcommand runs a command.
+    ///
+    /// The parser must not see that command: it takes quadratic time, and replaces bytes that are not UTF-8.
+    static func split(_ all: [[UInt8]]) -> (own: [[UInt8]], command: [[UInt8]]) {
+        let runsCommand: Bool = [["run"], ["elect"], ["claim"], ["pool", "cleaner"]].contains { path in
+            all.dropFirst().starts(with: path) { $0.elementsEqual($1.utf8) }
+        }
+        guard runsCommand, let terminator = all.firstIndex(of: Array("--".utf8)) else { return (all, []) }
+        return (Array(all[...terminator]), Array(all[(terminator + 1)...]))
     }
 
-    static func bytes(command: [String], shellLine: String?, all: [[UInt8]] = ownArguments()) -> [[UInt8]] {
-        if let shellLine { return ["/bin/sh", "-c", shellLine].map { Array($0.utf8) } }
-        // The parser saw strings, in which bytes that are no UTF-8 are replaced. The command gets what was written: it is
-        // the end of our own arguments.
-        let tail = Array(all.suffix(command.count))
-        return tail.map { String(decoding: $0, as: UTF8.self) } == command ? tail : command.map { Array($0.utf8) }
+    private static let parts: (own: [[UInt8]], command: [[UInt8]]) = split(ownArguments())
+
+    /// The command after `--`, as it was written.
+    static var command: [[UInt8]] { parts.command }
+
+    /// The command to run: the line of `-c`, if there is one.
+    static func command(shellLine: String?) -> [[UInt8]] {
+        shellLine.map { ["/bin/sh", "-c", $0].map { Array($0.utf8) } } ?? command
     }
 
     /// The parser replaces bytes that are no UTF-8, so two names could become one.
     ///
-    /// - Throws: `UsageError` if there are such bytes before the command of `run`, `elect` or `claim`, which alone may have them.
-    static func checkText(all: [[UInt8]] = ownArguments()) throws {
-        let runsCommand = all.count > 1 && ["run", "elect", "claim"].contains { all[1] == Array($0.utf8) }
-        let own = runsCommand ? all.prefix { $0 != Array("--".utf8) } : all[...]
-        for (index, argument) in own.enumerated() where String(validating: argument, as: UTF8.self) == nil {
+    /// - Throws: `UsageError` if there are such bytes before the command to run, which alone may have them.
+    static func checkText(all: [[UInt8]] = parts.own) throws {
+        for (index, argument) in split(all).own.enumerated() where String(validating: argument, as: UTF8.self) == nil {
             throw UsageError("argument \(index) (\"\(String(decoding: argument, as: UTF8.self))\") is not UTF-8")
         }
     }
@@ -42,8 +47,8 @@ enum CommandArguments {
         }
     }
 
-    /// The arguments of this process as text, its name first.
-    static var words: [String] { ownArguments().map { String(decoding: $0, as: UTF8.self) } }
+    /// The arguments of this process as text, its name first, without the command to run.
+    static var words: [String] { parts.own.map { String(decoding: $0, as: UTF8.self) } }
 
     /// `CommandLine` locates the arguments through `environ` on Linux, and finds none if a preloaded library has called `setenv`.
     static func ownArguments() -> [[UInt8]] {

@@ -159,7 +159,7 @@ private struct Reader {
 
     func urls(_ key: String) throws -> [String]? {
         guard let value = values[key] else { return nil }
-        let urls: [String]? = value.strings ?? value.string.map(ServerList.urls)
+        let urls: [String]? = value.strings.map(ServerList.urls(inEach:)) ?? value.string.map(ServerList.urls)
         guard let urls, !urls.isEmpty else {
             throw UsageError("\(path): \"\(key)\" must be a list of URLs, or one string with commas")
         }

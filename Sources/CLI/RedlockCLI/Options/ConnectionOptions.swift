@@ -10,7 +10,7 @@ struct ConnectionOptions: ParsableArguments {
         name: .long,
         parsing: .unconditionalSingleValue,
         help: ArgumentHelp(
-            "A Redis server; repeat it for each node.",
+            "The Redis servers, separated by commas; repeatable.",
             discussion: """
                 See `redlock help configuration`.
                 """,
@@ -158,7 +158,7 @@ struct ConnectionOptions: ParsableArguments {
     /// What these options say, for `Settings`.
     var partialSettings: PartialSettings {
         PartialSettings(
-            redis: redis.isEmpty ? nil : redis,
+            redis: redis.isEmpty ? nil : ServerList.urls(inEach: redis),
             nodeTimeout: nodeTimeout,
             connectTimeout: connectTimeout,
             maximumTTL: maximumTTL,

@@ -45,6 +45,7 @@ struct Settings: Sendable {
         file: PartialSettings,
         warnings: [String] = []
     ) throws -> Settings {
+        if let urls = options.redis { try checkList(urls, origin: "--redis") }
         for url in options.redis ?? [] where RedisURLText(url).hasPassword {
             throw UsageError(
                 """

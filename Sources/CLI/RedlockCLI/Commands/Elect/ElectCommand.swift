@@ -101,12 +101,8 @@ struct ElectCommand: ResourceCommand {
     var handover: String?
 
     @Argument(help: ArgumentHelp("The election name, then -- and the command.", valueName: "name"))
-    var words: [String] = []
+    var names: [String] = []
 
-    private var commandCount: Int { CommandArguments.countBehindTerminator(of: words) }
-
-    var names: [String] { words.dropLast(commandCount) }
-    private var command: [String] { words.suffix(commandCount) }
     private var name: String { names[0] }
 
     /// Not `validate()`, which comes before unknown options are reported: the value of such an option looks like a name.
@@ -116,7 +112,7 @@ struct ElectCommand: ResourceCommand {
             throw UsageError("an election has one name\(found); write redlock elect NAME -- COMMAND")
         }
         let looks = [observe, history, handover != nil].count { $0 }
-        let commands = [!command.isEmpty, child.shellLine != nil].count { $0 }
+        let commands = [!CommandArguments.command.isEmpty, child.shellLine != nil].count { $0 }
         switch (looks, commands) {
         case (1, 0), (0, 1): break
         case (0, 0): throw UsageError("no command; write redlock elect NAME -- COMMAND, or -c 'LINE'")
@@ -157,7 +153,7 @@ struct ElectCommand: ResourceCommand {
         if let warning = deadlines.warning(killAfter: settings.values.killAfter) { reporter.report(.warning(warning)) }
         let plan = Supervisor.Plan(
             lock: LockWish(names: [name]).lock,
-            arguments: CommandArguments.bytes(command: command, shellLine: child.shellLine),
+            arguments: CommandArguments.command(shellLine: child.shellLine),
             deadlines: deadlines,
             signal: settings.values.signal ?? SignalName(number: SIGTERM),
             maximumHold: nil,

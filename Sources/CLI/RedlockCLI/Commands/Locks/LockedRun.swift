@@ -16,7 +16,6 @@ import Redlock
 /// What `redlock run` does once its arguments are parsed.
 struct LockedRun {
     let wish: LockWish
-    let command: [String]
     var shellLine: String?
     var options: PartialSettings = PartialSettings()
     var configurationPath: String?
@@ -54,7 +53,7 @@ struct LockedRun {
         let supervisor: Supervisor = Supervisor(
             plan: Supervisor.Plan(
                 lock: wish.lock,
-                arguments: CommandArguments.bytes(command: command, shellLine: shellLine),
+                arguments: CommandArguments.command(shellLine: shellLine),
                 deadlines: timing.deadlines,
                 signal: settings.values.signal ?? SignalName(number: SIGTERM),
                 maximumHold: settings.values.maximumHold,
@@ -75,12 +74,13 @@ struct LockedRun {
 extension LockedRun {
     /// Reads `run NAME -- COMMAND`, which has no options and so needs none of the parser's reflection; nil for anything else.
     init?(withoutOptions arguments: [String]) {
-        guard arguments.count > 3, arguments[0] == "run", !arguments[1].hasPrefix("-"), arguments[2] == "--" else {
+        guard arguments.count == 3, !CommandArguments.command.isEmpty, arguments[0] == "run",
+            !arguments[1].hasPrefix("-"), arguments[2] == "--"
+        else {
             return nil
         }
         self.init(
             wish: LockWish(names: [arguments[1]]),
-            command: Array(arguments[3...]),
             reporter: Reporter(resource: arguments[1])
         )
     }

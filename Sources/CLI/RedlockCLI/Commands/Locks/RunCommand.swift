@@ -134,18 +134,12 @@ struct RunCommand: ResourceCommand {
             valueName: "name"
         )
     )
-    var words: [String] = []
-
-    /// The parser takes no more arguments behind names of which there may be many.
-    private var commandCount: Int { CommandArguments.countBehindTerminator(of: words) }
-
-    var names: [String] { words.dropLast(commandCount) }
-    private var command: [String] { words.suffix(commandCount) }
+    var names: [String] = []
 
     /// Not `validate()`, which comes before unknown options are reported: `--unknown` in place of a name is no missing name.
     private func requireUsage() throws(UsageError) {
         guard !names.isEmpty else { throw UsageError("no name; write redlock run NAME -- COMMAND") }
-        switch (command.isEmpty, child.shellLine) {
+        switch (CommandArguments.command.isEmpty, child.shellLine) {
         case (true, nil): throw UsageError("no command; write redlock run NAME -- COMMAND, or -c 'LINE'")
         case (false, _?): throw UsageError("-c and a command after -- are mutually exclusive")
         default: break
@@ -171,7 +165,6 @@ struct RunCommand: ResourceCommand {
         let wish = try lockWish()
         try LockedRun(
             wish: wish,
-            command: command,
             shellLine: child.shellLine,
             options: partialSettings,
             configurationPath: connection.config,

@@ -102,11 +102,7 @@ struct ClaimCommand: ParsableCommand {
     var leavesClean = false
 
     @Argument(help: ArgumentHelp("The request, then -- and the command.", valueName: "request"))
-    var words: [String] = []
-
-    private var commandCount: Int { CommandArguments.countBehindTerminator(of: words) }
-    private var requests: [String] { words.dropLast(commandCount) }
-    private var command: [String] { words.suffix(commandCount) }
+    var requests: [String] = []
 
     /// Not `validate()`, which comes before unknown options are reported: the value of such an option looks like a request.
     private func request() throws -> UnitRequest {
@@ -114,13 +110,13 @@ struct ClaimCommand: ParsableCommand {
             let (first, others) = (requests.first, requests.dropFirst().joined(separator: " "))
             throw UsageError(
                 first.map { first in
-                    command.isEmpty && child.shellLine == nil
+                    CommandArguments.command.isEmpty && child.shellLine == nil
                         ? "the command must follow --: write redlock claim \(first) -- \(others)"
                         : "write all units as one request: \(requests.joined(separator: ","))"
                 } ?? "no units; write redlock claim REQUEST -- COMMAND"
             )
         }
-        switch (command.isEmpty, child.shellLine) {
+        switch (CommandArguments.command.isEmpty, child.shellLine) {
         case (true, nil): throw UsageError("no command; write redlock claim REQUEST -- COMMAND, or -c 'LINE'")
         case (false, _?): throw UsageError("-c and a command after -- are mutually exclusive")
         default: return try UnitRequest(request, sharing: same)
@@ -155,7 +151,7 @@ struct ClaimCommand: ParsableCommand {
         let supervisor = Supervisor(
             plan: Supervisor.Plan(
                 lock: LockWish(names: ["\(request)"]).lock,
-                arguments: CommandArguments.bytes(command: command, shellLine: child.shellLine),
+                arguments: CommandArguments.command(shellLine: child.shellLine),
                 deadlines: timing.deadlines,
                 signal: settings.values.signal ?? SignalName(number: SIGTERM),
                 maximumHold: maxHold,

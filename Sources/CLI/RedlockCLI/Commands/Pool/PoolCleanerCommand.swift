@@ -61,11 +61,7 @@ struct PoolCleanerCommand: ParsableCommand {
     var timeLimit: Duration?
 
     @Argument(help: ArgumentHelp("The kind of unit, then -- and the command.", valueName: "kind"))
-    var words: [String] = []
-
-    private var commandCount: Int { CommandArguments.countBehindTerminator(of: words) }
-    private var kinds: [String] { words.dropLast(commandCount) }
-    private var command: [String] { words.suffix(commandCount) }
+    var kinds: [String] = []
 
     func validate() throws {
         guard (1...100).contains(maxConcurrent) else { throw ValidationError("--max-concurrent must be from 1 to 100") }
@@ -77,7 +73,7 @@ struct PoolCleanerCommand: ParsableCommand {
         guard let kind = kinds.first, kinds.count == 1 else {
             throw UsageError("write one kind of unit: redlock pool cleaner KIND -- COMMAND")
         }
-        guard command.isEmpty != (child.shellLine == nil) else {
+        guard CommandArguments.command.isEmpty != (child.shellLine == nil) else {
             throw UsageError("write one command: redlock pool cleaner KIND -- COMMAND, or -c 'LINE'")
         }
         // Before anything that starts a thread.
@@ -91,7 +87,7 @@ struct PoolCleanerCommand: ParsableCommand {
         let timing = try RunTiming(settings.values)
         let plan = Supervisor.Plan(
             lock: LockWish(names: [kind]).lock,
-            arguments: CommandArguments.bytes(command: command, shellLine: child.shellLine),
+            arguments: CommandArguments.command(shellLine: child.shellLine),
             deadlines: timing.deadlines,
             signal: settings.values.signal ?? SignalName(number: SIGTERM),
             maximumHold: nil,
