@@ -34,6 +34,10 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case durabilityNotProbed
     /// A copy of a durable record on a replica is trusted like the original.
     case copiedRecordTrusted
+    /// Errors while the append-only file was loaded are ignored.
+    case skippedWritesOverlooked
+    /// The claim of durability is logged outside a MULTI block.
+    case claimOutsideTransaction
     /// A new enrolment ignores the rest of a running quarantine.
     case quarantineShortened
     /// A server that hides its eviction settings votes.

@@ -123,6 +123,8 @@ extension Mutant {
         mistake(of: .operations, .staleDurabilityTrusted, [.configSet]),
         mistake(of: .operations, .durabilityNotProbed, [.configSet]),
         mistake(of: .operations, .copiedRecordTrusted, [.replicaRestart]),
+        mistake(of: .operations, .skippedWritesOverlooked, [.skippedReplay]),
+        mistake(of: .operations, .claimOutsideTransaction, [.skippedReplay]),
         mistake(of: .operations, .quarantineShortened, [.update]) { scenario in
             // Long leases on one server, and updates in quick succession whose rollout is slow.
             scenario.setNodes(1, quorum: 1)

@@ -7,8 +7,10 @@ extension StoreDiagnosis {
     /// Checks a store for every use case that has data in it, without writing.
     package init(of url: StoreURL, beside nodes: LockNodes, connect: () async throws -> StoreConnection) async {
         self.init(store: url.description)
+        var redis: RedisDataServer?
         do {
             let connection: StoreConnection = try await connect()
+            if case .redis(let server, _) = connection { redis = server }
             var found: [StoreContents] = []
             for kind in StoreContents.allCases where try await connection.has(kind) { found.append(kind) }
             contents = found.map(\.rawValue)
@@ -23,6 +25,8 @@ extension StoreDiagnosis {
                 try await examine(server, beside: nodes, hasKeysThatExpire: found != [.ledger])
                 if found.contains(.ledger) { findings += await Self.layout(ofLedger: text) }
             }
+        } catch  where redis?.connection.hasSkippedWrites == true {
+            findings = [Self.skippedWrites]
         } catch {
             findings = [
                 .fail(

@@ -73,7 +73,14 @@ extension StoreDiagnosis {
         return [excused(durability(facts)), excused(eviction(facts)), primary(facts), failover, excused(separation)]
     }
 
+    package static let skippedWrites: Finding = .fail(
+        .durability,
+        SkippedWrites.reason,
+        RedisDataConnection.skippedWritesRemedy
+    )
+
     private static func durability(_ facts: RedisFacts) -> Finding {
+        if RedisDataServer.hasSkippedWrites(facts.information) { return skippedWrites }
         guard facts.information["aof_enabled"] != "0" else {
             return .fail(.durability, "it writes no append-only file", "set appendonly yes and appendfsync always")
         }

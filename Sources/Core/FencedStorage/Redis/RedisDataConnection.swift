@@ -31,6 +31,9 @@ package final class RedisDataConnection: @unchecked Sendable {
         }
     }
 
+    package static let skippedWritesRemedy: String =
+        "\(SkippedWrites.remedy), and restart the server before it rewrites that file"
+
     package let endpoint: RedisEndpoint
     /// What precedes each key, so that all are in one slot of a cluster; otherwise empty.
     package let keyTag: String
@@ -46,6 +49,9 @@ package final class RedisDataConnection: @unchecked Sendable {
 
     /// How many connections were made so far.
     let connectionCount = Atomic(0)
+    /// Whether the server has lost confirmed writes; then every command is refused, because a repair can restore them.
+    package var hasSkippedWrites: Bool { isDataIncomplete.load(ordering: .relaxed) }
+    private let isDataIncomplete: Atomic<Bool> = Atomic(false)
     private let nextNumber = Atomic<UInt64>(0)
 
     private struct Question {
@@ -82,9 +88,10 @@ package final class RedisDataConnection: @unchecked Sendable {
             replyTimeout: TimeAmount(configuration.replyTimeout),
             connectionName: configuration.name,
             // A server that is still loading its data does not answer it, and is waited for.
-            handshakeCommands: [["PING"]],
+            handshakeCommands: [["PING"], ["INFO"]],
             replyLimits: ReplyLimits(
-                maximumReplyBytes: configuration.maximumReplyBytes,
+                // The reply to INFO must fit.
+                maximumReplyBytes: max(configuration.maximumReplyBytes, 65_536),
                 maximumArrayElements: configuration.maximumReplyBytes / 16
             )
         )
@@ -145,6 +152,10 @@ package final class RedisDataConnection: @unchecked Sendable {
             waiting.append(question)
             if !isConnecting { refuseWaiting() }
             return
+        }
+        guard !hasSkippedWrites else {
+            let problem: String = "\(endpoint) has lost data: \(SkippedWrites.reason); \(Self.skippedWritesRemedy)"
+            return question.continuation.resume(throwing: StorageError(.refused, problem))
         }
         encoder.begin()
         for word in question.command { encoder.append(word) }
@@ -208,6 +219,10 @@ extension RedisDataConnection: NodeLinkDelegate {
     /// Sends what has waited for the connection.
     package func linkBecameReady(_ node: Int, handshakeReplies: [RESPValue]) {
         connectionCount.add(1, ordering: .relaxed)
+        let isIncomplete: Bool = RedisDataServer.hasSkippedWrites(
+            RedisDataServer.facts(in: handshakeReplies.last?.string ?? "")
+        )
+        isDataIncomplete.store(isIncomplete && !endpoint.allowsDataLoss, ordering: .relaxed)
         isConnecting = false
         let ready = waiting
         waiting = []

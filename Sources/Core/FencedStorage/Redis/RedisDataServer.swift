@@ -156,6 +156,14 @@ package final class RedisDataServer: RedisScriptRunner {
         return facts
     }
 
+    static func hasSkippedWrites(_ facts: [Substring: Substring]) -> Bool {
+        facts["aof_enabled"] == "1"
+            && SkippedWrites.areReported(
+                unexpectedErrorReplies: facts["unexpected_error_replies"].flatMap { Int64($0) },
+                hasPermissionErrors: facts["errorstat_NOPERM"] != nil
+            )
+    }
+
     /// What stands against a server, and what to do, by what it says of itself; see https://redis.io/docs/latest/commands/info/.
     package static func problem(
         ofServer information: String,

@@ -34,7 +34,7 @@ public final class RedisGuard: FencedStore {
         /// What stands before the name of the resource in the key of its token; in a cluster with a hash tag, such as
         /// `{orders}fencing-token:` for data under `{orders}`.
         public var tokenPrefix = "fencing-token:"
-        /// The longest reply that is read.
+        /// The longest reply that is read; at least 64 KiB.
         public var maximumReplyBytes = 16 * 1024 * 1024
 
         /// The defaults.

@@ -51,6 +51,8 @@ package enum EnrolmentReason: String, Hashable, Sendable {
     case clockJumped = "clock_jumped"
     /// The server no longer syncs every write, although its record claimed so.
     case durabilityLost = "durability_lost"
+    /// The server restarted, and loaded only a part of its append-only file.
+    case writesSkipped = "writes_skipped"
     /// An operator asked for it.
     case requested
 }
@@ -130,6 +132,7 @@ package enum AdmissionJudgement: Hashable, Sendable {
         if !isSameProcess {
             // A replica or a clone that starts as a primary has the record, but not the files that it speaks of.
             guard record.hasSameFiles(as: facts) else { return .enrol(.restarted) }
+            if facts.hasSkippedWrites || record.replayProbe == .skipped { return .enrol(.writesSkipped) }
             // A restart resets the eviction counter.
             if facts.mayEvict { return .enrol(.restarted) }
             // Durable now is not enough: what was lost was lost under the settings of that time.

@@ -16,7 +16,7 @@ extension NodeRecord {
     /// The text without the server's time, which the node fills in: what stands before it and what stands behind it.
     package var textAroundServerTime: (before: String, after: String) {
         // Released versions ignore unknown fields, but reject unknown reasons.
-        let isNewReason: Bool = reason == .durabilityLost
+        let isNewReason: Bool = reason == .durabilityLost || reason == .writesSkipped
         var values: [(String, String)] = [
             ("reason", (isNewReason ? .restarted : reason).rawValue),
             ("wall", "\(wallMicroseconds)"),
@@ -85,6 +85,7 @@ extension NodeRecord {
         self.id = id
         self.reason =
             value("cause").flatMap { EnrolmentReason(rawValue: String(decoding: $0, as: UTF8.self)) } ?? reason
+        self.replayProbe = value("replay").map { Self.number($0).map(ReplayProbe.logged) ?? .skipped }
         self.filesID = value("files").map(Self.unescaped)
         self.hasConfirmation = value("confirmed")?.elementsEqual("yes".utf8) == true
         self.serverMicroseconds = serverMicroseconds

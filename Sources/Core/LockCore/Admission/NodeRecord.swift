@@ -127,6 +127,8 @@ package struct NodeRecord: Hashable, Sendable {
         set { hasConfirmation = newValue && reason != .requested }
     }
     var hasConfirmation: Bool = false
+    /// Read from the stored record, but not a part of ``text``: any other write must be followed by a new probe.
+    package internal(set) var replayProbe: ReplayProbe?
 
     /// The record of a server as it is now.
     package init(

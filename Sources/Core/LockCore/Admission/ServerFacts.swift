@@ -20,6 +20,10 @@ package struct ServerFacts: Hashable, Sendable {
     package var filesID: String?
     /// Whether a rewrite of the append-only file is scheduled, running or has failed; a new file is complete only after one.
     package var isRewritePending: Bool = false
+    /// How many rewrites of that file this process has started; nil before Redis 7.0.
+    package var rewriteCount: Int64?
+    /// Whether the server reports that it dropped writes while it loaded that file.
+    package var hasSkippedWrites: Bool = false
     /// Whether the server takes writes of its own, and does not copy another one.
     package var isMaster: Bool?
 

@@ -55,6 +55,9 @@ struct SimulatedKeys {
     var journalMicroseconds: Int64 = 0
     /// The clock of the server, in microseconds since 1970.
     var now: Int64 = 0
+    /// The keys that were written, once for each write; nil while that is not recorded.
+    var writtenKeys: [String]?
+
     var nowMilliseconds: Int64 { now / 1_000 }
 
     // MARK: Reading
@@ -130,6 +133,7 @@ struct SimulatedKeys {
     // MARK: Taking back
 
     private mutating func remember(_ key: UnsafeRawBufferPointer, _ former: Entry?) {
+        writtenKeys?.append(String(decoding: key, as: UTF8.self))
         guard journalMicroseconds > 0 else { return }
         remember(.entry(key: String(decoding: key, as: UTF8.self), former))
     }

@@ -8,7 +8,7 @@ extension SimulatedServer {
             return .text("# Commandstats\r\n" + calls)
         }
         if let information { return .text(information) }
-        let lines = [
+        var lines = [
             "redis_version:\(settings.version)",
             "run_id:\(runID)",
             "maxmemory:\(settings.memoryLimitBytes)",
@@ -21,6 +21,10 @@ extension SimulatedServer {
             "master_replid2:\(formerReplicationID)",
             "cluster_enabled:\(settings.isClusterNode ? 1 : 0)",
         ]
+        if !settings.isBeforeVersion7 { lines.append("aof_rewrites:\(rewriteCount)") }
+        if skippedWriteCount > 0 {
+            lines += ["unexpected_error_replies:\(skippedWriteCount)", "errorstat_NOPERM:count=\(skippedWriteCount)"]
+        }
         let new = lines.filter { !settings.hidesEviction || !$0.hasPrefix("maxmemory") }.map { $0 + "\r\n" }.joined()
         information = new
         return .text(new)

@@ -10,7 +10,7 @@ extension SimulatedServer {
 
     /// All keys at one moment.
     package struct Snapshot {
-        fileprivate let keys: SimulatedKeys
+        let keys: SimulatedKeys
     }
 
     /// What a server still knows after a restart.
@@ -68,6 +68,7 @@ extension SimulatedServer {
         formerReplicationID = Self.noReplicationID
         evictedKeys = 0
         flushes = 0
+        (singleWrites, rewriteCount, skippedWriteCount) = (nil, 0, 0)
         acceptAgain()
     }
 

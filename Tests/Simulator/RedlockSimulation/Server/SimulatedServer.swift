@@ -66,6 +66,12 @@ package final class SimulatedServer {
     /// The content of the append-only file when it was disabled.
     var abandonedFile: Snapshot?
 
+    /// The content of the append-only file without its MULTI blocks, since its last rewrite.
+    var singleWrites: (keys: SimulatedKeys, omittedCount: Int)?
+    package internal(set) var rewriteCount: Int64 = 0 { didSet { information = nil } }
+    /// How many writes were denied while the file was loaded.
+    package var skippedWriteCount: Int = 0 { didSet { information = nil } }
+
     var keys = SimulatedKeys()
     /// The scripts that were loaded.
     var scripts: [CompiledScript] = []
@@ -150,6 +156,8 @@ package final class SimulatedServer {
 
     private func answer(_ command: () throws(CommandError) -> RESPValue) -> RESPValue {
         keys.now = clock()
+        if singleWrites != nil { keys.writtenKeys = [] }
+        defer { if singleWrites != nil { logWrites() } }
         let reply: RESPValue
         do throws(CommandError) {
             reply = try command()

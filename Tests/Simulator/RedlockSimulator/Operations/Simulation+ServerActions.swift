@@ -23,6 +23,7 @@ extension Simulation {
                 case .configSet: overrideSettings(of: node, &random)
                 case .reconfiguration: reconfigure(node)
                 case .olderFiles: copyFiles(of: node)
+                case .skippedReplay: skipTransactions(of: node, resetsStatistics: random.pick([true, false]))
                 case .replicaRestart: attachReplica(to: node, lag: fault.duration / 2)
                 case .replicaOf: demote(node, state, &random)
                 default: replace(node, state, &random)
@@ -81,6 +82,17 @@ extension Simulation {
             guard node.server.settings.isDurable, record(of: node)?.isDurable == true else { return }
             judge.waiveExclusion("an old copy of durable files")
             judge.struck(.counterLoss, scenario: scenario)
+        }
+    }
+
+    private func skipTransactions(of node: SimulatedNode, resetsStatistics: Bool) -> () -> Void {
+        node.server.rewriteAppendOnlyFile()
+        return { [unowned self] in
+            guard let file = node.server.fileWithoutTransactions else { return }
+            let isRewriteSeen: Bool = record(of: node)?.replayProbe == .logged(rewriteCount: node.server.rewriteCount)
+            reboot(node, keeping: .snapshot(file.content))
+            // Before a client has seen the rewrite, the statistics are the only evidence.
+            if !resetsStatistics || !isRewriteSeen { node.server.skippedWriteCount = file.skippedCount }
         }
     }
 

@@ -58,6 +58,8 @@ enum FaultKind: String, CaseIterable, Sendable {
     case reconfiguration
     /// Servers restart from an older copy of their files.
     case olderFiles
+    /// Servers rewrite their append-only file, and later restart with an ACL that skips its MULTI blocks.
+    case skippedReplay
     /// A lagging replica is restarted as the primary.
     case replicaRestart
     /// REPLICAOF, and later REPLICAOF NO ONE.
@@ -85,7 +87,7 @@ enum FaultKind: String, CaseIterable, Sendable {
     /// The actions of operators; their commands may be interrupted, or run twice at the same time.
     static let ofOperators: Set<FaultKind> = [
         .configSet, .reconfiguration, .olderFiles, .replicaRestart, .replicaOf, .replacement, .repeatedInit, .update,
-        .fence, .forcedRelease,
+        .fence, .forcedRelease, .skippedReplay,
     ]
 }
 

@@ -200,7 +200,7 @@ final class Judge: @unchecked Sendable {
             if scenario.nodeCount < 3, !isClaimFixed { claimsExclusion = false }
         case .restart: if !scenario.isDurable { countersWereLost = true }
         case .flush, .promotion, .configSet, .reconfiguration, .olderFiles, .replicaRestart, .replicaOf, .replacement,
-            .failover:
+            .failover, .skippedReplay:
             countersWereLost = true
         case .counterLoss:
             countersWereLost = true

@@ -41,7 +41,7 @@ extension Simulation {
         case .onlineChange: changeOnline(&random)
         case .ledgerLoss, .ledgerStop, .ledgerClock: strikeStore(fault, &random)
         case .configSet, .reconfiguration, .olderFiles, .replicaRestart, .replicaOf, .replacement, .repeatedInit,
-            .update, .fence, .forcedRelease:
+            .update, .fence, .forcedRelease, .skippedReplay:
             operate(fault, &random)
         }
     }

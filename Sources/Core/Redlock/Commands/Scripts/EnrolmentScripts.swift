@@ -31,16 +31,20 @@ package struct ReplaceRecord: Sendable {
     package var recordKey: String
     package var expected: String
     package var new: String
+    /// Writes twice, so that the server logs a MULTI block.
+    package var isTransaction: Bool = false
 }
 
 extension CommandScript<ReplaceRecord> {
     /// Answers 1 if the record is replaced, 0 if it is another one by now.
     package static let replaceRecord = CommandScript(
         keys: [.text("record") { $0.recordKey }],
-        arguments: [.text("expected") { $0.expected }, .text("new") { $0.new }],
+        arguments: [
+            .text("expected") { $0.expected }, .text("new") { $0.new }, .number("writes") { $0.isTransaction ? 2 : 1 },
+        ],
         body: """
             if redis.call('GET', record) ~= expected then return 0 end
-            redis.call('SET', record, new)
+            for _ = 1, tonumber(writes) do redis.call('SET', record, new) end
             return 1
             """
     )

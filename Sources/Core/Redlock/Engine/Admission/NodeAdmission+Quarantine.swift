@@ -37,7 +37,7 @@ extension NodeAdmission {
 
     /// Remembers what the last judgement of a node means for later quarantines.
     func noteQuarantine(of node: Int) {
-        let isRestarted: Bool = nodes[node].judgement == .enrol(.restarted)
+        let isRestarted: Bool = [.enrol(.restarted), .enrol(.writesSkipped)].contains(nodes[node].judgement)
         nodes[node].restartSeen = isRestarted ? nodes[node].restartSeen ?? context.now : nil
         // A longer quarantine than usual covers leases from before an update, which concern every node.
         guard let record = memberRecord(of: node),

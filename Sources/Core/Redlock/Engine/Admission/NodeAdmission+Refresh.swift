@@ -21,21 +21,30 @@ extension NodeAdmission {
                 serverMicroseconds: serverMicroseconds(of: node) ?? 0,
                 wallMicroseconds: context.surroundings.wallMicroseconds
             )
-            guard refreshed != record else { continue }
+            guard refreshed != record else {
+                if let probe = record.dueReplayProbe(for: facts) {
+                    state.mayRefresh = false
+                    replace(text, with: probe.retraction, thenInTransaction: probe.claim, on: node)
+                }
+                continue
+            }
             state.mayRefresh = false
             guard record.runID != refreshed.runID else {
-                replace(text, with: refreshed, on: node)
+                replace(text, with: refreshed.text, on: node)
                 continue
             }
             prepare(node, for: refreshed, fencesFrom: [node]) { [self] result in
-                if case .success(let prepared) = result { replace(text, with: prepared, on: node) }
+                if case .success(let prepared) = result { replace(text, with: prepared.text, on: node) }
             }
         }
     }
 
-    private func replace(_ text: String, with record: NodeRecord, on node: Int) {
+    private func replace(_ text: String, with new: String, thenInTransaction last: String? = nil, on node: Int) {
+        let key: String = context.profile.recordKey
+        var commands: [ReplaceRecord] = [ReplaceRecord(recordKey: key, expected: text, new: new)]
+        if let last { commands.append(ReplaceRecord(recordKey: key, expected: new, new: last, isTransaction: true)) }
         nodes[node].isEnrolling = true
-        let writing = ReplyCollector(replyCount: 1) { [self] result in
+        let writing = ReplyCollector(replyCount: commands.count) { [self] result in
             nodes[node].isEnrolling = false
             guard case .success(let replies) = result else { return }
             // Whether this client or another one was first, the inspection reads the result.
@@ -44,11 +53,6 @@ extension NodeAdmission {
                 enrolmentFailed(node, replies[0].problem.printable())
             }
         }
-        let command: ReplaceRecord = ReplaceRecord(
-            recordKey: context.profile.recordKey,
-            expected: text,
-            new: record.text
-        )
-        sender.send(.replaceRecord(command), to: [node], receiver: writing, form: .whole)
+        for command in commands { sender.send(.replaceRecord(command), to: [node], receiver: writing, form: .whole) }
     }
 }

@@ -97,6 +97,7 @@ struct NodeInspection {
     static func facts(inInfo text: String) -> ServerFacts {
         var facts = ServerFacts()
         var (name, versions) = (String?.none, [String: String]())
+        var (unexpectedErrors, hasPermissionErrors): (Int64?, Bool) = (nil, false)
         var rest = Array(text.utf8)[...]
         while !rest.isEmpty {
             let line = rest.prefix { $0 != UInt8(ascii: "\n") }
@@ -119,6 +120,9 @@ struct NodeInspection {
             case "cluster_enabled": facts.isClusterNode = value == "1"
             case "aof_enabled": facts.hasAppendOnlyFile = value == "1"
             case "aof_rewrite_in_progress", "aof_rewrite_scheduled": if value != "0" { facts.isRewritePending = true }
+            case "aof_rewrites": facts.rewriteCount = UInt32(value).map { Int64($0) }
+            case "unexpected_error_replies": unexpectedErrors = Int64(value)
+            case "errorstat_NOPERM": hasPermissionErrors = true
             case "aof_last_bgrewrite_status": if value != "ok" { facts.isRewritePending = true }
             case "connected_slaves", "repl_backlog_active": if value != "0" { facts.hasReplicas = true }
             case "uptime_in_seconds": facts.uptimeSeconds = Int32(value).map { Int64($0) }
@@ -137,6 +141,10 @@ struct NodeInspection {
             }
         }
         facts.software = software(name, versions)
+        facts.hasSkippedWrites = SkippedWrites.areReported(
+            unexpectedErrorReplies: unexpectedErrors,
+            hasPermissionErrors: hasPermissionErrors
+        )
         return facts
     }
 

@@ -61,6 +61,7 @@ extension EnrolmentReason {
         case .evicted: "it evicted keys"
         case .clockJumped: "its clock jumped"
         case .durabilityLost: "it no longer syncs every write to disk"
+        case .writesSkipped: SkippedWrites.reason
         case .requested: "an operator enrolled it"
         }
     }

@@ -55,6 +55,11 @@ extension NodeDiagnoser {
             let (reason, remedy) = Refusal.appendOnlyDisabled.text(nodeNames: [])
             return .fail(.durability, reason, remedy)
         }
+        if facts.hasSkippedWrites
+            || [.notEnrolled(.writesSkipped), .quarantined(.writesSkipped)].contains(snapshot.standing)
+        {
+            return .fail(.durability, "\(SkippedWrites.reason); \(quarantine)", SkippedWrites.remedy)
+        }
         guard hasFile else {
             return .fail(
                 .durability,
