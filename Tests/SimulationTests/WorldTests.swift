@@ -24,9 +24,10 @@ struct WorldTests {
         #expect(result.eventsBesidesHeartbeats > Repetition.count(750_000))
     }
 
-    @Test("A slot is kept for its minimum hold, though its release was first asked for before its number was known")
-    func aReleaseThatIsTriedAgainKnowsItsSlot() {
-        #expect(Simulation(Scenario(seed: 12_768)).run().violation == nil)
+    @Test
+    func neighbouringSeedsShareNoRandomValues() {
+        let values = (0..<1_000).flatMap { Scenario(seed: $0).faults.map(\.chance) }
+        #expect(values.count > 3_000 && Set(values).count == values.count)
     }
 
     @Test("Where clients ask for a lock at the same moment, none sleeps while the lock is free")

@@ -32,7 +32,8 @@ struct Campaign: Sendable {
         var sagas = 0
         var faults = 0
         var events = 0
-        var fullyJudgedWorlds: Int = 0
+        var checkedGrants: Int = 0
+        var worldsWithTokenOrder: Int = 0
         var eventsBesidesHeartbeats = 0
         var refusedWrites = 0
         var updatesLostWithoutTokens = 0
@@ -40,6 +41,9 @@ struct Campaign: Sendable {
         var elapsed = Duration.zero
         /// The least of each that any world had.
         var fewestGrants = Int.max
+
+        /// The share of the grants that no waiver covered.
+        var checkedPercent: Double { grants == 0 ? 100 : 100 * Double(checkedGrants) / Double(grants) }
 
         fileprivate mutating func add(_ outcome: Simulation.Outcome, of seed: UInt64) {
             worlds += 1
@@ -52,7 +56,8 @@ struct Campaign: Sendable {
             uses += outcome.uses
             sagas += outcome.sagas
             faults += outcome.faults
-            if outcome.isFullyJudged { fullyJudgedWorlds += 1 }
+            checkedGrants += outcome.checkedGrants
+            if outcome.isTokenOrderChecked { worldsWithTokenOrder += 1 }
             events += outcome.events
             eventsBesidesHeartbeats += outcome.eventsBesidesHeartbeats
             refusedWrites += outcome.refusedWrites

@@ -16,6 +16,8 @@ struct SimulateCommand: ParsableCommand {
             """
     )
 
+    private static let leastCheckedPercent: Double = 95
+
     @Option(help: "How many worlds.")
     var seeds: UInt64 = 1_000
     @Option(help: "The first seed.")
@@ -27,6 +29,8 @@ struct SimulateCommand: ParsableCommand {
             "Only faults of these kinds, separated by commas: \(FaultKind.allCases.map(\.rawValue).joined(separator: ", "))."
     )
     var faults: String?
+    @Flag(help: "Only worlds in which clients take locks or hold elections.")
+    var locks: Bool = false
     @Flag(help: "Only worlds in which clients run scheduled tasks.")
     var tasks = false
     @Flag(help: "Only worlds in which clients are servers with sessions.")
@@ -58,7 +62,8 @@ struct SimulateCommand: ParsableCommand {
             Mutant(mistake: .client(bug)).plant(true)
         }
         let useCases: [(isWanted: Bool, useCase: Scenario.UseCase)] = [
-            (tasks, .scheduledTasks), (sessions, .sessions), (stock, .stock), (pool, .pool), (sagas, .sagas),
+            (locks, .locks), (tasks, .scheduledTasks), (sessions, .sessions), (stock, .stock), (pool, .pool),
+            (sagas, .sagas),
             (bursts, .bursts), (operators, .operations), (topologies, .topologies),
         ]
         let useCase = useCases.first(where: \.isWanted)?.useCase
@@ -78,6 +83,11 @@ struct SimulateCommand: ParsableCommand {
         for (seed, violation) in result.violations.dropFirst(3).prefix(30) { print("seed \(seed): \(violation)") }
         for seed in result.unlikeRepeats { print("seed \(seed): two runs were not the same") }
         report(result)
+        // Few worlds, or selected faults, are no fair sample.
+        if faults == nil, seeds >= 1_000, result.checkedPercent < Self.leastCheckedPercent {
+            print("fewer than \(Self.leastCheckedPercent) % of the grants were checked for exclusion")
+            throw ExitCode.failure
+        }
         guard result.violations.isEmpty, result.unlikeRepeats.isEmpty else { throw ExitCode.failure }
     }
 
@@ -103,7 +113,8 @@ struct SimulateCommand: ParsableCommand {
                 "\(String(format: "%.0f", simulated / 3_600)) h, \(Int(simulated / seconds)) times real time"
             ),
             ("grants", "\(result.grants), \(average(result.grants)) in a world, \(result.fewestGrants) at least"),
-            ("worlds without a waived claim", "\(result.fullyJudgedWorlds)"),
+            ("grants checked for exclusion", String(format: "%.1f %%", result.checkedPercent)),
+            ("worlds checked for token order", "\(result.worldsWithTokenOrder)"),
             ("terms of elections", "\(result.terms)"),
             ("runs of scheduled tasks", "\(result.runs), of \(result.occurrences) times at which they were due"),
             ("answers in sessions", "\(result.answers)"),

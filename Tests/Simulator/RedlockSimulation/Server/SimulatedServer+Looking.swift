@@ -10,6 +10,19 @@ extension SimulatedServer {
 
     package var record: String? { value(at: "redlock:node") }
 
+    /// Every lock, slot and set of readers.
+    package var locks: [(name: String, isShared: Bool, ttlMilliseconds: Int64)] {
+        keys.now = clock()
+        return [("redlock:lock:", 0), ("redlock:readers:", 0), ("redlock:slot:", 4)].flatMap { prefix, slotLength in
+            keys.names(beginningWith: prefix).map { key in
+                (
+                    String(key.dropFirst(prefix.count + slotLength)), prefix == "redlock:readers:",
+                    lifeMilliseconds(at: key) ?? 0
+                )
+            }
+        }
+    }
+
     /// The owner tokens under which something is locked, alone or together; or one slot of it.
     package func owners(of resource: String, slot: Int? = nil) -> [String] {
         keys.now = clock()

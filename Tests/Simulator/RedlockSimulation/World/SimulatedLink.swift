@@ -284,7 +284,12 @@ final class SimulatedConnection {
             }
             world.note(Int64(replies.count), "the answers of node \(link.node.number) are garbled")
         }
+        var clockReading: Int64?
+        if case .time = commands.last?.command, replies.count == commands.count, replies.last?.array != nil {
+            clockReading = world.now
+        }
         arrive { [self] in
+            if let clockReading, state == .open { link.node.lastClockReadings[process.number] = clockReading }
             if !replies.isEmpty { received(replies) }
             if breaksOff { end(NodeFailure(.closed, "the server closed the connection")) }
         }

@@ -63,6 +63,8 @@ package final class SimulatedNode {
     package var oldestConnected: Int = 0
     /// The clock that keys end by.
     package var clock: SimulatedClock
+    /// By process, when the last reading of the clock that reached it was taken.
+    package internal(set) var lastClockReadings: [Int: Int64] = [:]
     /// Whether there is a server that answers.
     package private(set) var isUp = true
     /// Whether it carries out what it is sent; while it does not, commands wait.

@@ -22,6 +22,8 @@ final class OperatorState: @unchecked Sendable {
     /// What the process of each member was started with.
     var deployed: [Int: Deployment] = [:]
     var runningCommandCount: Int = 0
+    /// The owner tokens that were released by force.
+    var forcedOwners: Set<String> = []
     /// Until when the operator leaves each server alone.
     var busyUntil: [Int: Int64] = [:]
     /// The members after the online change that is in progress.

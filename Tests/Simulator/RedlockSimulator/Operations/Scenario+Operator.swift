@@ -7,8 +7,6 @@ import RedlockTesting
 extension Scenario {
     /// Replaces the faults with actions of an operator, and one ordinary kind of fault beside them.
     mutating func addOperator(_ random: inout SeededRandom, allowed: Set<FaultKind>) {
-        // The streams of neighbouring seeds overlap, and would often plan the same actions.
-        random = SeededRandom(seed: random.next() ^ seed)
         (hasOperator, holdsElection, minimumHoldPerMille) = (true, false, 0)
         let count: Int = random.pick([1, 1, 3, 3, 3, 5])
         setNodes(count, quorum: count / 2 + 1)

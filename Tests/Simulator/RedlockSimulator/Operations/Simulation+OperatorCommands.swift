@@ -24,10 +24,13 @@ extension Simulation {
                 judge.fenceRaised(of: resource, to: token.rawValue)
             }
         case .forcedRelease:
-            runCommand(state.current, state, &random) { [judge] client in
-                let status: LockStatus = try await client.redlock.inspect(resource)
-                if status.nodes.contains(where: { $0.state != .free }) { judge.waiveExclusion("a forced release") }
-                _ = try await client.redlock.releaseByForce(status)
+            runCommand(state.current, state, &random) { client in
+                client.surroundings.observer = { _, command in
+                    for case .release(let release) in command.parts {
+                        state.forcedOwners.insert(release.ownerToken.secretText)
+                    }
+                }
+                _ = try await client.redlock.releaseByForce(client.redlock.inspect(resource))
             }
         default: changeServers(fault, state, &random)
         }

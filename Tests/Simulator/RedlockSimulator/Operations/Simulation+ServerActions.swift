@@ -78,9 +78,10 @@ extension Simulation {
     private func copyFiles(of node: SimulatedNode) -> () -> Void {
         let copy: SimulatedServer.Snapshot = node.server.snapshot()
         return { [unowned self] in
+            let exposed: [Waiver] = waivers(forLocksOn: node)
             reboot(node, keeping: .snapshot(copy))
             guard node.server.settings.isDurable, record(of: node)?.isDurable == true else { return }
-            judge.waiveExclusion("an old copy of durable files")
+            judge.waive(exposed, because: "an old copy of durable files")
             judge.struck(.counterLoss, scenario: scenario)
         }
     }
@@ -151,7 +152,12 @@ extension Simulation {
         guard let state = operatorState else { return }
         waiveFencesIfMajorityLacksThem(state)
         guard scenario.topology == nil, !state.isSettled, node.server.record != formerRecord else { return }
-        judge.waiveExclusion("a record was lost while clients had different lists")
+        // Clients get the new list within 30 s and two TTLs, and their last leases end after a third.
+        let end: Int64 = world.now + 30 * .second + 3 * scenario.maximumTTL
+        judge.waive(
+            [Waiver(name: nil, period: world.now...end)],
+            because: "a record was lost while clients had different lists"
+        )
         judge.waiveTokenOrder("the same")
     }
 

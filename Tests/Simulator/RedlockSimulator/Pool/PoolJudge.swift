@@ -79,7 +79,12 @@ final class PoolJudge: @unchecked Sendable {
             var device = devices[unit.name] ?? Device()
             // A holder that stood still may come late: the device refuses it.
             guard claim.fencingToken > device.highestToken else { continue }
-            if judge.claimsExclusion, let user = device.user, !user.process.isDead, user.claim.lease.isValid {
+            let isChecked: Bool = judge.checksGrant(
+                of: claim.lease.resources,
+                to: process,
+                beside: device.user.map { [$0.process] } ?? []
+            )
+            if isChecked, let user = device.user, !user.process.isDead, user.claim.lease.isValid {
                 violated("\(unit.name) is used under \(claim.fencingToken) and under \(user.claim.fencingToken)")
             }
             if !device.isClean, !isCleaning { violated("\(unit.name) was handed out, though it is not clean") }

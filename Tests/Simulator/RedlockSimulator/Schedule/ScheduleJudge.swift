@@ -92,7 +92,12 @@ final class ScheduleJudge: @unchecked Sendable {
             } ?? false
         if !wasClaimed { judge.violated(.unclaimedStart, text) }
         let atWork = others.count(where: \.hasLock)
-        if judge.claimsExclusion, atWork >= task.mostAtATime, row.hasLock {
+        let isChecked: Bool = judge.checksGrant(
+            of: task.locks(of: Simulation.scheduler),
+            to: process,
+            beside: others.map(\.process)
+        )
+        if isChecked, atWork >= task.mostAtATime, row.hasLock {
             judge.violated(.tooManyRuns, "\(text), beside \(atWork) others that have their locks")
         }
         return others.count

@@ -92,6 +92,10 @@ final class Judge: @unchecked Sendable {
         let process: SimulatedProcess
         /// What is locked; each slot of a name is something of its own.
         let resources: [String]
+        /// The same without the slot.
+        var names: [String] { lease.resources }
+        /// Those of `resources` on which the grant may overlap earlier ones.
+        fileprivate var waivedResources: [String] = []
         /// How many slots the client believes that there are, and of what; nil for a lock.
         let slots: (name: String, count: Int)?
         /// Nil where the lock is shared.
@@ -151,8 +155,11 @@ final class Judge: @unchecked Sendable {
     }
 
     let world: SimulatedWorld
-    /// Whether two holders at a time would be a mistake of this package, and not of the world.
-    private(set) var claimsExclusion = true
+    private var waivers: [Waiver] = []
+    /// By process, until when it may count on leases from before its virtual machine was paused.
+    private var pausedMachines: [Int: Int64] = [:]
+    /// How many of the grants were checked for exclusion.
+    private(set) var checkedGrants: Int = 0
     /// Whether tokens must grow.
     var claimsTokenOrder: Bool { !(clocksWereWrong && countersWereLost) && !isTokenOrderWaived }
     /// Whether they must grow strictly, so that a store that compares them loses no update.
@@ -182,22 +189,10 @@ final class Judge: @unchecked Sendable {
         isClaimFixed = true
     }
 
-    /// Takes back what cannot be claimed any more because of a fault.
-    ///
-    /// - No client can tell that its virtual machine stood still before it hears from a server.
-    /// - Clients do not notice a server that gives up keys between two looks at its settings, nor a clock that is set
-    ///   by little, or that runs wildly while no client that knows the server looks.
-    /// - Among one or two servers, a client cannot tell whose clock is wrong.
-    /// - Tokens rest on clocks where counters are lost.
+    /// Tokens depend on clocks where counters are lost, and a counter that restarted too low stays low.
     func struck(_ kind: FaultKind, scenario: Scenario) {
         switch kind {
-        case .virtualMachinePause, .eviction: if !isClaimFixed { claimsExclusion = false }
-        case .smallClockJump, .clockRate:
-            clocksWereWrong = true
-            if !isClaimFixed { claimsExclusion = false }
-        case .clockJump:
-            clocksWereWrong = true
-            if scenario.nodeCount < 3, !isClaimFixed { claimsExclusion = false }
+        case .smallClockJump, .clockRate, .clockJump: clocksWereWrong = true
         case .restart: if !scenario.isDurable { countersWereLost = true }
         case .flush, .promotion, .configSet, .reconfiguration, .olderFiles, .replicaRestart, .replicaOf, .replacement,
             .failover, .skippedReplay:
@@ -211,14 +206,34 @@ final class Judge: @unchecked Sendable {
         }
     }
 
-    /// A majority of clocks was set alike at once: a client cannot tell that from a stop of its own clock.
-    func majorityOfClocksWasSetAlike() {
-        if !isClaimFixed { claimsExclusion = false }
+    func waive(_ new: [Waiver], because reason: @autoclosure () -> String) {
+        guard !isClaimFixed else { return }
+        for waiver in new {
+            world.tell(
+                "exclusion of \(waiver.name ?? "all names") is waived from \(waiver.period.lowerBound.inSeconds) s "
+                    + "to \(waiver.period.upperBound.inSeconds) s: \(reason())"
+            )
+        }
+        waivers = waivers.filter { $0.period.upperBound >= world.now } + new
     }
 
-    func waiveExclusion(_ reason: String) {
-        world.tell("exclusion is no longer claimed: \(reason)")
-        claimsExclusion = false
+    /// The clock of a paused virtual machine stops, so its leases appear valid after they have expired.
+    func waiveLeases(of process: SimulatedProcess, until end: Int64) {
+        pausedMachines[process.number] = max(end, pausedMachines[process.number] ?? end)
+    }
+
+    /// Whether a grant of a name to a process may overlap the leases of other processes now.
+    func isWaived(_ name: String, for process: SimulatedProcess, beside others: [SimulatedProcess] = []) -> Bool {
+        waivers.contains { $0.covers(name, grantedTo: process.number, at: world.now) }
+            || (others + [process]).contains { world.now <= pausedMachines[$0.number] ?? .min }
+    }
+
+    /// Counts a grant that the judge of a use case checks, and returns whether it must exclude the other processes.
+    func checksGrant(of names: [String], to process: SimulatedProcess, beside others: [SimulatedProcess]) -> Bool {
+        let isChecked: Bool = !names.contains { isWaived($0, for: process, beside: others) }
+        grants += 1
+        if isChecked { checkedGrants += 1 }
+        return isChecked
     }
 
     func waiveTokenOrder(_ reason: String) {
@@ -289,7 +304,14 @@ final class Judge: @unchecked Sendable {
     ///
     /// - Parameter highest: the highest token of each resource before it was asked for.
     func granted(_ holding: Holding, after highest: [String: Int64]) {
+        for (resource, name) in zip(holding.resources, holding.names) {
+            let others: [Holding] = (holding.slots == nil ? resources[resource]?.holdings : slotHoldings[name]) ?? []
+            if isWaived(name, for: holding.process, beside: others.map(\.process)) {
+                holding.waivedResources.append(resource)
+            }
+        }
         grants += 1
+        if holding.waivedResources.isEmpty { checkedGrants += 1 }
         for name in holding.resources { granted(holding, of: name, after: highest[name] ?? 0) }
         if let (name, count) = holding.slots { lookAtAgreement(on: count, of: name, holding) }
         // A body begins some steps later.
@@ -304,7 +326,7 @@ final class Judge: @unchecked Sendable {
     /// A node that was emptied and repaired has forgotten what they agreed on.
     private func lookAtAgreement(on count: Int, of name: String, _ holding: Holding) {
         slotHoldings[name, default: []].append(holding)
-        guard claimsExclusion, !countersWereLost, holding.isValid,
+        guard holding.waivedResources.isEmpty, !countersWereLost, holding.isValid,
             let other = slotHoldings[name]?.first(where: { $0.isValid && $0.slots?.count != count })
         else { return }
         violated(
@@ -317,17 +339,19 @@ final class Judge: @unchecked Sendable {
         world.note(holding.token ?? 0, "\(holding.description) holds \(name)")
         resources[name, default: Resource()].holdings.append(holding)
         lookAtRests(of: name, before: holding)
-        if let token = holding.token { countToken(token, of: name, after: highest) }
+        if let token = holding.token {
+            countToken(token, of: name, after: highest, isWaived: holding.waivedResources.contains(name))
+        }
         look(at: name)
     }
 
-    private func countToken(_ token: Int64, of name: String, after highest: Int64) {
+    private func countToken(_ token: Int64, of name: String, after highest: Int64, isWaived: Bool) {
         let isNew = resources[name, default: Resource()].tokens.insert(token).inserted
         if claimsStrictTokenOrder, !isNew {
             violated(.tokenOrder, "token \(token) of \(name) was granted twice")
         }
         // A holder whose loss was undetectable hands over tokens that it reserved earlier; stores reject them.
-        let isStaleHandOver: Bool = !claimsExclusion && resources[name]?.tokens.contains(token - 1) == true
+        let isStaleHandOver: Bool = isWaived && resources[name]?.tokens.contains(token - 1) == true
         if claimsTokenOrder, !isStaleHandOver, token <= highest - seedDistance {
             violated(.tokenOrder, "token \(token) of \(name) after \(highest), which was granted before")
         }
@@ -358,7 +382,7 @@ final class Judge: @unchecked Sendable {
 
     private func lookAtRests(of name: String, before holding: Holding) {
         resources[name]?.rests.removeAll { $0.end <= world.now }
-        guard claimsExclusion,
+        guard !holding.waivedResources.contains(name),
             let rest = resources[name]?.rests.first(where: { !$0.holding.isShared || !holding.isShared })
         else { return }
         violated(
@@ -382,9 +406,17 @@ final class Judge: @unchecked Sendable {
 
     /// Looks whether two count on one resource.
     func look(at resource: String) {
-        guard claimsExclusion, let holdings = resources[resource]?.holdings, holdings.count > 1 else { return }
+        guard let holdings = resources[resource]?.holdings, holdings.count > 1 else { return }
         let valid = holdings.filter(\.isValid)
-        guard valid.count > 1, !valid.allSatisfy(\.isShared) else { return }
+        // In the order of their grants. A waiver must still last: an extension cannot prolong both leases.
+        let hasConflict: Bool = valid.enumerated().contains { index, later in
+            valid[..<index].contains { earlier in
+                !(earlier.isShared && later.isShared)
+                    && !(later.waivedResources.contains(resource)
+                        && later.names.contains { isWaived($0, for: later.process, beside: [earlier.process]) })
+            }
+        }
+        guard hasConflict else { return }
         let who = valid.map(\.description)
         violated(.twoHolders, "\(resource) is held by \(who.joined(separator: " and "))")
     }

@@ -107,6 +107,8 @@ struct Scenario: Sendable {
     var scriptDefect: ScriptDefect?
     /// On how many servers the clocks stand still from a moment on.
     var clocksThatStop = 0
+    /// Steps that replace the random work of the clients; the final checks still follow.
+    var steps: (@Sendable (Simulation) -> Void)?
 
     /// The scenario that belongs to a seed.
     ///
@@ -119,7 +121,7 @@ struct Scenario: Sendable {
         useCase: UseCase? = nil
     ) {
         self.seed = seed
-        var random = SeededRandom(seed: seed &* 0x9E37_79B9_7F4A_7C15)
+        var random = SeededRandom(hashing: seed)
         // Three show most of what many do, and cost the least.
         nodeCount = random.pick([1, 1, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5, 5, 7])
         let majority = nodeCount / 2 + 1
@@ -315,5 +317,13 @@ struct Scenario: Sendable {
             + "maximum TTL=\(maximumTTL / .millisecond) ms drift=\(drift.rate) durable=\(isDurable) "
             + "delays=\(delays.lowerBound / 1_000)-\(delays.upperBound / 1_000) us "
             + "faults=\(faultKinds.map(\.rawValue).sorted().joined(separator: ","))"
+    }
+}
+
+extension SeededRandom {
+    /// Starts at a hash of the seed, so that the streams of different seeds do not overlap.
+    init(hashing seed: UInt64) {
+        var hash = SeededRandom(seed: seed)
+        self.init(seed: hash.next())
     }
 }

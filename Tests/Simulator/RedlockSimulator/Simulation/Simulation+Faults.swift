@@ -91,6 +91,12 @@ extension Simulation {
         let isTwin = scenario.setup == .listedTwice && node.number < 2
         let others = scenario.setup == .evicting ? someNodes(&random) : []
         for node in isTwin ? Array(nodes.prefix(2)) : [node] + others {
+            if scenario.setup != .evicting {
+                judge.waive(
+                    waivers(forLocksOn: node).filter { node.server.value(at: "redlock:lock:\($0.name ?? "")") != nil },
+                    because: "eviction was enabled at run time"
+                )
+            }
             for key in node.server.keyNames where key.hasPrefix("redlock:lock:") { node.server.evict(key) }
             guard scenario.setup != .evicting else { continue }
             node.server.settings.memoryLimitBytes = 1_000_000
@@ -150,22 +156,19 @@ extension Simulation {
         let distance = Int64.random(in: isSmall ? 1...longest / 5 : longest * 6 / 5...20 * longest, using: &random)
         // One at a time: where a majority is set alike, it is the client that seems to be wrong.
         let step = Bool.random(using: &random) ? distance : -distance
-        node.clock.step(by: step, at: world.now)
+        stepClock(of: node, by: step)
         if step < 0 { clockSetBack += distance }
-        note(ClockStep(node: node.number, time: world.now, distance: step))
-    }
-
-    /// Several faults may set a majority of clocks forward alike, one after the other, before a client looks at them.
-    private func note(_ step: ClockStep) {
-        recentSteps.removeAll { world.now - $0.time > 2 * .second }
-        recentSteps.append(step)
-        let alike = recentSteps.filter { $0.distance > 0 && abs($0.distance - step.distance) <= scenario.maximumTTL }
-        if Set(alike.map(\.node)).count > scenario.nodeCount / 2 { judge.majorityOfClocksWasSetAlike() }
     }
 
     private func runWildly(_ node: SimulatedNode, _ fault: PlannedFault, _ random: inout SeededRandom) {
-        node.clock.setRate(Int64.random(in: -100_000...200_000, using: &random), at: world.now)
-        world.schedule(after: fault.duration) { [world] in node.clock.setRate(0, at: world.now) }
+        let rate = Int64.random(in: -100_000...200_000, using: &random)
+        node.clock.setRate(rate, at: world.now)
+        fastClockRates[node.number] = rate > 0 ? rate : nil
+        waiveFastClock(of: node)
+        world.schedule(after: fault.duration) { [unowned self] in
+            node.clock.setRate(0, at: world.now)
+            fastClockRates[node.number] = nil
+        }
     }
 
     // MARK: Network
@@ -217,6 +220,9 @@ extension Simulation {
     private func pause(_ member: Member, _ pause: SimulatedProcess.Pause, _ fault: PlannedFault) {
         let process = member.client.process
         process.pause(pause)
+        if pause == .virtualMachine {
+            judge.waiveLeases(of: process, until: world.now + fault.duration + longestTTL(ofMember: member.number))
+        }
         world.schedule(after: fault.duration) { process.resume() }
     }
 

@@ -8,7 +8,15 @@ import RedlockSimulation
 /// Looks at the keys of a node before and after each command.
 extension Simulation: SimulatedNodeObserver {
     func keyBefore(_ command: NodeCommand, on node: SimulatedNode) -> FormerKey? {
-        Self.change(by: command).map { FormerKey($0.lock, on: node.server) }
+        if case .release(let release) = command,
+            operatorState?.forcedOwners.contains(release.ownerToken.secretText) == true
+        {
+            judge.waive(
+                waivers(forLocksOn: node).filter { $0.name == release.keys.lock.resource },
+                because: "a forced release"
+            )
+        }
+        return Self.change(by: command).map { FormerKey($0.lock, on: node.server) }
     }
 
     func carriedOut(
@@ -18,6 +26,10 @@ extension Simulation: SimulatedNodeObserver {
         former: FormerKey?,
         reply: RESPValue
     ) {
+        switch command {
+        case .acquire, .extend, .repair, .keep: waiveFastClock(of: node)
+        default: break
+        }
         if let lock = Self.change(by: command)?.lock {
             // A batch may have the release of the holder beside that of a former holder.
             let tokens = call.parts.compactMap(Self.change).filter { $0.lock == lock }.map(\.ownerToken.secretText)

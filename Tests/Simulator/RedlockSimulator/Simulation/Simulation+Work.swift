@@ -7,6 +7,7 @@ import RedlockSimulation
 extension Simulation {
     /// Has a member take locks, one after the other, until its process dies or clients begin no new work.
     func beginWork(of member: Member) {
+        guard scenario.steps == nil else { return }
         if scenario.holdsElection { return beginCampaign(of: member) }
         if scenario.schedule != nil { return beginWorker(of: member) }
         if scenario.servesSessions { return beginServer(of: member) }
@@ -270,7 +271,7 @@ extension Simulation {
             judge.look(at: holding.resources)
             let otherTTL = world.happens(perMille: 500) ? ttl : someTTL(member)
             if world.happens(perMille: 500), (try? await lease.extend(ttl: .nanoseconds(otherTTL))) != nil {
-                lookAtExtension(of: lease)
+                lookAtExtension(of: lease, in: client.process)
             }
             judge.look(at: holding.resources)
         }

@@ -29,8 +29,8 @@ final class Simulation: @unchecked Sendable {
         var uses = 0
         var sagas = 0
         var faults = 0
-        /// Whether exclusion and token order were judged to the end.
-        var isFullyJudged: Bool = true
+        var checkedGrants: Int = 0
+        var isTokenOrderChecked: Bool = true
         var refusedWrites = 0
         var updatesLostWithoutTokens = 0
         var simulatedNanoseconds: Int64 = 0
@@ -54,6 +54,8 @@ final class Simulation: @unchecked Sendable {
         let node: Int
         let time: Int64
         let distance: Int64
+        /// For the keys that it made expire early.
+        let waivers: [Waiver]
     }
 
     /// The time of day at the beginning of every world.
@@ -92,6 +94,8 @@ final class Simulation: @unchecked Sendable {
     private var lastFault: Int64 = 0
     /// How the clocks of servers were set within the last moments.
     var recentSteps: [ClockStep] = []
+    /// By node, how much too fast its clock runs, in parts per million.
+    var fastClockRates: [Int: Int64] = [:]
     /// By how much the clocks of nodes were set back, together: a key lives that much longer.
     var clockSetBack: Int64 = 0
     /// The processes that died.
@@ -279,6 +283,7 @@ final class Simulation: @unchecked Sendable {
             world.schedule(at: workBegan + fault.time) { [unowned self] in strike(fault) }
         }
         for node in nodes.prefix(scenario.clocksThatStop) { node.clock.setFrozen(true, at: world.now) }
+        scenario.steps?(self)
         runUntil(workBegan + scenario.faultsEnd)
         if scenario.holdsElection, scenario.judgesLiveness, judge.violation == nil { expectNewTerm() }
         if judge.violation == nil { expectTasksToRun() }
@@ -299,15 +304,12 @@ final class Simulation: @unchecked Sendable {
 
     /// The clocks of servers are right again.
     func setClocksRight() {
-        var steps: [Int64] = []
+        fastClockRates = [:]
         for node in nodes where !node.clock.isFrozen {
             let distance = Self.beginning + world.now - node.clock.read(at: world.now)
             guard abs(distance) > scenario.maximumTTL / 10 else { continue }
-            node.clock.step(by: distance, at: world.now)
-            steps.append(distance)
+            stepClock(of: node, by: distance)
         }
-        let mostAlike = steps.map { step in steps.count { abs($0 - step) <= scenario.maximumTTL } }.max() ?? 0
-        if mostAlike > scenario.nodeCount / 2 { judge.majorityOfClocksWasSetAlike() }
     }
 
     func runUntil(_ end: Int64, orUntil isOver: () -> Bool = { false }) {
@@ -354,7 +356,8 @@ final class Simulation: @unchecked Sendable {
             uses: pool?.judge.useCount ?? 0,
             sagas: sagas?.started.count ?? 0,
             faults: faultCount,
-            isFullyJudged: judge.claimsExclusion && judge.claimsTokenOrder,
+            checkedGrants: judge.checkedGrants,
+            isTokenOrderChecked: judge.claimsTokenOrder,
             refusedWrites: store.refusals,
             updatesLostWithoutTokens: store.updatesLostWithoutTokens,
             simulatedNanoseconds: world.now
@@ -382,12 +385,12 @@ final class Simulation: @unchecked Sendable {
     }
 
     /// Looks, when a client was told that its lease was extended, whether a quorum has the key.
-    func lookAtExtension<Kind>(of lease: Lease<Kind>) {
+    func lookAtExtension<Kind>(of lease: Lease<Kind>, in process: SimulatedProcess) {
         // What goes wrong while the answers are on their way is not the client's fault, nor what it cannot know of.
-        guard world.now - lastFault > 2 * scenario.nodeTimeout, judge.claimsExclusion, scenario.topology == nil else {
+        guard world.now - lastFault > 2 * scenario.nodeTimeout, scenario.topology == nil else {
             return
         }
-        for name in lease.resources {
+        for name in lease.resources where !judge.isWaived(name, for: process) {
             // A node whose vote came too late has the key under another owner token of the same process.
             let count = nodes.count { node in
                 node.server.owners(of: name, slot: lease.slot).contains { owner in
