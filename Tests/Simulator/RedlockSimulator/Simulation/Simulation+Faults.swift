@@ -157,7 +157,6 @@ extension Simulation {
         // One at a time: where a majority is set alike, it is the client that seems to be wrong.
         let step = Bool.random(using: &random) ? distance : -distance
         stepClock(of: node, by: step)
-        if step < 0 { clockSetBack += distance }
     }
 
     private func runWildly(_ node: SimulatedNode, _ fault: PlannedFault, _ random: inout SeededRandom) {

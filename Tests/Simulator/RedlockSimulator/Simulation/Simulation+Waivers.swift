@@ -25,7 +25,7 @@ extension Simulation {
 
     func stepClock(of node: SimulatedNode, by distance: Int64) {
         defer { node.clock.step(by: distance, at: world.now) }
-        guard distance > 0 else { return }
+        guard distance > 0 else { return clockSetBack -= distance }
         let exposed: [Waiver] = waivers(forLocksOn: node) { _ in distance }
         recentSteps.removeAll { world.now - $0.time > 2 * .second }
         recentSteps.append(ClockStep(node: node.number, time: world.now, distance: distance, waivers: exposed))

@@ -309,6 +309,7 @@ final class Simulation: @unchecked Sendable {
             let distance = Self.beginning + world.now - node.clock.read(at: world.now)
             guard abs(distance) > scenario.maximumTTL / 10 else { continue }
             stepClock(of: node, by: distance)
+            lastFault = world.now
         }
     }
 
