@@ -25,6 +25,18 @@
                 let first = try Fixture("\(version)/node-1.redis.json")
                 for index in 0..<3 {
                     try Fixture("\(version)/node-\(index + 1).redis.json", with: first).load(into: redis[index])
+                    // The files belong to the server's new folder now.
+                    let folder = try RawConnection(path: redis[index].unixSocketPath).exchange(
+                        RawConnection.encoded(["CONFIG", "GET", "dir"]),
+                        replyCount: 1
+                    )[0].array?[1].string
+                    let digest = SHA1.hexDigest(of: "\(folder ?? "")/appendonly.aof").prefix(16)
+                    let record = try #require(try await redis[index].send("GET", "redlock:node"))
+                    _ = try await redis[index].send(
+                        "SET",
+                        "redlock:node",
+                        record.replacing(/files=\w+/, with: "files=\(digest)")
+                    )
                 }
                 // They are known by the names that they were enrolled under.
                 let urls = (0..<3).map { "\(redis[$0].url)#127.0.0.1:740\($0 + 1)" }
