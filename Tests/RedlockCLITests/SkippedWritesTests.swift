@@ -15,7 +15,9 @@ import Testing
 /// Each test compares the reaction with what the server has really lost, so it also passes on versions that lose nothing.
 @Suite(.timeLimit(.minutes(2)))
 struct SkippedWritesTests {
-    enum Evidence: CaseIterable { case both, statisticsOnly, recordOnly, recordAfterRewrite, nothingLost }
+    enum Evidence: CaseIterable {
+        case both, statisticsOnly, recordOnly, recordAfterRewrite, refreshedByOlderClient, nothingLost
+    }
 
     private func withServer(
         _ body: (LocalRedisServer, _ url: String, _ restart: (_ skipsWrites: Bool) async throws -> Void) async throws ->
@@ -65,6 +67,18 @@ struct SkippedWritesTests {
                 _ = try await server.send("CONFIG", "RESETSTAT")
             }
 
+            if evidence == .refreshedByOlderClient {
+                let process = try #require(try await server.send("INFO")?.firstMatch(of: /run_id:(\w+)/)?.1)
+                let record = try #require(try await server.send("GET", "redlock:node")).replacing(
+                    /\ replay=\w+/,
+                    with: ""
+                )
+                _ = try await server.send(
+                    "SET",
+                    "redlock:node",
+                    record.replacing(/run=\w+/, with: "run=\(process)").replacing("durable=no", with: "durable=yes")
+                )
+            }
             let isLost = try await server.send("EXISTS", "redlock:lock:payroll") == "0"
             if try await server.send("INFO")?.contains("redis_version:7.0.") == true {
                 #expect(isLost == (evidence != .nothingLost))

@@ -56,7 +56,7 @@ extension NodeDiagnoser {
             return .fail(.durability, reason, remedy)
         }
         if facts.hasSkippedWrites
-            || [.notEnrolled(.writesSkipped), .quarantined(.writesSkipped)].contains(snapshot.standing)
+            || snapshot.standing == .notEnrolled(.writesSkipped)
         {
             return .fail(.durability, "\(SkippedWrites.reason); \(quarantine)", SkippedWrites.remedy)
         }
