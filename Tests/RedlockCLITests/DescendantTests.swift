@@ -82,6 +82,31 @@
             }
         }
 
+        @Test
+        func aStepMayCleanUpAfterItsShellHasDied() async throws {
+            try await withEnrolledRedis(nodes: 1) { redis in
+                let step = #"setsid sh -c 'trap "sleep 0.1; echo clean; exit" TERM; sleep 100 & wait'; true"#
+                let result = try await Executable.run(["run", "--max-hold", "5s", "a", "-c", step], redis: redis.urls)
+                #expect(result.exitCode == 75 && result.output == "clean\n", "\(result)")
+            }
+        }
+
+        @Test
+        func aSignalToRedlockAndItsGuardianCountsOnce() async throws {
+            try await withEnrolledRedis(nodes: 1) { redis in
+                let running = try Executable.Running(
+                    ["run", "--json", "a", "-c", "trap '' USR1; echo $PPID; sleep 100"],
+                    redis: redis.urls
+                )
+                let guardian = try await processes(1, of: running)[0]
+                running.send(SIGUSR1)
+                kill(guardian, SIGUSR1)
+                kill(guardian, SIGTERM)
+                let forwarded = try await running.result().events.filter { $0["event"] as? String == "signal" }
+                #expect(forwarded.map { $0["signal"] as? String } == ["USR1", "TERM"])
+            }
+        }
+
         #if SQLite
             @Test
             func cancellingARunSparesTheOtherJobsOfTheWorker() async throws {

@@ -49,6 +49,13 @@ final class JobControl {
         if killed { terminal.restoreModes() }
     }
 
+    /// An interactive shell in the job may have passed the terminal to another group.
+    func jobEnded() {
+        guard terminalIsGiven, let terminal, terminal.isAbandoned else { return }
+        terminal.takeBack()
+        terminal.restoreModes()
+    }
+
     /// The terminal or another process asked this process to stop: the command stops first, then this process.
     ///
     /// - Returns: what became of the signal to the command; nil without one.

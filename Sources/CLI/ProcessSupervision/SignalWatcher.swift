@@ -29,8 +29,7 @@ package enum SignalWatcher {
         let error = startThread {
             var set = set
             while true {
-                var number: Int32 = 0
-                if sigwait(&set, &number) == 0 { deliver(number) }
+                deliver(cguardian_next_signal(&set))
             }
         }
         guard error == 0 else {

@@ -25,11 +25,12 @@ extension Supervisor {
                     + (child.ownsOrphans ? "" : "; processes outside the command's process group may continue")
             )
         }
-        // Services reload on HUP.
+        // PIPE is the usual end in a pipeline, and services reload on HUP.
         let wasInterrupted: Bool =
-            end.signal != nil || lastEndingSignal.map { $0 != SIGHUP || end != .exited(0) } == true
+            ![nil, SIGPIPE].contains(end.signal) || lastEndingSignal.map { $0 != SIGHUP || end != .exited(0) } == true
         if stopReason != nil {
-            if child.hasProcesses(in: .all) { kill(child) }
+            // A shell dies at once; its steps keep their time to clean up, unless another holder may already run.
+            if grant?.isHeld() != true, child.hasProcesses(in: .all) { kill(child) }
         } else if wasInterrupted {
             let grace: Duration = plan.endsGroup || child.wasGuardianKilled ? .zero : plan.deadlines.killAfter
             // Many programs abort their shutdown at a second signal.

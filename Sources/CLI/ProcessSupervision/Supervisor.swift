@@ -169,6 +169,7 @@ package final class Supervisor {
     func commandIsOver() {
         isCommandOver = true
         child?.dismissGuardian()
+        jobControl.jobEnded()
         if let childEnd { grant?.tellEnd(childEnd) }
         grant?.commandEnded.open()
     }

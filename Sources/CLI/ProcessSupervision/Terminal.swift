@@ -24,6 +24,12 @@ struct Terminal {
     /// Whether this process is in the foreground, and so may give the terminal away.
     var isOurs: Bool { tcgetpgrp(descriptor) == ownGroup }
 
+    /// Whether no process is left in the foreground group.
+    var isAbandoned: Bool {
+        let group: pid_t = tcgetpgrp(descriptor)
+        return group > 1 && kill(-group, 0) != 0 && errno == ESRCH
+    }
+
     /// The descriptor, if the command should have the terminal from its start.
     ///
     /// Not in a pipeline (`redlock run … | less`): the other programs in it are in our group and would lose the terminal.

@@ -47,17 +47,15 @@ bool cguardian_adopt_orphans(bool adopts) {
 static struct cguardian_job job;
 static bool is_command_reaped, is_empty, is_supervisor_dead;
 
-static void signal_supervisor(int number) {
-    if (getppid() == job.supervisor) kill(job.supervisor, number);
-}
-
-/// A job that signals its parent means the supervisor. Other senders, such as pkill -f, reach the supervisor themselves.
+/// Whoever signals the command's parent means the supervisor.
 static void relay(int number, siginfo_t *information, void *context) {
     (void)context;
-    if (number == SIGCHLD) return;
-    pid_t sender = information->si_pid;
-    while (sender > 1 && sender != job.command && sender != getpid()) sender = cprocess_parent(sender);
-    if (sender > 1) signal_supervisor(number);
+    if (number == SIGCHLD || getppid() != job.supervisor) return;
+#if defined(__linux__)
+    sigqueue(job.supervisor, number, (union sigval){.sival_int = information->si_pid});
+#else
+    if (information->si_pid == job.command) kill(job.supervisor, number);
+#endif
 }
 
 /// Returns the signal mask for sleeping.
@@ -91,7 +89,7 @@ static void reap_and_report(void) {
     FD_SET(STDIN_FILENO, &writable);
     if (!is_command_reaped && select(1, NULL, &writable, NULL, &(struct timeval){0}) != 1) return;
     send(STDIN_FILENO, &report, sizeof report, MSG_DONTWAIT);
-    signal_supervisor(SIGCHLD);
+    if (getppid() == job.supervisor) kill(job.supervisor, SIGCHLD);
 }
 
 static void receive_deadlines(void) {
@@ -158,6 +156,29 @@ int cguardian_receive(const struct cguardian *guardian, struct cguardian_report 
     siginfo_t information;
     while (waitid(P_PID, (id_t)guardian->process, &information, WEXITED | WNOWAIT) < 0 && errno == EINTR) {}
     return -1;
+}
+
+int cguardian_next_signal(const sigset_t *signals) {
+#if defined(__linux__)
+    static struct { pid_t origin, sender; int64_t time; } last[NSIG];
+    for (;;) {
+        siginfo_t information;
+        int number = sigwaitinfo(signals, &information);
+        if (number < 0) continue;
+        pid_t origin = information.si_code == SI_QUEUE ? information.si_value.sival_int : information.si_pid;
+        int64_t now = cguardian_now();
+        bool is_copy = origin == last[number].origin && information.si_pid != last[number].sender;
+        if (is_copy && now - last[number].time < 1000 * MILLISECOND) continue;
+        last[number].origin = origin;
+        last[number].sender = information.si_pid;
+        last[number].time = now;
+        return number;
+    }
+#else
+    int number;
+    while (sigwait(signals, &number) != 0) {}
+    return number;
+#endif
 }
 
 void cguardian_dismiss(const struct cguardian *guardian) {

@@ -2,7 +2,7 @@
 #ifndef CGUARDIAN_H
 #define CGUARDIAN_H
 
-#include <stdbool.h>
+#include <signal.h>
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -37,6 +37,10 @@ void cguardian_set_deadline(const struct cguardian *guardian, int64_t nanosecond
 ///
 /// The supervisor adopts the processes of a guardian that has died.
 int cguardian_receive(const struct cguardian *guardian, struct cguardian_report *report);
+
+/// Waits for one of the blocked signals. Guardians relay theirs, so one that was sent to the supervisor and to guardians alike,
+/// as by systemd or pkill -f, is returned once.
+int cguardian_next_signal(const sigset_t *signals);
 
 /// Ends and reaps a guardian. The remaining processes of its job continue, and no longer descend from the supervisor.
 void cguardian_dismiss(const struct cguardian *guardian);
