@@ -26,7 +26,8 @@ struct ServerListTests {
     }
 
     @Test(arguments: [
-        "redis://a#a,redis://b#b", "redis://a#a;redis://b#b", "redis://a#a,b:6379", "redis+unix:///a,redis+unix:///b",
+        "redis://a#a,redis://b#b", "redis://a#a;redis://b#b", "redis://a#a,b:6379", "redis://a#a,localhost",
+        "redis+unix:///a,redis+unix:///b",
         "redis+sentinel://a/one,redis+sentinel://b/two", "rediss://a?tls-ca=ca.pem,rediss://b",
     ])
     func aListIsNeverOneURL(_ list: String) {
@@ -35,7 +36,7 @@ struct ServerListTests {
     }
 
     @Test(arguments: [
-        "redis://:a,b@host", "redis+unix:///tmp/a,b.sock", "redis://host#rack1,left", "redis://new#redis://old",
+        "redis://:a,b@host", "redis+unix:///tmp/a,b.sock", "redis://host#dc1,rack:2", "redis://new#redis://old",
     ])
     func aSingleURLKeepsItsCommas(_ url: String) throws {
         _ = try RedisEndpoint(url: url)

@@ -22,7 +22,7 @@ package struct RedisURLText: Sendable {
     let query: Substring?
 
     /// What follows the `#`; nil if there is none.
-    let fragment: Substring?
+    package let fragment: Substring?
 
     /// Divides any text, whether it is a URL or not.
     package init(_ url: String) {
@@ -44,8 +44,10 @@ package struct RedisURLText: Sendable {
 
     /// Whether another server follows, which would otherwise become a part of the path, an option or the name.
     var isList: Bool {
+        // A name may contain a comma, but no address after it.
         let afterName: Substring = fragment?.drop { !",;".contains($0) } ?? ""
-        return afterName.contains { ":#".contains($0) }
+        let hasPort: Bool = afterName.drop { $0 != ":" }.dropFirst().prefix(while: \.isNumber).count >= 4
+        return hasPort || afterName.contains { ".#".contains($0) } || afterName.hasSuffix("localhost")
             || [path, query ?? "", fragment ?? ""].contains { part in
                 part.drop { $0.isLetter || $0 == "+" }.dropFirst().firstRange(of: "://") != nil
             }

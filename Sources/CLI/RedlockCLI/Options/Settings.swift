@@ -74,6 +74,11 @@ struct Settings: Sendable {
             )
         }
         let urls = values.redis ?? [defaultNode]
+        for url in urls where RedisURLText(url).fragment?.contains("," as Character) == true {
+            warnings.append(
+                "\(RedisURLText(url).redacted) is one server with a comma in its name; write %2C, or a full URL for each server"
+            )
+        }
         return Settings(
             values: values,
             nodesAreDefault: values.redis == nil,
