@@ -80,7 +80,7 @@ final class PoolJudge: @unchecked Sendable {
             // A holder that stood still may come late: the device refuses it.
             guard claim.fencingToken > device.highestToken else { continue }
             let isChecked: Bool = judge.checksGrant(
-                of: claim.lease.resources,
+                of: claim.lease.resources.filter { $0.hasSuffix("/\(unit.name)") },
                 to: process,
                 beside: device.user.map { [$0.process] } ?? []
             )

@@ -180,7 +180,11 @@ final class Judge: @unchecked Sendable {
     /// The leases of slots that clients count on, by the name of the slots.
     private var slotHoldings: [String: [Holding]] = [:]
 
-    init(world: SimulatedWorld) {
+    /// How many nodes may lose a key undetected without a second holder.
+    private let toleratedLosses: Int
+
+    init(world: SimulatedWorld, toleratedLosses: Int) {
+        self.toleratedLosses = toleratedLosses
         self.world = world
     }
 
@@ -224,8 +228,13 @@ final class Judge: @unchecked Sendable {
 
     /// Whether a grant of a name to a process may overlap the leases of other processes now.
     func isWaived(_ name: String, for process: SimulatedProcess, beside others: [SimulatedProcess] = []) -> Bool {
-        waivers.contains { $0.covers(name, grantedTo: process.number, at: world.now) }
+        let nodes: Set<Int?> = nodesThatLost(name, unknownTo: process)
+        return nodes.contains(nil) || nodes.count > toleratedLosses
             || (others + [process]).contains { world.now <= pausedMachines[$0.number] ?? .min }
+    }
+
+    func nodesThatLost(_ name: String, unknownTo process: SimulatedProcess) -> Set<Int?> {
+        Set(waivers.filter { $0.covers(name, grantedTo: process.number, at: world.now) }.map(\.node))
     }
 
     /// Counts a grant that the judge of a use case checks, and returns whether it must exclude the other processes.

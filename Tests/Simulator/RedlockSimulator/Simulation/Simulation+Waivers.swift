@@ -17,7 +17,7 @@ extension Simulation {
             let drift: Int64 = Int64(Double(ttl) * scenario.drift.rate) + 2 * .millisecond
             // Only the expiry of the last reader is known.
             let start: Int64 = lock.isShared ? 0 : max(0, ttl - loss(ttl) - drift)
-            return Waiver(name: lock.name, period: world.now + start...world.now + ttl + drift)
+            return Waiver(name: lock.name, period: world.now + start...world.now + ttl + drift, node: node.number)
         }
     }
 
@@ -45,7 +45,14 @@ extension Simulation {
     /// Called when a clock starts to run fast, and after each write while it does.
     func waiveFastClock(of node: SimulatedNode) {
         guard let rate = fastClockRates[node.number] else { return }
-        waiveClockError(of: node, waivers(forLocksOn: node) { $0 / 1_000_000 * rate }, isMeasurable: false)
+        // Clients compare readings that are at least 2 s apart, and each comparison can miss as much as the resolution.
+        let isMeasurable: Bool = (Double(rate) / 1e6 - 2 * scenario.drift.rate) * 2e9 > Double(2 * scenario.nodeTimeout)
+        waiveClockError(of: node, waivers(forLocksOn: node) { $0 / 1_000_000 * rate }, isMeasurable: isMeasurable)
+        waiveClockError(
+            of: node,
+            waivers(forLocksOn: node) { min($0 / 1_000_000 * rate, 2 * clockResolution) },
+            isMeasurable: false
+        )
     }
 
     /// What drift and round trips can hide between a client's baseline, which is up to 4 s old, and the expiry of a key.
@@ -57,7 +64,7 @@ extension Simulation {
     private func waiveClockError(of node: SimulatedNode, _ exposed: [Waiver], isMeasurable: Bool) {
         let witnesses = Set(node.lastClockReadings.filter { isMeasurable && world.now - $0.value < 2 * .second }.keys)
         judge.waive(
-            exposed.map { Waiver(name: $0.name, period: $0.period, witnesses: witnesses) },
+            exposed.map { Waiver(name: $0.name, period: $0.period, node: $0.node, witnesses: witnesses) },
             because: "the clock of node \(node.number) gained time"
         )
     }

@@ -115,7 +115,10 @@ final class Simulation: @unchecked Sendable {
         operatorState = scenario.hasOperator ? OperatorState(scenario) : nil
         world = SimulatedWorld(seed: scenario.seed, interpreter: interpreter)
         world.log = log
-        judge = Judge(world: world)
+        judge = Judge(
+            world: world,
+            toleratedLosses: scenario.hasOperator ? 0 : 2 * scenario.quorum - scenario.nodeCount - 1
+        )
         if scenario.claimsExclusionAlways { judge.fixClaim() }
         store = Store(world: world, judge: judge, delays: scenario.delays)
     }
@@ -399,7 +402,7 @@ final class Simulation: @unchecked Sendable {
                 }
             }
             let quorum: Int = operatorState?.deployed.values.map { $0.nodes.count / 2 + 1 }.min() ?? scenario.quorum
-            guard count < quorum else { continue }
+            guard count + judge.nodesThatLost(name, unknownTo: process).count < quorum else { continue }
             judge.violated(.emptyExtension, "\(count) nodes have \(name) when its extension is told")
         }
     }

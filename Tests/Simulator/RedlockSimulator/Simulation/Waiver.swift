@@ -6,6 +6,8 @@ struct Waiver {
     let name: String?
     /// In true time.
     let period: ClosedRange<Int64>
+    /// The node that lost a key; nil if the failure is not that of one node.
+    var node: Int?
     /// The processes that can detect the failure, so that grants to them are still checked.
     var witnesses: Set<Int> = []
 
