@@ -6,7 +6,7 @@ import Foundation
 
 /// Starts and reaps the children of this process.
 enum ChildProcess {
-    /// False for the first process of a container, and for one that inherited children through exec.
+    /// False for the first process of a container, or a process that inherited children through exec.
     ///
     /// First read before any command starts.
     private static let hasOnlyOwnChildren: Bool = {

@@ -47,7 +47,7 @@ bool cguardian_adopt_orphans(bool adopts) {
 static struct cguardian_job job;
 static bool is_command_reaped, is_empty, is_supervisor_dead;
 
-/// Whoever signals the command's parent means the supervisor.
+/// A signal to the command's parent is meant for the supervisor.
 static void relay(int number, siginfo_t *information, void *context) {
     (void)context;
     if (number == SIGCHLD || getppid() != job.supervisor) return;

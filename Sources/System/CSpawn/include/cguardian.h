@@ -3,6 +3,7 @@
 #define CGUARDIAN_H
 
 #include <signal.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -38,7 +39,7 @@ void cguardian_set_deadline(const struct cguardian *guardian, int64_t nanosecond
 /// The supervisor adopts the processes of a guardian that has died.
 int cguardian_receive(const struct cguardian *guardian, struct cguardian_report *report);
 
-/// Waits for one of the blocked signals. Guardians relay theirs, so one that was sent to the supervisor and to guardians alike,
+/// Waits for one of the blocked signals. Guardians relay theirs, so a signal sent to the supervisor and to guardians alike,
 /// as by systemd or pkill -f, is returned once.
 int cguardian_next_signal(const sigset_t *signals);
 
