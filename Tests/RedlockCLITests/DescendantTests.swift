@@ -49,6 +49,7 @@
                 #expect(!ids.dropFirst().contains(where: isRunning), "\(result)")
                 let codes: [Ending: Int32] = [.forwardedSignal: 143, .guardianKilled: 137, .supervisorKilled: 9]
                 #expect(result.exitCode == codes[ending] ?? 75, "\(result)")
+                if ending == .forwardedSignal { #expect(result.errors.contains("[\(ids[1])]"), "\(result)") }
                 try await eventually("the guardian's exit") { !isRunning(ids[0]) }
             }
         }
@@ -88,6 +89,20 @@
                 let step = #"setsid sh -c 'trap "sleep 0.1; echo clean; exit" TERM; sleep 100 & wait'; true"#
                 let result = try await Executable.run(["run", "--max-hold", "5s", "a", "-c", step], redis: redis.urls)
                 #expect(result.exitCode == 75 && result.output == "clean\n", "\(result)")
+            }
+        }
+
+        @Test(arguments: [(SIGINT, "flock -s /dev/null"), (SIGTERM, "\(Executable.path) run b --")])
+        func aCleanupIsNotAbortedByASecondSignal(signal: Int32, wrapper: String) async throws {
+            try await withEnrolledRedis(nodes: 1) { redis in
+                let step =
+                    #"sh -c 'trap "trap - INT TERM; sleep 0.3; echo clean; exit" INT TERM; sleep 100 & sleep 0.1; echo $$; wait'"#
+                let script = signal == SIGINT ? "exec \(wrapper) \(step)" : "\(wrapper) \(step); true"
+                let running = try Executable.Running(["run", "a", "-c", script], redis: redis.urls)
+                _ = try await processes(1, of: running)
+                running.send(signal)
+                let result = try await running.result()
+                #expect(result.output.hasSuffix("clean\n") && !result.errors.contains("killing"), "\(result)")
             }
         }
 

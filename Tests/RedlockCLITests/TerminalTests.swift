@@ -70,6 +70,15 @@ struct TerminalTests {
     }
 
     @Test
+    func aTrappedInterruptEndsTheWholeJob() async throws {
+        let script =
+            #"trap "exit 130" INT; (trap "echo step \$((40+2)); exit" TERM; sleep 100 & echo up $((1+1)); wait) & wait"#
+        try await Self.play([
+            [Self.run("-c '\(script)'; echo code $?\n"), "up 2"], ["\u{3}", "step 42[^$]*code 130"],
+        ])
+    }
+
+    @Test
     func longOutageNeedsConfirmation() async throws {
         let (command, question) = ("\(Executable.path) init --update --max-ttl 10m; echo code $?\n", "Continue. .y/N. ")
         try await Self.play([

@@ -7,10 +7,11 @@ import RedisTransport
 
 /// Finds and signals the processes of a job.
 extension Job {
-    enum Scope {
+    enum Scope: Equatable {
         /// The command's process group, which a terminal would signal.
         case group
-        case outsideGroup
+        /// The processes that this signal to the group has missed, or that ignore it.
+        case unreached(by: Int32)
         /// All but the daemons, which have a session of their own.
         case session
         case all
@@ -31,11 +32,17 @@ extension Job {
         var members: [cprocess]? = scope == .group && !hasCommandEnded ? [] : processes(in: scope)
         var results: [Int32] = []
         // A signal to a group cannot miss a fork, but the group's id is ours only while it has a member.
-        if scope != .outsideGroup, !hasCommandEnded || members?.contains(where: { $0.group == processID }) != false {
+        if [.group, .session, .all].contains(scope),
+            !hasCommandEnded || members?.contains(where: { $0.group == processID }) != false
+        {
             results.append(kill(-processID, number) == 0 ? 0 : errno)
             members?.removeAll { $0.group == processID }
         }
-        for var member in members ?? [] { results.append(ctree_signal(&member, number)) }
+        for var member in members ?? [] {
+            // A nested redlock forwards the signal to its own job.
+            if ![SIGKILL, SIGCONT].contains(number), let root, ctree_is_in_nested_job(root, &member) { continue }
+            results.append(ctree_signal(&member, number))
+        }
         if results.contains(0) { return .delivered }
         return results.first { $0 != ESRCH }.map { .refused(SystemError.text(of: $0)) } ?? .noProcess
     }
@@ -63,9 +70,11 @@ extension Job {
             + (members.count > names.count ? " and \(members.count - names.count) more" : "")
     }
 
+    private var root: pid_t? { wasGuardianKilled ? getpid() : guardian?.process }
+
     /// Nil if the process table cannot be read.
     private func processes(in scope: Scope) -> [cprocess]? {
-        guard let root = wasGuardianKilled ? getpid() : guardian?.process else { return [] }
+        guard let root else { return [] }
         guard ctree_refresh() else { return nil }
         var (members, member, cursor): ([cprocess], cprocess, Int) = ([], cprocess(), 0)
         while ctree_next(root, wasGuardianKilled, &cursor, &member) {
@@ -78,7 +87,7 @@ extension Job {
         if wasGuardianKilled, !ownsOrphans, member.group != processID, member.session != processID { return false }
         return switch scope {
         case .group: member.group == processID
-        case .outsideGroup: member.group != processID
+        case .unreached(let signal): member.group != processID || member.ignored_signals & (1 << (signal - 1)) != 0
         case .session: member.session == session
         case .all: true
         }

@@ -25,20 +25,22 @@ extension Supervisor {
                     + (child.ownsOrphans ? "" : "; processes outside the command's process group may continue")
             )
         }
+        // The terminal signals only the command, which may trap Ctrl-C and exit with 130.
+        let typedSignal: Int32? = [SIGINT, SIGQUIT].first {
+            jobControl.terminalIsGiven && end.exitCode == ExitStatus.killed(by: $0)
+        }
+        let groupSignal: Int32? = lastEndingSignal ?? typedSignal
         // PIPE is the usual end in a pipeline, and services reload on HUP.
         let wasInterrupted: Bool =
-            ![nil, SIGPIPE].contains(end.signal) || lastEndingSignal.map { $0 != SIGHUP || end != .exited(0) } == true
+            ![nil, SIGPIPE].contains(end.signal) || groupSignal.map { $0 != SIGHUP || end != .exited(0) } == true
         if stopReason != nil {
             // A shell dies at once; its steps keep their time to clean up, unless another holder may already run.
             if grant?.isHeld() != true, child.hasProcesses(in: .all) { kill(child) }
         } else if wasInterrupted {
             let grace: Duration = plan.endsGroup || child.wasGuardianKilled ? .zero : plan.deadlines.killAfter
             // Many programs abort their shutdown at a second signal.
-            terminate(
-                child,
-                signalling: lastEndingSignal == plan.signal.number ? .outsideGroup : .all,
-                killAt: .now + grace
-            )
+            let received: Int32? = groupSignal == SIGHUP && plan.signal.number != SIGHUP ? nil : groupSignal
+            terminate(child, signalling: received.map { .unreached(by: $0) } ?? .all, killAt: .now + grace)
         } else if plan.endsGroup {
             termination = Termination(of: .session, killAt: .now)
         } else {
@@ -101,7 +103,17 @@ extension Supervisor {
             stopCommand(because: .lost)
         }
         guard let termination else { return }
-        if now >= termination.killAt { kill(child) }
+        if now >= termination.killAt {
+            if stopReason == nil, !plan.endsGroup, termination.firstKill == nil,
+                let names = child.describeProcesses(in: .all)
+            {
+                warnOfSurvivors(
+                    "killing \(names), still running \(plan.deadlines.killAfter.readable) after the command ended; "
+                        + "for a longer shutdown, start the program with exec, or raise --kill-after and --ttl"
+                )
+            }
+            kill(child)
+        }
         if !isOverrun, now >= grant.validUntil(), child.hasProcesses(in: termination.scope) {
             isOverrun = true
             reporter.report(.overrun)

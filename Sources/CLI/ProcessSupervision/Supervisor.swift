@@ -162,7 +162,7 @@ package final class Supervisor {
     /// The job, while the command runs or any process that is to be stopped with it.
     var awaitedChild: Job? { isCommandOver ? nil : child }
     private var isCommandOver = false
-    /// What may continue without the lock, for callers whose reporter omits warnings.
+    /// What outlived the command, for callers whose reporter omits warnings.
     package internal(set) var survivorWarning: String?
 
     /// The command, and what is to be stopped with it, has ended: the lock may go.

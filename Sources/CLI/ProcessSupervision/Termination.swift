@@ -14,7 +14,7 @@ struct Termination {
     let scope: Job.Scope
     /// When the next KILL is due.
     private(set) var killAt: ContinuousClock.Instant
-    private var firstKill: ContinuousClock.Instant?
+    private(set) var firstKill: ContinuousClock.Instant?
     /// Why the job cannot be stopped, if it cannot.
     private(set) var obstacle: String?
 

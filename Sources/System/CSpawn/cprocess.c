@@ -46,10 +46,10 @@ bool cprocess_read(pid_t id, struct cprocess *process) {
     if (name == NULL || end == NULL || end < name) return false;
 
     // Numbered as in proc_pid_stat(5).
-    enum { STATE = 3, PARENT, GROUP, SESSION, THREADS = 20, START = 22 };
-    uint64_t fields[START + 1];
+    enum { STATE = 3, PARENT, GROUP, SESSION, THREADS = 20, START = 22, IGNORED = 33 };
+    uint64_t fields[IGNORED + 1];
     const char *space = end;
-    for (int field = STATE; field <= START; field++) {
+    for (int field = STATE; field <= IGNORED; field++) {
         if ((space = strchr(space + 1, ' ')) == NULL) return false;
         fields[field] = cspawn_parse_decimal(space + 1);
     }
@@ -59,6 +59,7 @@ bool cprocess_read(pid_t id, struct cprocess *process) {
         .group = (pid_t)fields[GROUP],
         .session = (pid_t)fields[SESSION],
         .start = fields[START],
+        .ignored_signals = (uint32_t)fields[IGNORED],
         .is_zombie = (end[2] == 'Z' || end[2] == 'X') && fields[THREADS] <= 1,
     };
     size_t length = (size_t)(end - name - 1);

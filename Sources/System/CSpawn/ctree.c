@@ -98,6 +98,14 @@ static bool descends_from(pid_t root, bool skips_jobs, const struct cprocess *pr
     return false;
 }
 
+bool ctree_is_in_nested_job(pid_t root, const struct cprocess *process) {
+    for (size_t depth = 0; process != NULL && depth < table.count; depth++, process = parent_of(process)) {
+        if (process->id == root) break;
+        if (strcmp(process->name, CGUARDIAN_NAME) == 0) return true;
+    }
+    return false;
+}
+
 static bool read_again(const struct cprocess *known, struct cprocess *current) {
     return cprocess_read(known->id, current) && current->start == known->start && !current->is_zombie;
 }

@@ -11,6 +11,8 @@ struct cprocess {
     pid_t id, parent, group, session;
     /// In clock ticks since boot; distinguishes processes that had the same id.
     uint64_t start;
+    /// Bit n - 1 is set if it ignores signal n.
+    uint32_t ignored_signals;
     /// Whether all its threads have exited.
     bool is_zombie;
     /// The first 15 bytes of the program's name.

@@ -17,6 +17,9 @@ bool ctree_refresh(void);
 /// With `skips_jobs`, omits the guardians that `root` has started, and their descendants.
 bool ctree_next(pid_t root, bool skips_jobs, size_t *cursor, struct cprocess *descendant);
 
+/// Whether a descendant of `root` is, or descends from, another guardian below `root`.
+bool ctree_is_in_nested_job(pid_t root, const struct cprocess *process);
+
 /// Signals a process, unless its id has been reused. Returns 0 or an errno.
 int ctree_signal(const struct cprocess *process, int signal);
 
