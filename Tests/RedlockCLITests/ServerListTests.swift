@@ -27,6 +27,7 @@ struct ServerListTests {
 
     @Test(arguments: [
         "redis://a#a,redis://b#b", "redis://a#a;redis://b#b", "redis://a#a,b:6379", "redis://a#a,localhost",
+        "redis://a#a,b.example",
         "redis+unix:///a,redis+unix:///b",
         "redis+sentinel://a/one,redis+sentinel://b/two", "rediss://a?tls-ca=ca.pem,rediss://b",
     ])
@@ -36,7 +37,8 @@ struct ServerListTests {
     }
 
     @Test(arguments: [
-        "redis://:a,b@host", "redis+unix:///tmp/a,b.sock", "redis://host#dc1,rack:2", "redis://new#redis://old",
+        "redis://:a,b@host", "redis+unix:///tmp/a,b.sock", "redis://host#dc1,rack:2", "redis://host#a;v1.2",
+        "redis://new#redis://old",
     ])
     func aSingleURLKeepsItsCommas(_ url: String) throws {
         _ = try RedisEndpoint(url: url)

@@ -47,7 +47,10 @@ package struct RedisURLText: Sendable {
         // A name may contain a comma, but no address after it.
         let afterName: Substring = fragment?.drop { !",;".contains($0) } ?? ""
         let hasPort: Bool = afterName.drop { $0 != ":" }.dropFirst().prefix(while: \.isNumber).count >= 4
-        return hasPort || afterName.contains { ".#".contains($0) } || afterName.hasSuffix("localhost")
+        let labels: [Substring] = afterName.split(separator: "." as Character)
+        let hasHost: Bool =
+            labels.count >= 4 || labels.dropFirst().last?.first?.isLetter == true || afterName.hasSuffix("localhost")
+        return hasPort || hasHost || afterName.contains("#" as Character)
             || [path, query ?? "", fragment ?? ""].contains { part in
                 part.drop { $0.isLetter || $0 == "+" }.dropFirst().firstRange(of: "://") != nil
             }
