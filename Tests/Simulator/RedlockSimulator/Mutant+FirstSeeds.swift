@@ -6,8 +6,6 @@ extension Mutant {
     /// The search goes on from there. So a seed whose world has changed since costs time, and hides nothing; `mutants` prints
     /// the new one.
     static let firstSeeds: [String: UInt64] = [
-        "a batch deletes only the first of its locks": 23_680,
-        "a batch does not look for readers": 4_630,
         "barrierIgnoresToken": 1_599,
         "batchAnswersReversed": 1_021,
         "cleanMarkWithoutToken": 1_571,
@@ -32,7 +30,7 @@ extension Mutant {
         "persistedMarkerTrusted": 514,
         "raisedFenceForgotten": 1_024,
         "releaseNotRetried": 5_542,
-        "repair takes the lock of another holder": 1_261,
+        "repair takes the lock of another holder": 1_655,
         "repairNotReleased": 209,
         "restoredCountersTrusted": 1_045,
         "seededByWallClock": 5_227,

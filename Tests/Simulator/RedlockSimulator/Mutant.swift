@@ -357,12 +357,16 @@ extension Mutant {
         script(.repairOverwritesForeignKey),
         script(.acquireSetsKeyWithoutTTL),
         script(.batchIgnoresHolders) { $0.hasTasksInStep() },
-        script(.batchIgnoresReaders) { scenario in
+        script(.batchIgnoresReaders, [.wallClock]) { scenario in
             scenario.hasTasksInStep()
-            scenario.sharedPerMille = 300
+            (scenario.tasksPerClient, scenario.resourceCount, scenario.sharedPerMille) = (8, 16, 300)
         },
         script(.batchReleasesForeignKey) { $0.hasTasksInStep() },
-        script(.batchDeletesOneLock) { $0.hasTasksInStep() },
+        script(.batchDeletesOneLock, [.wallClock]) { scenario in
+            scenario.hasTasksInStep()
+            (scenario.tasksPerClient, scenario.resourceCount, scenario.sharedPerMille) = (8, 32, 0)
+            scenario.maximumTTL = 60 * .second
+        },
         script(.acquireIgnoresReaders) { $0.isForSharers() },
         script(.sharerIgnoresHeldKey) { $0.isForSharers() },
         script(.oneSharerReleasesAll) { $0.isForSharers() },
