@@ -68,6 +68,7 @@ struct SkippedWritesTests {
             }
 
             if evidence == .refreshedByOlderClient {
+                _ = try await server.send("ACL", "SETUSER", "default", "+set")
                 let process = try #require(try await server.send("INFO")?.firstMatch(of: /run_id:(\w+)/)?.1)
                 let record = try #require(try await server.send("GET", "redlock:node")).replacing(
                     /\ replay=\w+/,
