@@ -80,6 +80,7 @@
                 let ids = result.output.split(separator: "\n").compactMap { pid_t($0) }
                 defer { for id in ids where isRunning(id) { kill(id, SIGKILL) } }
                 #expect(ids.map(isRunning) == [true, false], "\(result)")
+                #expect(result.exitCode == (ending.contains("KILL") ? 137 : 143), "\(result)")
             }
         }
 
@@ -92,17 +93,50 @@
             }
         }
 
-        @Test(arguments: [(SIGINT, "flock -s /dev/null"), (SIGTERM, "\(Executable.path) run b --")])
+        @Test(arguments: [(SIGINT, "flock -s /dev/null"), (SIGHUP, ""), (SIGTERM, "\(Executable.path) run b --")])
         func aCleanupIsNotAbortedByASecondSignal(signal: Int32, wrapper: String) async throws {
             try await withEnrolledRedis(nodes: 1) { redis in
                 let step =
-                    #"sh -c 'trap "trap - INT TERM; sleep 0.3; echo clean; exit" INT TERM; sleep 100 & sleep 0.1; echo $$; wait'"#
+                    #"sh -c 'trap "trap - INT TERM; sleep 0.3; echo clean; exit" HUP INT TERM; sleep 100 & sleep 0.1; echo $$; wait'"#
                 let script = signal == SIGINT ? "exec \(wrapper) \(step)" : "\(wrapper) \(step); true"
                 let running = try Executable.Running(["run", "a", "-c", script], redis: redis.urls)
                 _ = try await processes(1, of: running)
                 running.send(signal)
                 let result = try await running.result()
                 #expect(result.output.hasSuffix("clean\n") && !result.errors.contains("killing"), "\(result)")
+            }
+        }
+
+        @Test(arguments: [
+            #"trap "" INT; timeout 9 sleep 1"#, #"trap "" INT QUIT; env --default-signal sleep 1"#,
+        ])
+        func aCleanupMayIgnoreInterruptsAndStartCommands(_ cleanup: String) async throws {
+            try await withEnrolledRedis(nodes: 1) { redis in
+                let step = "trap '\(cleanup); echo cleanup $?; exit' INT; echo $$; while :; do sleep 0.1; done"
+                // It exits a quarter of a second after the interrupt, while the cleanup runs.
+                let wrapper = "import subprocess, sys; subprocess.Popen(sys.argv[1:]).wait()"
+                let running = try Executable.Running(
+                    ["run", "a", "--", "python3", "-c", wrapper, "sh", "-c", step],
+                    redis: redis.urls
+                )
+                _ = try await processes(1, of: running)
+                running.send(SIGINT)
+                let result = try await running.result()
+                #expect(result.output.hasSuffix("cleanup 0\n"), "\(result)")
+            }
+        }
+
+        @Test
+        func aReloadDoesNotCancelAnInterrupt() async throws {
+            try await withEnrolledRedis(nodes: 1) { redis in
+                let script = "trap 'echo $$' TERM; trap 'exit 0' HUP; setsid \(Self.step) & while :; do sleep 0.1; done"
+                let running = try Executable.Running(["run", "-k", "200ms", "a", "-c", script], redis: redis.urls)
+                let daemon = try await processes(1, of: running)[0]
+                running.send(SIGTERM)
+                _ = try await processes(2, of: running)
+                running.send(SIGHUP)
+                let result = try await running.result()
+                #expect(result.exitCode == 0 && !isRunning(daemon), "\(result)")
             }
         }
 

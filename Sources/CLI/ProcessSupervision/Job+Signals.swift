@@ -10,8 +10,8 @@ extension Job {
     enum Scope: Equatable {
         /// The command's process group, which a terminal would signal.
         case group
-        /// The processes that this signal to the group has missed, or that ignore it.
-        case unreached(by: Int32)
+        /// The processes that a signal to the group has missed.
+        case unreached(by: GroupSignal)
         /// All but the daemons, which have a session of their own.
         case session
         case all
@@ -80,16 +80,16 @@ extension Job {
         while ctree_next(root, wasGuardianKilled, &cursor, &member) {
             if includes(member, in: scope) { members.append(member) }
         }
-        return members
+        guard case .unreached(let signal) = scope else { return members }
+        return signal.missed(among: members, group: processID)
     }
 
     private func includes(_ member: cprocess, in scope: Scope) -> Bool {
         if wasGuardianKilled, !ownsOrphans, member.group != processID, member.session != processID { return false }
         return switch scope {
         case .group: member.group == processID
-        case .unreached(let signal): member.group != processID || member.ignored_signals & (1 << (signal - 1)) != 0
         case .session: member.session == session
-        case .all: true
+        case .all, .unreached: true
         }
     }
 }

@@ -10,12 +10,15 @@ extension Supervisor {
     func stopCommand(because reason: LossReason) {
         guard let child = awaitedChild, let grant, stopReason == nil else { return }
         let now = ContinuousClock.now
-        let killTime = plan.deadlines.killTime(toldAt: now, validUntil: endOfHold(grant))
+        let latestKill = plan.deadlines.killTime(toldAt: now, validUntil: endOfHold(grant))
+        let killTime = min(latestKill, termination?.killAt ?? latestKill)
         stopReason = reason
         if reason == .maximumHold { grant.planRelease("stopped at the end of --max-hold") }
         child.setDeadline(killTime)
         reporter.report(.lost(reason: reason, signal: plan.signal, killAfter: max(.zero, killTime - now)))
-        terminate(child, signalling: .all, killAt: killTime)
+        guard termination != nil else { return terminate(child, signalling: .all, killAt: killTime) }
+        // The job is already being stopped, and a second signal would abort its cleanup.
+        termination = Termination(of: .all, killAt: killTime)
     }
 
     func handleRemainingProcesses(of child: Job, after end: ChildEnd) {
@@ -27,20 +30,21 @@ extension Supervisor {
         }
         // The terminal signals only the command, which may trap Ctrl-C and exit with 130.
         let typedSignal: Int32? = [SIGINT, SIGQUIT].first {
-            jobControl.terminalIsGiven && end.exitCode == ExitStatus.killed(by: $0)
+            jobControl.terminalIsGiven && [nil, SIGHUP].contains(lastEndingSignal?.number)
+                && end.exitCode == ExitStatus.killed(by: $0)
         }
-        let groupSignal: Int32? = lastEndingSignal ?? typedSignal
+        // The time of the key press is unknown.
+        let groupSignal: GroupSignal? =
+            typedSignal.map { GroupSignal($0, sentAt: .now - .seconds(1)) } ?? lastEndingSignal
         // PIPE is the usual end in a pipeline, and services reload on HUP.
         let wasInterrupted: Bool =
-            ![nil, SIGPIPE].contains(end.signal) || groupSignal.map { $0 != SIGHUP || end != .exited(0) } == true
+            ![nil, SIGPIPE].contains(end.signal) || groupSignal.map { $0.number != SIGHUP || end != .exited(0) } == true
         if stopReason != nil {
             // A shell dies at once; its steps keep their time to clean up, unless another holder may already run.
             if grant?.isHeld() != true, child.hasProcesses(in: .all) { kill(child) }
         } else if wasInterrupted {
             let grace: Duration = plan.endsGroup || child.wasGuardianKilled ? .zero : plan.deadlines.killAfter
-            // Many programs abort their shutdown at a second signal.
-            let received: Int32? = groupSignal == SIGHUP && plan.signal.number != SIGHUP ? nil : groupSignal
-            terminate(child, signalling: received.map { .unreached(by: $0) } ?? .all, killAt: .now + grace)
+            terminate(child, signalling: groupSignal.map { .unreached(by: $0) } ?? .all, killAt: .now + grace)
         } else if plan.endsGroup {
             termination = Termination(of: .session, killAt: .now)
         } else {

@@ -69,8 +69,8 @@ package final class Supervisor {
     private var interruption: (signal: Int32, giveUpAt: ContinuousClock.Instant)?
     /// The first signal that asked for the end of the command.
     private var endingSignal: Int32?
-    /// The latest of those signals.
-    private(set) var lastEndingSignal: Int32?
+    /// The latest of those signals; HUP, which may mean a reload, only if there was no other.
+    private(set) var lastEndingSignal: GroupSignal?
     /// Why the hold ended before the job did; nil as long as it has not.
     package internal(set) var stopReason: LossReason?
     /// Set while the job is being stopped, or what its command has left behind.
@@ -254,7 +254,10 @@ package final class Supervisor {
             if case .refused(let error)? = jobControl.stopRequested(runningChild) { tellRefusal(of: number, error) }
         default:
             if child != nil, SignalWatcher.ending.contains(number) {
-                (endingSignal, lastEndingSignal) = (endingSignal ?? number, number)
+                endingSignal = endingSignal ?? number
+                if number != SIGHUP || [nil, SIGHUP].contains(lastEndingSignal?.number) {
+                    lastEndingSignal = GroupSignal(number)
+                }
             }
             if let child = awaitedChild {
                 handOn(number, to: child)

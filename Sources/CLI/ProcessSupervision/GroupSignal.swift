@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import CSpawn
+import Foundation
+
+/// A request to exit that the command's process group has received.
+struct GroupSignal: Equatable {
+
+    let number: Int32
+    /// In clock ticks since boot, like the start time of a process.
+    private let time: Int64
+
+    init(_ number: Int32, sentAt instant: ContinuousClock.Instant = .now) {
+        self.number = number
+        time = Job.guardianTime(of: instant) / (1_000_000_000 / Int64(sysconf(Int32(_SC_CLK_TCK))))
+    }
+
+    /// The signals that shield a process from this one, if all are ignored: as under nohup, or in a script's background.
+    private var shield: UInt32 {
+        [SIGINT, SIGQUIT].contains(number) ? 1 << (SIGINT - 1) | 1 << (SIGQUIT - 1) : 1 << (number - 1)
+    }
+
+    /// The processes that still need a signal. A second one would abort the cleanup of the others.
+    func missed(among members: [cprocess], group: pid_t) -> [cprocess] {
+        let exposed: [cprocess] = members.filter { $0.group == group && $0.ignored_signals & shield != shield }
+        // A caller of system(3) ignores interrupts only while its child runs.
+        let reached: Set<pid_t> = Set(exposed.flatMap { [$0.id, $0.parent] })
+        // While a handler runs, processes that are younger than the signal are part of its cleanup.
+        return members.filter { !reached.contains($0.id) && (reached.isEmpty || $0.start < time) }
+    }
+}
