@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Hiredis
 import LockCore
 import Redlock
 import RedlockSimulation
+import RedlockTesting
 import Testing
 
 @testable import RedlockSimulator
@@ -82,6 +84,30 @@ struct ScriptedScenarioTests {
             state.futureMembers = [0, 1, 2]
             simulation.finishOnlineChange(state)
             #expect(simulation.nodes.allSatisfy { simulation.isEnrolled($0, in: state.current) })
+        }
+        #expect(outcome.violation == nil)
+    }
+
+    @Test(arguments: [true, false])
+    func onlyARestartExcusesAFenceThatIsLostBeforeItsReplyArrives(isRestart: Bool) {
+        let outcome = run(.operations, nodes: 1) { simulation in
+            let (node, now) = (simulation.nodes[0], simulation.world.now)
+            let file = node.server.snapshot()
+            var random = SeededRandom(seed: 1)
+            simulation.operate(PlannedFault(kind: .fence, time: now, duration: 0, chance: 0), &random)
+            simulation.runUntil(now + .second) {
+                ["r0", "r1"].contains {
+                    node.server.execute(["ZSCORE", "redlock:raised-fences", "redlock:fence:\($0)"]).string != nil
+                }
+            }
+            if isRestart {
+                node.kill()
+                simulation.start(node, keeping: .snapshot(file))
+            } else {
+                node.server.delete("redlock:raised-fences")
+            }
+            simulation.advance(1)
+            #expect(simulation.judge.isTokenOrderWaived == isRestart)
         }
         #expect(outcome.violation == nil)
     }

@@ -22,6 +22,7 @@ final class OperatorState: @unchecked Sendable {
     /// What the process of each member was started with.
     var deployed: [Int: Deployment] = [:]
     var runningCommandCount: Int = 0
+    var restartCount: Int = 0
     /// The owner tokens that were released by force.
     var forcedOwners: Set<String> = []
     /// Until when the operator leaves each server alone.

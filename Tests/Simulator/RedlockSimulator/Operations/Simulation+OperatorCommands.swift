@@ -19,9 +19,12 @@ extension Simulation {
         case .fence:
             let lead: Int64 = random.pick([1, 60, 86_400, 2_000_000_000]) * 1_000_000
             let token: FencingToken = FencingToken(rawValue: (Self.beginning + world.now) / 1_000 + lead)
-            runCommand(state.current, state, &random) { [judge] client in
+            runCommand(state.current, state, &random) { [self] client in
+                let restartCount: Int = state.restartCount
                 _ = try await client.redlock.raiseFence(of: resource, toAtLeast: token)
                 judge.fenceRaised(of: resource, to: token.rawValue)
+                // The servers may have lost the fence while their replies were in flight.
+                if state.restartCount != restartCount { waiveFencesIfMajorityLacksThem(state) }
             }
         case .forcedRelease:
             runCommand(state.current, state, &random) { client in

@@ -150,6 +150,7 @@ extension Simulation {
 
     func restarted(_ node: SimulatedNode, formerRecord: String?) {
         guard let state = operatorState else { return }
+        state.restartCount += 1
         waiveFencesIfMajorityLacksThem(state)
         guard scenario.topology == nil, !state.isSettled, node.server.record != formerRecord else { return }
         // Clients get the new list within 30 s and two TTLs, and their last leases end after a third.
@@ -161,7 +162,7 @@ extension Simulation {
         judge.waiveTokenOrder("the same")
     }
 
-    private func waiveFencesIfMajorityLacksThem(_ state: OperatorState) {
+    func waiveFencesIfMajorityLacksThem(_ state: OperatorState) {
         let now: Int64 = (Self.beginning + world.now) / 1_000 + scenario.distanceOfSeeds
         for resource in resources {
             let lackingCount: Int = state.current.nodes.count { node in

@@ -165,7 +165,7 @@ final class Judge: @unchecked Sendable {
     /// Whether they must grow strictly, so that a store that compares them loses no update.
     var claimsStrictTokenOrder: Bool { claimsTokenOrder && seedDistance == 0 }
     private var isClaimFixed = false
-    private var isTokenOrderWaived: Bool = false
+    private(set) var isTokenOrderWaived: Bool = false
     private var clocksWereWrong = false
     private var countersWereLost = false
     /// By how much tokens may go back, in microseconds.
