@@ -66,7 +66,7 @@ export SWIFT_FLAGS
 export SWIFT_DETERMINISTIC_HASHING = 1
 
 .NOTPARALLEL:
-.PHONY: help build release install uninstall deb test test-only test-full lint check format docs examples demo shop report benchmarks bench burst-bench instructions timetables schedule-bench session-bench stock-bench pool-bench saga-bench trials election-trial schedule-trial session-trial stock-trial pool-trial saga-trial topology-trial cluster-bench crontab-bench scale-bench simulator simulate mutated-simulator mutants mutant-controls quickstart necessity model soak clean
+.PHONY: help build release install uninstall deb test test-only test-full lint check format docs examples demo shop report benchmarks bench burst-bench instructions timetables schedule-bench session-bench stock-bench pool-bench saga-bench trials election-trial schedule-trial session-trial stock-trial pool-trial saga-trial topology-trial cluster-bench crontab-bench scale-bench simulator simulate mutated-simulator mutants mutant-controls quickstart necessity model soak sanitize clean
 .PHONY: requirements python-packages requirements-for-simulator requirements-for-tests
 
 help: ## Lists these targets (the default)
@@ -239,6 +239,11 @@ model: mutated-simulator ## Tries everything that can happen to a small set of n
 
 soak: requirements-for-tests ## Runs the long form of the tests of load and deadlines
 	REDLOCK_TEST_BUILD=1 REDLOCK_SOAK=1 swift test --no-parallel $(TEST_FLAGS) --filter "SoakTests|LossTests"
+
+# make sanitize SANITIZERS=thread FILTER=DescendantTests
+SANITIZERS ?= address thread
+sanitize: requirements-for-tests ## Runs the engine, transport, store and supervision tests under ASan and TSan (over an hour)
+	for sanitizer in $(SANITIZERS); do .scripts/sanitize $$sanitizer $(TEST_FLAGS) || exit; done
 
 clean: ## Removes everything that was built
 	rm -rf .build

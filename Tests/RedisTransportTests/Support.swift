@@ -111,7 +111,7 @@ final class LinkProbe: NodeLinkDelegate, ReplyReceiver, @unchecked Sendable {
         sourceLocation: SourceLocation = #_sourceLocation,
         until isSatisfied: (LinkProbe) -> Bool
     ) async throws {
-        let deadline = ContinuousClock.now + .seconds(20)
+        let deadline = ContinuousClock.now + .seconds(60)
         while !isSatisfied(self) {
             try #require(ContinuousClock.now < deadline, "still \(events.suffix(5))", sourceLocation: sourceLocation)
             try await Task.sleep(for: .milliseconds(2))
