@@ -20,7 +20,7 @@ struct GroupSignal: Equatable {
         [SIGINT, SIGQUIT].contains(number) ? 1 << (SIGINT - 1) | 1 << (SIGQUIT - 1) : 1 << (number - 1)
     }
 
-    /// The processes that still need a signal. A second one would abort the cleanup of the others.
+    /// The processes that still need a signal; a second one would abort the cleanup of the others.
     func missed(among members: [cprocess], group: pid_t) -> [cprocess] {
         let exposed: [cprocess] = members.filter { $0.group == group && $0.ignored_signals & shield != shield }
         // A caller of system(3) ignores interrupts only while its child runs.
