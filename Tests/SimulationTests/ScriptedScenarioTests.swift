@@ -112,6 +112,11 @@ struct ScriptedScenarioTests {
         #expect(outcome.violation == nil)
     }
 
+    @Test(arguments: [(12, 22, 30), (12, 19, 20), (20, 22, 20), (12, 26, 25)])
+    func aScheduleIsNotDueWhileAnotherReplacesIt(from: Int64, until: Int64, next: Int64) {
+        #expect(ScheduleHistory(periods: [(0, 10), (from, 25), (until, 10)]).next(after: 10) == next)
+    }
+
     @Test(arguments: [("r0", 0.0, true), ("r1", 0, false), ("r0", 6, false)])
     func aWaiverCoversOneNameUntilItsKeyWouldHaveExpired(name: String, delay: Double, isWaived: Bool) {
         let outcome = run(nodes: 1) { simulation in

@@ -52,6 +52,8 @@ extension ScheduleJudge {
                 return judge.violated(.wrongAccount, "\(book.task.name) \(next.text) is there twice: \(former.text)")
             }
             guard book.task.kind != .after, !Self.follows(next.first, former.last, intervals) else { continue }
+            // A schedule may be replaced and restored before the other one is due.
+            if book.history.next(after: former.last) == next.first { continue }
             return judge.violated(.wrongAccount, "\(book.task.name) \(next.text) does not follow \(former.text)")
         }
         for entry in entries where book.task.kind != .after && !intervals.contains(where: entry.isCounted) {

@@ -28,6 +28,7 @@ final class ScheduleJudge: @unchecked Sendable {
         let task: PlannedTask
         /// What the ledger keeps of it now.
         var record: TaskRecord
+        var history: ScheduleHistory = ScheduleHistory()
         /// When it got its present revision.
         var revisionTime: Int64 = 0
         /// What the clocks showed at the times that were decided on, in milliseconds, as told by the host that decided.
@@ -132,6 +133,11 @@ final class ScheduleJudge: @unchecked Sendable {
         let now = route.ledger.milliseconds
         var book = books[name] ?? Book(task: task, record: record)
         book.record = record
+        if record.definition.schedule != before?.definition.schedule,
+            let edition = (0..<2).first(where: { task.schedule(inEdition: $0) == record.definition.schedule })
+        {
+            book.history.periods.append((max(now, book.history.periods.last?.start ?? now), task.intervals[edition]))
+        }
         if record.revision != before?.revision || record.definition.schedule != before?.definition.schedule {
             world.note(0, "\(name) has the definition of revision \(record.revision ?? 0) from now on")
             // Names that are used again hide that a worker had the newer one.
