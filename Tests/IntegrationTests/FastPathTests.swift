@@ -10,27 +10,20 @@ import Testing
 
 @Suite(.timeLimit(.minutes(2)))
 struct FastPathTests {
-    private func cycle(_ client: RedlockClient, times: Int = 200) async throws {
-        for _ in 0..<times { try await client.acquire("warm", wait: .seconds(20)).release() }
-    }
 
     @Test
-    func aCallerThatBlocksAfterADirectCallKeepsItsLease() async throws {
+    func aCallerThatBlocksKeepsItsLease() async throws {
         func block() { usleep(2_500_000) }
-        weak var directCalls: DirectCalls?
         try await Layout.one.withClient { client, _ in
-            directCalls = client.engine.context.inbox.directCalls
             let control = try await client.acquire("control", ttl: .seconds(2))
-            try await cycle(client)
             let lease = try await client.acquire("a", ttl: .seconds(2), renewal: .automatic)
             block()
             #expect(lease.isValid && !control.isValid)
         }
-        try await eventually("the private loop is returned") { directCalls == nil }
     }
 
     @Test
-    func directCallsSurviveFaultsOfAMinority() async throws {
+    func aTightLoopSurvivesFaultsOfAMinority() async throws {
         try await Layout.three.withClient { client, redis in
             let count = Shared(0)
             let caller = Task {

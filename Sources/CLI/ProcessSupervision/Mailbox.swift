@@ -3,7 +3,6 @@
 import CommandSupport
 import DequeModule
 import Foundation
-import RedisTransport
 import Redlock
 import Synchronization
 

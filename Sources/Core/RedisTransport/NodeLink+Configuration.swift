@@ -24,8 +24,6 @@ extension NodeLink {
         package var connectTimeoutHint: String = ""
         /// In a cluster, the link follows the primary of this slot.
         package var hashSlot: Int = 0
-        /// The event loop, if other threads may borrow it; only without TLS.
-        package var lendableLoop: LendableLoop?
         var toleratesRefusedCredentials: Bool = false
 
         /// A configuration of the given values.

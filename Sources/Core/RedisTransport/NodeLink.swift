@@ -60,7 +60,7 @@ public final class NodeLink {
         }
     }
     /// The connection of the state `ready`, for every command: taking it out of the state takes longer than sending.
-    @exclusivity(unchecked) private(set) var ready: RedisConnection?
+    @exclusivity(unchecked) private var ready: RedisConnection?
     private var attempts = 0
     private var backoff = Backoff(firstNanoseconds: 50_000_000, longestNanoseconds: 2_000_000_000)
 

@@ -60,16 +60,13 @@ final class RedisConnection: ChannelInboundHandler {
     private var link: NodeLink?
     private weak var messageReceiver: (any MessageReceiver)?
     private let carriesMessages: Bool
-    private let lendableLoop: LendableLoop?
-    /// The socket, while a borrower of the loop may use it directly.
-    @exclusivity(unchecked) var lentSocket: Int32?
     private let reader: ReplyReader
     @exclusivity(unchecked) private var replies: [RESPValue] = []
     @exclusivity(unchecked) private var awaited = Deque<Awaited>()
     /// How many replies that is.
     @exclusivity(unchecked) private var awaitedCount = 0
     @exclusivity(unchecked) private var outgoing: ByteBuffer
-    @exclusivity(unchecked) private(set) var context: ChannelHandlerContext?
+    @exclusivity(unchecked) private var context: ChannelHandlerContext?
     @exclusivity(unchecked) private var deadlineTimer: Scheduled<Void>?
     /// How many of the last entries of `awaited` have not been written yet, at most.
     @exclusivity(unchecked) private var unwrittenCount: Int = 0
@@ -90,7 +87,6 @@ final class RedisConnection: ChannelInboundHandler {
         self.attempt = attempt
         self.node = node
         self.link = link
-        lendableLoop = link.configuration.lendableLoop
         self.messageReceiver = messageReceiver
         self.carriesMessages = messageReceiver != nil
         self.reader = ReplyReader(limits: replyLimits)
@@ -138,10 +134,8 @@ final class RedisConnection: ChannelInboundHandler {
         where awaited[index].deadline == Self.unwritten {
             awaited[index].deadline = now + awaited[index].timeout
         }
-        if deadlineTimer == nil { lendableLoop.onLoopThread(scheduleDeadlineTimer) }
-        if !writeToLentSocket(&outgoing) {
-            lendableLoop.onLoopThread { [self] in context.writeAndFlush(wrapOutboundOut(outgoing), promise: nil) }
-        }
+        if deadlineTimer == nil { scheduleDeadlineTimer() }
+        context.writeAndFlush(wrapOutboundOut(outgoing), promise: nil)
         outgoing.clear()
     }
 
@@ -192,8 +186,6 @@ final class RedisConnection: ChannelInboundHandler {
     /// same connection, and undoes them if they are ever carried out.
     func end(_ failure: NodeFailure) {
         guard state == .open else { return }
-        if lendableLoop?.eventLoop.inEventLoop == false { return lendableLoop.onLoopThread { self.end(failure) } }
-        lentSocket = nil
         state = .ending
         deadlineTimer?.cancel()
         failAwaited(failure)
@@ -238,7 +230,7 @@ final class RedisConnection: ChannelInboundHandler {
         unwrapInboundIn(data).withUnsafeReadableBytes(receive)
     }
 
-    func receive(_ bytes: UnsafeRawBufferPointer) {
+    private func receive(_ bytes: UnsafeRawBufferPointer) {
         guard state == .open else { return }
         if latency.read(at: .now()) { link?.setLatencyAllowance(latency.allowance) }
         guard !Self.isTLSAlert(bytes) else {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import NIOCore
-internal import RedisTransport
 internal import Synchronization
 
 extension LockClient {
@@ -45,11 +44,9 @@ final class EventLoopTaskExecutor: TaskExecutor {
 
     private let eventLoop: any EventLoop
     private let stretch: TimeAmount
-    private let directCalls: DirectCalls?
     private let state = Mutex(State())
 
-    init(_ eventLoop: any EventLoop, stretch: TimeAmount = .milliseconds(5), directCalls: DirectCalls? = nil) {
-        self.directCalls = directCalls
+    init(_ eventLoop: any EventLoop, stretch: TimeAmount = .milliseconds(5)) {
         self.eventLoop = eventLoop
         self.stretch = stretch
     }
@@ -76,8 +73,7 @@ final class EventLoopTaskExecutor: TaskExecutor {
             return state.waiting.count == 1
         }
         guard isFirst else { return }
-        directCalls?.taskWasEnqueued()
-        directCalls?.loop.execute(runOrPause) ?? eventLoop.execute(runOrPause)
+        eventLoop.execute(runOrPause)
     }
 
     private func runOrPause() {

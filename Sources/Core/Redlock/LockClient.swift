@@ -119,11 +119,7 @@ public final class LockClientCore: Sendable {
         let logger = logger ?? .silent
 
         let hasCluster: Bool = endpoints.contains { $0.topology == .cluster }
-        let isLendable: Bool =
-            configuration.allowsDirectCalls && !hasCluster && endpoints.allSatisfy { $0.tls == nil }
-            && eventLoopGroup === MultiThreadedEventLoopGroup.singleton
-        let directCalls: DirectCalls? = isLendable ? LendableLoop.reserve().map(DirectCalls.init) : nil
-        let eventLoop: any EventLoop = directCalls?.loop.eventLoop ?? eventLoopGroup.next()
+        let eventLoop: any EventLoop = eventLoopGroup.next()
         // The keys of a batch would be in different slots.
         if hasCluster, !profile.isStandard { configuration.sendsBatches = false }
         let makeEngine: Partitions.EngineFactory = { [configuration] profile, root throws(RedlockError) in
@@ -132,7 +128,6 @@ public final class LockClientCore: Sendable {
                 profile: profile,
                 configuration: configuration,
                 eventLoop: eventLoop,
-                directCalls: directCalls,
                 logger: logger
             )
             let engine: LockEngine = LockEngine(
@@ -142,12 +137,10 @@ public final class LockClientCore: Sendable {
                     nodeNames: endpoints.nodeNames,
                     surroundings: surroundings,
                     logger: logger,
-                    root: root?.context,
-                    directCalls: directCalls
+                    root: root?.context
                 )
             )
             engine.admission.root = root?.admission
-            directCalls?.engine = engine
             do throws(RedlockError) {
                 try surroundings.makeLinks(delegate: engine, listener: engine.waitingRoom.wakeUps)
             } catch {
@@ -161,9 +154,7 @@ public final class LockClientCore: Sendable {
             partitions = try Partitions(keyPrefix: profile.keyPrefix, makeEngine: makeEngine)
         }
         let engine: LockEngine = if let partitions { partitions.root } else { try makeEngine(profile, nil) }
-        let executor: EventLoopTaskExecutor =
-            directCalls == nil ? .shared(on: eventLoop) : EventLoopTaskExecutor(eventLoop, directCalls: directCalls)
-        self.init(engine, partitions, executor, .system, logger)
+        self.init(engine, partitions, EventLoopTaskExecutor.shared(on: eventLoop), .system, logger)
         connect()
     }
 

@@ -124,10 +124,13 @@ public struct RedlockConfiguration: Sendable {
     /// wait for a holder do not count.
     public var maximumQueuedAcquires: Int = 250_000
 
-    /// Whether a lone caller may write and poll on its own thread, for up to 2 ms; true by default.
-    ///
-    /// The client then has a private event loop. This applies only with the default event loop group, and without TLS or a cluster.
-    public var allowsDirectCalls: Bool = true
+    /// Has no effect; to avoid thread switches, run tasks on ``LockClient/taskExecutor``.
+    @available(*, deprecated, message: "has no effect; use withTaskExecutorPreference(client.taskExecutor)")
+    public var allowsDirectCalls: Bool {
+        get { storedAllowsDirectCalls }
+        set { storedAllowsDirectCalls = newValue }
+    }
+    private var storedAllowsDirectCalls: Bool = true
 
     /// Replaces the limit on commands in flight that the node timeout implies, for tests and the simulator.
     package var commandWindow: Int?
@@ -149,6 +152,8 @@ public struct RedlockConfiguration: Sendable {
     public init() {}
 
     /// Creates settings in which each omitted argument keeps its default.
+    ///
+    /// `allowsDirectCalls` is deprecated, and has no effect.
     public init(
         nodeTimeout: Duration? = nil,
         connectTimeout: Duration? = nil,
@@ -180,7 +185,7 @@ public struct RedlockConfiguration: Sendable {
         if let keyPrefix { self.keyPrefix = keyPrefix }
         if let label { self.label = label }
         if let maximumQueuedAcquires { self.maximumQueuedAcquires = maximumQueuedAcquires }
-        self.allowsDirectCalls = allowsDirectCalls
+        storedAllowsDirectCalls = allowsDirectCalls
         adaptsToLatency = nodeTimeout == nil
     }
 

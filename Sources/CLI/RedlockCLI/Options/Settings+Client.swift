@@ -59,8 +59,6 @@ extension Settings {
         if let drift = values.drift { configuration.drift = drift }
         if let keyPrefix = values.keyPrefix { configuration.keyPrefix = keyPrefix }
         configuration.quorum = values.quorum
-        // Other commands make too few calls to repay a second loop.
-        configuration.allowsDirectCalls = CommandArguments.words.dropFirst().first == "bench"
         configuration.trustsServerUptime = values.trustsUptime ?? false
         configuration.failoverBound = values.failoverBound
         configuration.assumesNoEviction = values.assumesNoEviction ?? false

@@ -55,7 +55,7 @@ final class AcquireOperation: @unchecked Sendable {
     func start(resuming caller: Completion) {
         guard let engine else { preconditionFailure("an operation was started without an engine") }
         completion = caller
-        engine.context.inbox.call({ engine.begin(self) }, until: { completion == nil })
+        engine.context.inbox.submit { engine.begin(self) }
     }
 
     func cancel() { engine?.submit { $0.waitingRoom.cancel(self) } }

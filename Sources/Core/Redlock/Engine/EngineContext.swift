@@ -39,8 +39,7 @@ final class EngineContext: @unchecked Sendable {
         nodeNames: [String],
         surroundings: any Surroundings,
         logger: Logger,
-        root: EngineContext? = nil,
-        directCalls: DirectCalls? = nil
+        root: EngineContext? = nil
     ) {
         self.profile = profile
         self.configuration = configuration
@@ -50,7 +49,7 @@ final class EngineContext: @unchecked Sendable {
         roster = Roster(members: nodeNames)
         allNodes = NodeSet(firstNodes: nodeNames.count)
         throttle = CommandThrottle(nodeCount: nodeNames.count, configuration: configuration, surroundings: surroundings)
-        inbox = LoopInbox(surroundings: surroundings, throttle: throttle, directCalls: directCalls)
+        inbox = LoopInbox(surroundings: surroundings, throttle: throttle)
         reporter = root?.reporter ?? EngineReporter(nodeNames: nodeNames, logger: logger)
         identifier = root?.identifier ?? ClientIdentifier(bits: surroundings.randomBits())
         nodeTimeoutNanoseconds = configuration.nodeTimeout.nanoseconds

@@ -18,7 +18,6 @@ final class LoopInbox: @unchecked Sendable {
 
     private let surroundings: any Surroundings
     private let throttle: CommandThrottle
-    let directCalls: DirectCalls?
     private let state = Mutex(State())
     @exclusivity(unchecked) private var workAtHand: [Work] = []
     @exclusivity(unchecked) private var lastWork: Work?
@@ -32,8 +31,7 @@ final class LoopInbox: @unchecked Sendable {
     private static let sliceGapNanoseconds: Int64 = 100_000
     @exclusivity(unchecked) private var isLastWorkDueHalfway = false
 
-    init(surroundings: any Surroundings, throttle: CommandThrottle, directCalls: DirectCalls?) {
-        self.directCalls = directCalls
+    init(surroundings: any Surroundings, throttle: CommandThrottle) {
         self.throttle = throttle
         self.surroundings = surroundings
     }
@@ -45,22 +43,6 @@ final class LoopInbox: @unchecked Sendable {
             return exchange(&state.isLoopWoken, with: true)
         }
         if !wasWoken { surroundings.runOnLoop { self.drain() } }
-    }
-
-    /// Submits a call, which runs on this thread if the loop is on loan.
-    ///
-    /// - Parameter isDone: may read the state of the engine.
-    func call(_ work: @escaping Work, until isDone: () -> Bool) {
-        func start() {
-            submitWithoutWaking(work)
-            drain()
-        }
-        if directCalls?.run(start, until: isDone) != true { submit(work) }
-    }
-
-    /// Resumes the caller of such a call; on the loop.
-    func complete(callBegunAt start: Instant, _ resume: @escaping () -> Void) {
-        directCalls?.complete(callBegunAt: start, resume) ?? resume()
     }
 
     /// Leaves work for the loop without waking it; the caller sees to that, or the next tick of the keeper does.

@@ -269,13 +269,11 @@ extension HeldLease {
         heir: ClientIdentifier?,
         resuming caller: UnsafeContinuation<Void, Never>?
     ) {
-        context.inbox.call { [self] in
+        context.inbox.submit { [self] in
             if endsBody { keeper.unfinished.bodyCount -= 1 }
             guard !isFirst else { return keeper.release(self, heir: heir, resuming: caller) }
             caller?.resume()
             keeper.notifyShutdownIfIdle()
-        } until: {
-            caller == nil || state.withLock { $0.releaseOutcome != nil }
         }
     }
 

@@ -45,7 +45,7 @@ extension LeaseKeeper {
             lease.state.withLock { $0.releaseOutcome = outcome }
             if case .unconfirmed = outcome, result.isWorthRetrying { noteUnconfirmedRelease(of: lease) }
             lease.observer.releaseAnswered(of: lease, wokeWaiter: result.wokeWaiter)
-            if let caller { context.inbox.complete(callBegunAt: begun) { caller.resume() } }
+            caller?.resume()
             notifyShutdownIfIdle()
         }
     }

@@ -30,9 +30,6 @@ final class LeaseKeeper: LeaseKeeping {
     var count: Int { leases.count }
     var all: [HeldLease] { leases.elements }
 
-    /// The next renewal or loss deadline.
-    var nextDue: Instant { leases.first?.nextDue ?? .never }
-
     func makeLease(from grant: QuorumGrant, for operation: AcquireOperation, observer: any LeaseObserver) -> HeldLease {
         let lease = HeldLease(grant, for: operation, keeper: self, observer: observer)
         keep(lease, for: operation)

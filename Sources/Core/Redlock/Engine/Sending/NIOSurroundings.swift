@@ -17,8 +17,6 @@ import RedisTransport
 /// The real surroundings: one event loop that all connections of a client live on.
 final class NIOSurroundings: Surroundings {
     private let eventLoop: any EventLoop
-    private let directCalls: DirectCalls?
-    private var lendableLoop: LendableLoop? { directCalls?.loop }
     /// One moment as callers know it, and as the clock shows it that is read for every lease.
     private let origin = ContinuousClock.now
     private let originNanoseconds = NIOSurroundings.continuousNanoseconds()
@@ -41,10 +39,8 @@ final class NIOSurroundings: Surroundings {
         profile: LockProfile,
         configuration: RedlockConfiguration,
         eventLoop: any EventLoop,
-        directCalls: DirectCalls?,
         logger: Logger
     ) {
-        self.directCalls = directCalls
         self.endpoints = endpoints
         routedNodes = NodeSet(endpoints.indices.filter { !profile.isStandard && endpoints[$0].topology == .cluster })
         self.eventLoop = eventLoop
@@ -56,7 +52,6 @@ final class NIOSurroundings: Surroundings {
             handshakeCommands: profile.handshakeCommands
         )
         linkConfiguration.adaptsToLatency = configuration.adaptsToLatency
-        linkConfiguration.lendableLoop = directCalls?.loop
         linkConfiguration.hashSlot = HashSlot.of(profile.recordKey)
         linkConfiguration.replyTimeoutHint = " (\(configuration.optionNames.nodeTimeout))"
         linkConfiguration.connectTimeoutHint = " (\(configuration.optionNames.connectTimeout))"
@@ -124,15 +119,12 @@ final class NIOSurroundings: Surroundings {
     }
 
     func runOnLoop(_ work: @escaping @Sendable () -> Void) {
-        lendableLoop?.execute(work) ?? eventLoop.execute(work)
+        eventLoop.execute(work)
     }
 
     func schedule(at instant: Instant, _ work: @escaping () -> Void) -> any LoopTimer {
         let delay = max(0, now.nanoseconds(until: instant))
-        directCalls?.timerWasSet(at: instant, inNanoseconds: delay)
-        // The caller owns the state of the loop, but may be a borrower on another thread.
-        nonisolated(unsafe) let work: () -> Void = work
-        return NIOTimer(task: eventLoop.scheduleTask(in: .nanoseconds(delay)) { work() })
+        return NIOTimer(task: eventLoop.assumeIsolated().scheduleTask(in: .nanoseconds(delay), work))
     }
 
     private final class NIOTimer: LoopTimer {
@@ -153,14 +145,11 @@ final class NIOSurroundings: Surroundings {
     private func router(of node: Int) -> ShardRouter? { routedNodes.contains(node) ? routers[node] : nil }
 
     func connect() {
-        directCalls?.links = links
         for link in links { router(of: link.node)?.start() ?? link.start() }
     }
 
     func disconnect() {
-        lendableLoop.onLoopThread { [self] in for link in links { router(of: link.node)?.close() ?? link.close() } }
-        directCalls?.engine = nil
-        directCalls?.links = []
+        for link in links { router(of: link.node)?.close() ?? link.close() }
         stopListening()
         listener = nil
     }
@@ -193,18 +182,16 @@ final class NIOSurroundings: Surroundings {
                 listener.subscriptionLost(node, failure: error)
             }
         }
-        lendableLoop.onLoopThread { [self] in for subscription in subscriptions { subscription.start() } }
+        for subscription in subscriptions { subscription.start() }
     }
 
     func stopListening() {
-        lendableLoop.onLoopThread { [self] in for subscription in subscriptions { subscription.close() } }
+        for subscription in subscriptions { subscription.close() }
         subscriptions = []
     }
 
     func abandonConnection(to node: Int, _ failure: NodeFailure) {
-        lendableLoop.onLoopThread { [self] in
-            router(of: node)?.abandonConnection(failure) ?? links[node].abandonConnection(failure)
-        }
+        router(of: node)?.abandonConnection(failure) ?? links[node].abandonConnection(failure)
     }
 
     func usable(of nodes: NodeSet) -> NodeSet {

@@ -152,13 +152,6 @@ final class NodeSender: CommandSending {
         }
     }
 
-    /// The connected nodes that owe no reply.
-    var idleNodes: NodeSet {
-        var idle: NodeSet = connectedNodes
-        for node in connectedNodes where !backlogs[node].awaited.isEmpty { idle.remove(node) }
-        return idle
-    }
-
     func readClocks(of nodes: NodeSet) {
         nodesToTime = nodesToTime.union(nodes)
         flushSoon(nodes)
@@ -214,7 +207,7 @@ final class NodeSender: CommandSending {
 
     private func drain(_ completion: @escaping () -> Void) {
         closeBatches()
-        let nodes = connectedNodes.subtracting(idleNodes)
+        let nodes = NodeSet(connectedNodes.filter { !backlogs[$0].awaited.isEmpty })
         guard !nodes.isEmpty else { return completion() }
         send(.time, to: nodes, receiver: DrainReceiver(to: nodes, completion), form: .digest)
     }

@@ -200,7 +200,7 @@ extension LineDriver: AttemptObserver {
         let completion = operation.completion
         let lease = room.keeper.makeLease(from: grant, for: operation, observer: self)
         serve(operation, with: lease)
-        context.inbox.complete(callBegunAt: operation.begun) { completion?.resume(returning: lease) }
+        completion?.resume(returning: lease)
         // Waiters that do not wait have hoped for this attempt. For a share or a slot, each gets one of its own.
         guard line.phase == .holding, waiters.impatientCount > 0 else { return }
         for operation in Array(waiters.all) where !operation.isPatient { room.giveUp(operation) }

@@ -53,8 +53,6 @@ final class WakeUps: SubscriptionLinkDelegate {
 
     func hasLine(at address: QueueMember.Address) -> Bool { lines[address] != nil }
 
-    var hasLines: Bool { !lines.isEmpty }
-
     /// A node does not take this client into a queue, which asks it now and then instead.
     func placeRefused(by node: Int, _ problem: String) {
         context.reporter.placeRefused(by: node, problem, isNews: noteRefusal(by: node))

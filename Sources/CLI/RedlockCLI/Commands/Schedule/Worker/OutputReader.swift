@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
-import RedisTransport
+import ProcessSupervision
 import Synchronization
 
 /// Reads the pipes of all commands on one thread, which may block while it forwards their output.
