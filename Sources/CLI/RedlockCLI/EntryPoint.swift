@@ -45,11 +45,6 @@ enum EntryPoint {
             let loopCount: Int = ["serve", "pool"].contains(arguments.first) ? System.coreCount : 1
             NIOSingletons.groupLoopCountSuggestion = loopCount
             try ProcessLimits.requireThreads(loopCount: loopCount)
-            if let run = LockedRun(withoutOptions: arguments) {
-                resource = arguments[1]
-                try checkName(arguments[1])
-                return try run.run()
-            }
             var command = try RedlockCommand.parseAsRoot(StockLinesArgument.packed(arguments))
             if var lockCommand = command as? any ResourceCommand {
                 if !lockCommand.names.isEmpty { resource = lockCommand.names.joined(separator: ", ") }

@@ -16,13 +16,13 @@ import Redlock
 /// What `redlock run` does once its arguments are parsed.
 struct LockedRun {
     let wish: LockWish
-    var shellLine: String?
-    var options: PartialSettings = PartialSettings()
-    var configurationPath: String?
+    let shellLine: String?
+    let options: PartialSettings
+    let configurationPath: String?
     let reporter: Reporter
-    var priority: Int = 0
-    var waitsForQuarantine: Bool = false
-    var endsGroup: Bool = false
+    let priority: Int
+    let waitsForQuarantine: Bool
+    let endsGroup: Bool
 
     func run() throws {
         // Before anything that starts a thread.
@@ -68,20 +68,5 @@ struct LockedRun {
         case .ended(let code): throw supervisor.deathBySignal ?? ExitCode(code)
         case .stoppedForLoss(let failure, _): throw failure
         }
-    }
-}
-
-extension LockedRun {
-    /// Reads `run NAME -- COMMAND`, which has no options and so needs none of the parser's reflection; nil for anything else.
-    init?(withoutOptions arguments: [String]) {
-        guard arguments.count == 3, !CommandArguments.command.isEmpty, arguments[0] == "run",
-            !arguments[1].hasPrefix("-"), arguments[2] == "--"
-        else {
-            return nil
-        }
-        self.init(
-            wish: LockWish(names: [arguments[1]]),
-            reporter: Reporter(resource: arguments[1])
-        )
     }
 }
