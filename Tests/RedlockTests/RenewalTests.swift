@@ -52,7 +52,7 @@ struct RenewalTests {
         func problem(of node: Int) -> String { "none" }
         func canHaveLocks(_ node: Int) -> Bool { true }
         func inspect(_ node: Int) {}
-        func clockDeviated(_ deviation: ClockDeviation, at node: Int, reading: ClockSample?) {}
+        func clockDeviated(_ deviation: ClockDeviation, at node: Int) {}
     }
 
     private let surroundings = StandingStill()

@@ -9,11 +9,8 @@ import RedisTransport
 /// It has no part of the engine in it. `@unchecked Sendable`: its variables and the throttle are used on the loop only.
 final class EngineContext: @unchecked Sendable {
     let profile: LockProfile
-    /// The latest roster that this client knows, and the quorum that follows from it.
-    private(set) var roster: Roster
-    @exclusivity(unchecked) private(set) var quorum: Quorum
-    /// Nil while a partitioned client has not read it from the records.
-    var partitionCount: Int? = 1
+    /// The quorum of the latest roster; admission updates it.
+    @exclusivity(unchecked) var quorum: Quorum
     let allNodes: NodeSet
     let configuration: RedlockConfiguration
     let nodeNames: [String]
@@ -46,7 +43,6 @@ final class EngineContext: @unchecked Sendable {
         self.nodeNames = nodeNames
         self.surroundings = surroundings
         quorum = configuration.quorum(nodeCount: nodeNames.count)
-        roster = Roster(members: nodeNames)
         allNodes = NodeSet(firstNodes: nodeNames.count)
         throttle = CommandThrottle(nodeCount: nodeNames.count, configuration: configuration, surroundings: surroundings)
         inbox = LoopInbox(surroundings: surroundings, throttle: throttle)
@@ -69,14 +65,6 @@ final class EngineContext: @unchecked Sendable {
         adaptedTimeouts[node] = nanoseconds
         nodeTimeoutNanoseconds = adaptedTimeouts.values.reduce(nanoseconds, max)
         throttle.resize(nodeTimeoutNanoseconds: nodeTimeoutNanoseconds)
-    }
-
-    /// Switches to a roster, unless this client lists too few of its members.
-    @discardableResult
-    func adopt(_ next: Roster) -> Bool {
-        guard let nextQuorum = next.quorum(among: nodeNames, votesWanted: configuration.quorum) else { return false }
-        (roster, quorum) = (next, nextQuorum)
-        return true
     }
 
     /// How long a woken client has to take the lock, before the next one looks.

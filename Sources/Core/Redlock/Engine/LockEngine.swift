@@ -97,7 +97,8 @@ final class LockEngine: @unchecked Sendable {
     private func continueWaiting(_ waiter: ConnectionWaiter) {
         let isEnough =
             waiter.isPatienceOver && (!waiter.needsQuorum || context.quorum.isReached(by: sender.connectedNodes))
-        guard (admission.untriedNodes.isEmpty || isEnough) && !admission.isRefreshing || context.isShuttingDown else {
+        guard (admission.untriedNodes.isEmpty || isEnough) && !admission.machine.isRefreshing || context.isShuttingDown
+        else {
             return connectionWaiters.append(waiter)
         }
         waiter.timer?.cancel()
@@ -125,11 +126,11 @@ extension LockEngine: NodeLinkDelegate {
 
     func linkWentDown(_ node: Int, failure: NodeFailure) {
         if failure.kind == .timedOut, sender.connectedNodes.contains(node) { context.throttle.nodeTimedOut() }
-        admission.nodeWasTried(node)
+        admission.handle(.tried(node))
         waitingRoom.nodeFailed(node, failure)
         if sender.connectedNodes.contains(node) || failure.isPermanent { context.reporter.unusable(node, failure) }
         sender.connectedNodes.remove(node)
-        admission.disconnected(node)
+        admission.handle(.disconnected(node))
         resumeWaitersForNodes()
     }
 }

@@ -31,7 +31,7 @@ final class Partitions: Sendable {
         self.keyPrefix = keyPrefix
         self.makeEngine = makeEngine
         root = try makeEngine(PartitionLayout.profile(of: 0, keyPrefix: keyPrefix), nil)
-        root.context.partitionCount = nil
+        root.submit { $0.admission.handle(.partitionCountChanged(nil)) }
         state = Mutex(State(engines: [root]))
     }
 
@@ -98,7 +98,7 @@ final class Partitions: Sendable {
     private func recordedCount(in engine: LockEngine) async throws(RedlockError) -> Int? {
         try await engine.waitUntilConnected()
         return try await engine.onLoop { engine -> Result<Int?, RedlockError> in
-            let nodes: [NodeAdmission.Node] = engine.admission.nodes
+            let nodes: [AdmissionNode] = engine.admission.machine.nodes
             if let count = nodes.compactMap({ $0.writtenRecord?.partitionCount }).max() { return .success(count) }
             let read: NodeSet = NodeSet(nodes.indices.filter { nodes[$0].judgement != nil })
             guard !engine.context.quorum.isReached(by: read) else { return .success(nil) }
@@ -122,7 +122,7 @@ final class Partitions: Sendable {
                 PartitionLayout.profile(of: state.engines.count, keyPrefix: keyPrefix),
                 root
             )
-            engine.context.partitionCount = nil
+            engine.submit { $0.admission.handle(.partitionCountChanged(nil)) }
             engine.submit { $0.context.surroundings.connect() }
             state.engines.append(engine)
         }
@@ -135,10 +135,7 @@ final class Partitions: Sendable {
             for unused in try start(count, &state).dropFirst(count) { unused.submit { $0.end() } }
             state.engines.removeLast(state.engines.count - count)
             for engine in state.engines {
-                engine.submit { engine in
-                    engine.context.partitionCount = count
-                    engine.admission.judgeAgain()
-                }
+                engine.submit { $0.admission.handle(.partitionCountChanged(count)) }
             }
             state.isCountKnown = true
             return state.engines

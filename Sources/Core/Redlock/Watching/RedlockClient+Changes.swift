@@ -149,7 +149,7 @@ extension LockEngine {
         if let failure = context.surroundings.failure(of: node) {
             return .unreachable(reason: failure.message.printable(limit: 300))
         }
-        switch admission.nodes[node].standing {
+        switch admission.machine.nodes[node].state {
         case .unknown, .refreshing: return nil
         case .admitted: return .voting
         case .standby, .quarantined, .notEnrolled, .enrolling, .enrolmentFailed, .refused, .membersDisagree:

@@ -36,8 +36,8 @@ protocol Electorate: AnyObject {
     func inspect(_ node: Int)
     /// Inspects the nodes whose records were not read recently, ahead of the next command.
     func inspectOverdueNodes()
-    /// Takes a deviation that shows in a reading of a clock, or in the life that is left to a key.
-    func clockDeviated(_ deviation: ClockDeviation, at node: Int, reading: ClockSample?)
+    /// Reports a deviation that the remaining TTL of a key shows.
+    func clockDeviated(_ deviation: ClockDeviation, at node: Int)
 }
 
 extension Electorate {

@@ -14,6 +14,8 @@ struct NodeInspection {
     /// The server's clock; nil if the user may not ask for it.
     let serverMicroseconds: Int64?
 
+    var report: NodeReport { NodeReport(facts: facts, recordText: record, serverMicroseconds: serverMicroseconds) }
+
     /// The questions, in the order of the answers.
     ///
     /// Users may lack the right to INFO and CONFIG. Redis 6.2 accepts one pattern for each CONFIG GET.
@@ -28,9 +30,6 @@ struct NodeInspection {
         ]
     }
 
-    /// How many questions there are.
-    static let commandCount = 6
-
     /// Reads the settings of the append-only file.
     static let persistenceCommand: [String] = ["CONFIG", "GET", "*append*"]
 
@@ -41,6 +40,12 @@ struct NodeInspection {
 
     /// Whether the reply to `versionCommand` shows a server that writes scripts to its files and replicas.
     static func persistsScripts(_ reply: RESPValue) -> Bool { reply == .null }
+
+    /// Evaluates the replies to `versionCommand` and to a call of the marker script; nil if they are inconclusive.
+    static func hasMarker(_ replies: [RESPValue]) -> Bool? {
+        guard let marker = replies.dropFirst().first else { return nil }
+        return marker.isScriptMissing ? false : replies.allSatisfy { $0.error == nil } ? true : nil
+    }
 
     /// Takes the reply to `persistenceCommand` into the facts.
     static func readPersistence(_ reply: RESPValue, into facts: inout ServerFacts) {
@@ -157,5 +162,11 @@ struct NodeInspection {
         guard let own, own.lowercased() != "redis" else { return followed.map { "Redis \($0)" } ?? own }
         let version = versions[own.lowercased()].map { " \($0)" } ?? ""
         return own + version + (followed.map { " (redis_version \($0))" } ?? "")
+    }
+}
+
+extension VoteCheck {
+    func isPassed(by reply: RESPValue) -> Bool {
+        if case .bulkString(let text) = reply { isPassed(by: text) } else { false }
     }
 }

@@ -104,7 +104,7 @@ final class ExtendExchange: ScriptReplyReceiver {
         case .integer(let remainingMilliseconds):
             if let deviation = deviation(at: node, remainingMilliseconds: remainingMilliseconds) {
                 problems[node] = "its clock jumped"
-                nodes.electorate.clockDeviated(deviation, at: node, reading: nil)
+                nodes.electorate.clockDeviated(deviation, at: node)
                 return count(.unknown, by: node)
             }
             guard nodes.electorate.countsExtension(of: node) else {

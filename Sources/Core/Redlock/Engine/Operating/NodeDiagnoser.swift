@@ -16,7 +16,7 @@ struct NodeDiagnoser {
         /// Whether any node has a record: then `redlock init` refuses them all.
         let isSetEnrolled: Bool
         let isSetConfirmed: Bool
-        let standing: NodeStanding
+        let standing: AdmissionState
         let problem: String?
         let quarantineMicroseconds: Int64?
         let isConnected: Bool
@@ -84,12 +84,12 @@ struct NodeDiagnoser {
 
     /// Asks a node what is asked for the diagnosis alone.
     private func question(_ node: Int, _ snapshot: inout Snapshot) async {
-        await engine.onLoop { $0.admission.readClock(of: node) }
+        await engine.onLoop { if $0.admission.machine.nodes[node].mayReadClock { $0.sender.readClocks(of: [node]) } }
         if let facts = snapshot.facts, facts.hasReplicas {
             snapshot.failover = FailoverFinding(
                 facts: facts,
                 topology: engine.context.surroundings.topology(of: node),
-                bound: await engine.onLoop { $0.admission.failoverBound(of: node) },
+                bound: await engine.onLoop { $0.admission.current.failoverBound(of: node) },
                 derivedBound: await engine.derivedFailoverBound(of: node, facts)
             )
         }
@@ -174,33 +174,33 @@ struct NodeDiagnoser {
 
     /// A node that is being enrolled at this moment is in quarantine in the next, and then it can be told for how long.
     private func waitForEnrolments() async {
-        for _ in 0..<10 where await engine.onLoop({ $0.admission.nodes.contains(where: \.isEnrolling) }) {
+        for _ in 0..<10 where await engine.onLoop({ $0.admission.machine.nodes.contains(where: \.isWriting) }) {
             try? await Task.sleep(for: engine.onLoop { Duration.nanoseconds($0.context.nodeTimeoutNanoseconds / 4) })
         }
     }
 
     private static func snapshot(of node: Int, in engine: LockEngine) -> Snapshot {
-        let state = engine.admission.nodes[node]
-        let record = state.writtenRecord
+        let machine: AdmissionStateMachine = engine.admission.current
+        let known: AdmissionNode = machine.nodes[node]
         var quarantineMicroseconds: Int64?
-        if case .quarantined = state.standing, let record {
-            quarantineMicroseconds = engine.admission.quarantineRemainingMicroseconds(of: record, on: node)
+        if case .quarantined = known.state {
+            quarantineMicroseconds = engine.admission.waitMilliseconds(of: node) * 1_000
         }
         return Snapshot(
             node: node,
-            facts: state.facts,
-            record: record,
-            isSetEnrolled: engine.admission.nodes.contains { $0.writtenRecord != nil },
-            isSetConfirmed: engine.admission.agreement.isConfirmed,
-            standing: state.standing,
-            problem: state.standing == .admitted ? nil : engine.admission.problem(of: node),
+            facts: known.report?.facts,
+            record: known.writtenRecord,
+            isSetEnrolled: machine.hasRecords,
+            isSetConfirmed: machine.agreement.isConfirmed,
+            standing: known.state,
+            problem: known.state == .admitted ? nil : engine.admission.problem(of: node),
             quarantineMicroseconds: quarantineMicroseconds,
-            isConnected: state.isConnected,
+            isConnected: known.isConnected,
             failure: engine.context.surroundings.failure(of: node),
-            clockDistanceMilliseconds: engine.admission.clockDistanceMilliseconds(of: node),
-            twin: engine.admission.twin(of: node),
+            clockDistanceMilliseconds: machine.clocks.distanceMilliseconds(of: node),
+            twin: machine.twin(of: node),
             kindWithoutLocks: engine.admission.kindWithoutLocks(of: node),
-            unanswered: state.unanswered,
+            unanswered: engine.admission.unanswered[node] ?? [:],
             isStandby: !engine.context.quorum.voters.contains(node)
         )
     }

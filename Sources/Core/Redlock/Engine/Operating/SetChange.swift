@@ -20,7 +20,7 @@ struct SetChange {
     private var names: [String] { engine.context.nodeNames }
 
     private var roster: Roster {
-        get async { await engine.onLoop(\.context.roster) }
+        get async { await engine.onLoop(\.admission.machine.roster) }
     }
 
     /// Enrols the nodes that are not members as standbys.
@@ -85,44 +85,31 @@ struct SetChange {
 
     /// Gives a set that was never changed its first epoch, under which clients may list other nodes too.
     @Sendable private static func adoptCurrentMembers(in engine: LockEngine) -> Bool {
-        guard engine.context.roster.epoch == 0 else { return true }
-        let records: [NodeRecord] = zip(engine.admission.nodes, engine.context.nodeNames).compactMap { node, name in
+        guard engine.admission.machine.roster.epoch == 0 else { return true }
+        let records: [NodeRecord] = zip(engine.admission.machine.nodes, engine.context.nodeNames).compactMap {
+            node,
+            name in
             node.writtenRecord.flatMap { $0.node == name ? $0 : nil }
         }
         // If a failover loses the preparation, clients with the new list enrol the standbys as an unconfirmed set.
         let confirmed: [Roster] = records.filter(\.isConfirmed).map(\.roster)
         let rosters: [Roster] = records.map(\.roster).filter { confirmed.isEmpty || confirmed.contains($0) }
         guard let current = rosters.first, current.epoch == 0, rosters.allSatisfy({ $0 == current }),
-            rosters.count > current.members.count / 2,
-            engine.context.adopt(Roster(epoch: 1, members: current.members))
+            rosters.count > current.members.count / 2
         else { return false }
-        engine.admission.judgeAgain()
-        return true
+        engine.admission.handle(.rosterChosen(Roster(epoch: 1, members: current.members)))
+        return engine.admission.machine.roster.epoch > 0
     }
 
     /// Writes a roster to one member, from which every client copies it.
-    ///
-    /// Concurrent operators choose the same member, so only one of them succeeds.
     private func replace(_ current: Roster, with next: Roster) async throws -> Roster {
-        let write: (node: Int, command: ReplaceRecord)? = await engine.onLoop { engine in
-            let admission: NodeAdmission = engine.admission
-            guard
-                let node = admission.votingNodes.intersection(engine.context.quorum.members).min(by: {
-                    names[$0] < names[$1]
-                }),
-                let record = admission.nodes[node].record, record.roster == current,
-                let text = admission.nodes[node].recordText
-            else { return nil }
-            return (
-                node,
-                ReplaceRecord(
-                    recordKey: engine.context.profile.recordKey,
-                    expected: text,
-                    new: admission.updated(record, to: next, on: node).text
-                )
-            )
+        let write: (node: Int, commands: [NodeCommand])? = await engine.onLoop { engine in
+            let id: RecordID = RecordID(bits: engine.context.surroundings.randomBits())
+            return engine.admission.current.announcement(of: next, replacing: current, id: id).map {
+                ($0.node, engine.admission.commands(for: $0))
+            }
         }
-        guard let write, case .success([.integer(1)]) = await engine.ask(write.node, [.replaceRecord(write.command)])
+        guard let write, case .success([.integer(1)]) = await engine.ask(write.node, write.commands)
         else {
             throw await refusal("a record was changed concurrently, or could not be written; repeat the command")
         }
@@ -134,21 +121,14 @@ struct SetChange {
         -> Bool
     {
         let before: [RecordID?] = try await waitForRecords(of: joint, including: wanted)
-        let wait: Duration = await engine.onLoop { engine in
-            let admission: NodeAdmission = engine.admission
-            let fork: Int64 =
-                engine.context.allNodes.map { admission.forkMilliseconds(of: $0, ServerFacts()) }.max() ?? 0
-            return .milliseconds(
-                fork + admission.quarantineMilliseconds(.requested, longestTTL: admission.longestTTLMilliseconds)
-            )
-        }
+        let wait: Duration = .milliseconds(await engine.onLoop(\.admission.current.jointRosterMilliseconds))
         willWait(wait)
         try await runtime.sleep(for: wait)
         let after: [RecordID?] = try await waitForRecords(of: joint, including: wanted)
         var unchanged: NodeSet = []
         for node in before.indices where before[node] != nil && before[node] == after[node] {
             // A write, which a primary that was replaced before the wait can no longer accept.
-            let text: String = await engine.onLoop { $0.admission.nodes[node].recordText ?? "" }
+            let text: String = await engine.onLoop { $0.admission.machine.nodes[node].report?.recordText ?? "" }
             let command: ReplaceRecord = ReplaceRecord(
                 recordKey: engine.context.profile.recordKey,
                 expected: text,
@@ -181,22 +161,14 @@ struct SetChange {
 
     /// Waits until a quorum and the given nodes have the roster and are out of quarantine; returns the ids of their records.
     private func waitForRecords(of roster: Roster, including wanted: NodeSet) async throws -> [RecordID?] {
-        await engine.onLoop { engine in for node in engine.context.allNodes { engine.admission.reinspect(node) } }
+        await engine.onLoop { $0.admission.reinspectAll() }
         var patience: Duration = .seconds(5) + engine.context.configuration.connectTimeout
         while patience > .zero, await !engine.onLoop(\.context.isShuttingDown) {
             try await runtime.sleep(for: Self.pollInterval)
-            let (ids, isInQuarantine): ([RecordID?], Bool) = await engine.onLoop { engine in
-                let admission: NodeAdmission = engine.admission
-                var isInQuarantine: Bool = false
-                let ids: [RecordID?] = admission.nodes.enumerated().map { node, state in
-                    guard let record = state.record, record.roster == roster else { return nil }
-                    guard admission.quarantineRemainingMicroseconds(of: record, on: node) == 0 else {
-                        isInQuarantine = true
-                        return nil
-                    }
-                    return !state.isBeingAsked && [.admitted, .standby].contains(state.standing) ? record.id : nil
-                }
-                return (ids, isInQuarantine)
+            let machine: AdmissionStateMachine = await engine.onLoop(\.admission.current)
+            let ids: [RecordID?] = machine.readyRecords(under: roster)
+            let isInQuarantine: Bool = ids.indices.contains {
+                machine.nodes[$0].record?.roster == roster && machine.endOfWait(of: $0) > machine.environment.now
             }
             let ready: NodeSet = NodeSet(ids.indices.filter { ids[$0] != nil })
             if wanted.subtracting(ready).isEmpty, await engine.quorum.isReached(by: ready) { return ids }

@@ -39,22 +39,19 @@ struct SetEnrolment {
         let candidates = try await inspectAll()
         try refuse(await problems(of: candidates), "no node was re-enrolled")
         try refuseToLeaveOldQuorum(candidates)
-        let quarantine: Int64 = await engine.onLoop { engine in
-            var longestTTL: Int64 = engine.context.configuration.maximumTTL.milliseconds
-            for candidate in candidates {
-                guard let record = candidate.record else { continue }
-                longestTTL = max(longestTTL, record.maximumTTLMilliseconds)
-                engine.admission.carryQuarantine(of: record, on: candidate.node)
-            }
-            return engine.admission.quarantineMilliseconds(.requested, longestTTL: longestTTL)
-        }
+        let quarantine: Int64 = await engine.onLoop(\.admission.current).quarantineMilliseconds(
+            replacing: candidates.compactMap { candidate in candidate.record.map { (candidate.node, $0) } }
+        )
         try confirm(.milliseconds(quarantine))
         let fork: Int64 = await engine.onLoop { engine in
             // The epoch never decreases, or running clients would keep the previous roster.
             let epoch: Int64 = candidates.compactMap { $0.record?.roster.epoch }.max() ?? 0
             let same: Roster = Roster(epoch: epoch, members: engine.context.nodeNames)
-            if engine.context.roster != same { engine.context.adopt(Roster(epoch: epoch + 2, members: same.members)) }
-            return candidates.map { engine.admission.forkMilliseconds(of: $0.node, $0.inspection.facts) }.max() ?? 0
+            if engine.admission.machine.roster != same {
+                engine.admission.handle(.rosterChosen(Roster(epoch: epoch + 2, members: same.members)))
+            }
+            return candidates.map { engine.admission.current.forkMilliseconds(of: $0.node, $0.inspection.facts) }.max()
+                ?? 0
         }
         try await write(retireOldList(candidates), quarantineMilliseconds: quarantine)
         return .milliseconds(quarantine + fork)
@@ -89,7 +86,7 @@ struct SetEnrolment {
                     Candidate(
                         node: node,
                         inspection: inspection,
-                        membership: await engine.onLoop { $0.admission.membership(of: node) },
+                        membership: await engine.onLoop { $0.admission.machine.membership(of: node) },
                         derivedBound: await engine.derivedFailoverBound(of: node, inspection.facts)
                     )
                 )
@@ -246,7 +243,7 @@ struct SetEnrolment {
     private func retireOldList(_ candidates: [Candidate]) async throws -> [Candidate] {
         var candidates: [Candidate] = candidates
         for (index, candidate) in candidates.enumerated() {
-            let expected: Membership = await engine.onLoop { $0.admission.membership(of: candidate.node) }
+            let expected: Membership = await engine.onLoop { $0.admission.machine.membership(of: candidate.node) }
             guard let record = candidate.record, record.roster != expected.roster || record.node != expected.node
             else { continue }
             let retired: String = await engine.onLoop {
@@ -273,25 +270,14 @@ struct SetEnrolment {
         for candidate in candidates.filter({ $0.record != nil }) + candidates.filter({ $0.record == nil }) {
             let problem: String? = await withCheckedContinuation { continuation in
                 engine.submit { engine in
-                    let admission: NodeAdmission = engine.admission
-                    var record: NodeRecord = admission.newRecord(
-                        .requested,
-                        candidate.inspection.facts,
-                        quarantineMilliseconds > 0
-                            ? admission.membership(of: candidate.node)
-                            : admission.membershipAsEnrolled(of: candidate.node),
-                        quarantineMilliseconds: quarantineMilliseconds
+                    let write: RecordWrite = engine.admission.current.requestedEnrolment(
+                        of: candidate.node,
+                        candidate.inspection.report,
+                        derivedBound: candidate.derivedBound,
+                        quarantineMilliseconds: quarantineMilliseconds,
+                        id: RecordID(bits: engine.context.surroundings.randomBits())
                     )
-                    let known: [Int64?] = [candidate.record?.failoverBoundMilliseconds, candidate.derivedBound]
-                    record.allowForFailover(
-                        bound: engine.context.configuration.failoverBound?.milliseconds
-                            ?? known.compactMap(\.self).max(),
-                        fork: quarantineMilliseconds > 0
-                            ? admission.forkMilliseconds(of: candidate.node, candidate.inspection.facts) : 0
-                    )
-                    admission.enrol(candidate.node, as: record, replacing: candidate.inspection.record) {
-                        continuation.resume(returning: $0)
-                    }
+                    engine.admission.enrol(write) { continuation.resume(returning: $0) }
                 }
             }
             if let problem { throw incomplete(candidate.node, problem, isUpdate: quarantineMilliseconds > 0) }

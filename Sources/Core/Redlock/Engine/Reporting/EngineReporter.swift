@@ -131,7 +131,7 @@ final class EngineReporter: Sendable {
     }
 
     /// - Parameter reason: why the node has no vote; nil if it has one.
-    func standingChanged(of node: Int, to standing: NodeStanding, reason: String?) {
+    func standingChanged(of node: Int, to standing: AdmissionState, reason: String?) {
         switch standing {
         case .standby, .unknown, .refreshing: break
         case .admitted:

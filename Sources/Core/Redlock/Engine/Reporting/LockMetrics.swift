@@ -73,7 +73,7 @@ struct LockMetrics {
     func clockJumped() { nodeClockJumps.increment() }
     func ownClockJumped() { ownClockJumps.increment() }
 
-    func refused(_ standing: NodeStanding) {
+    func refused(_ standing: AdmissionState) {
         // Seldom, and with more reasons than are worth a counter each from the start.
         Counter(label: "redlock_nodes_refused", dimensions: [("reason", standing.code)]).increment()
     }

@@ -19,6 +19,19 @@ protocol CommandSending: AnyObject {
     func readClocks(of nodes: NodeSet)
 }
 
+extension CommandSending {
+    /// Sends commands to one node, and completes with all replies or the first failure.
+    func send(
+        _ commands: [NodeCommand],
+        to node: Int,
+        form: ScriptForm,
+        completion: @escaping (Result<[RESPValue], NodeFailure>) -> Void
+    ) {
+        let collector: ReplyCollector = ReplyCollector(replyCount: commands.count, completion: completion)
+        for command in commands { send(command, to: [node], receiver: collector, form: form) }
+    }
+}
+
 /// What the sender asks before it lets a vote count.
 protocol ClockAuditing: AnyObject {
     /// Takes a reading of a node's clock; tells whether the clock is good.

@@ -1,14 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Hiredis
-import LockCore
-
 /// A line of `INFO` that must be unchanged after a vote, or the vote is void.
 ///
 /// An open connection proves nothing where a proxy can swap the server, a primary can return, or keys can be evicted.
-struct VoteCheck {
-    let command: [String]
-    let failure: String
+package struct VoteCheck: Hashable, Sendable {
+    package let command: [String]
+    package let failure: String
     private let line: [UInt8]
 
     private init(_ section: String, _ line: String, failure: String) {
@@ -29,8 +26,7 @@ struct VoteCheck {
         return checks
     }
 
-    func isPassed(by reply: RESPValue) -> Bool {
-        guard case .bulkString(let text) = reply else { return false }
+    package func isPassed(by text: [UInt8]) -> Bool {
         var start: Int = 0
         while !text[start...].starts(with: line) {
             guard let end = text[start...].firstIndex(of: UInt8(ascii: "\n")) else { return false }

@@ -3,54 +3,6 @@
 import LockCore
 import RedisTransport
 
-/// Whether a node's vote counts now, and if not, why.
-enum NodeStanding: Hashable, Sendable {
-    /// There is no connection, or the node was not asked yet.
-    case unknown
-    /// Its vote counts.
-    case admitted
-    /// It was enrolled not long ago: what it may have forgotten may still be held.
-    case quarantined(EnrolmentReason)
-    /// It must be enrolled, and this client only looks so far.
-    case notEnrolled(EnrolmentReason)
-    /// It is being enrolled, or will be as soon as the other nodes were heard.
-    case enrolling(EnrolmentReason)
-    /// It keeps its vote, but its record is being brought up to date first.
-    case refreshing
-    /// It is listed, but is neither a current nor a future member.
-    case standby
-    /// It could not be enrolled.
-    case enrolmentFailed(String)
-    /// It has no vote until an operator or user changes something.
-    case refused(Refusal)
-    /// The record of another node does not agree with the client's list of nodes, so no vote counts.
-    case membersDisagree(node: Int)
-
-    /// Whether an extension counts: in quarantine, the node may have forgotten keys, and those that it has are good.
-    var countsExtensions: Bool {
-        switch self {
-        case .admitted, .quarantined, .refreshing: true
-        case .standby, .unknown, .notEnrolled, .enrolling, .enrolmentFailed, .refused, .membersDisagree: false
-        }
-    }
-
-    /// Whether the node will have a vote without help from an operator or user.
-    var isTemporary: Bool {
-        switch self {
-        case .quarantined, .enrolling, .refreshing: true
-        case .standby, .unknown, .admitted, .notEnrolled, .enrolmentFailed, .refused, .membersDisagree: false
-        }
-    }
-
-    /// Whether the node has no vote until an operator or user does something.
-    var isFinal: Bool {
-        switch self {
-        case .refused, .membersDisagree: true
-        case .standby, .unknown, .admitted, .quarantined, .notEnrolled, .enrolling, .refreshing, .enrolmentFailed: false
-        }
-    }
-}
-
 extension EnrolmentReason {
     /// What happened to the node, as it is told.
     var text: String {
@@ -170,7 +122,7 @@ extension Refusal {
     }
 }
 
-extension NodeStanding {
+extension AdmissionState {
     /// For metrics and events.
     var code: String {
         switch self {

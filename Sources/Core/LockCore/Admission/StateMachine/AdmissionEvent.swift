@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// An input of ``AdmissionStateMachine``.
+package enum AdmissionEvent: Hashable, Sendable {
+    /// A call needs votes; until then, the client writes no record.
+    case votesWanted
+    /// The handshake is complete; the result of the inspection in it follows.
+    case connected(Int)
+    /// A connection attempt has failed.
+    case tried(Int)
+    case disconnected(Int)
+    /// Occurs once a second while a node is connected.
+    case heartbeat(holdsLeases: Bool)
+    /// Leases are about to be extended.
+    case extensionDue
+
+    /// With `discardsPending`, an inspection that has already begun is not recent enough.
+    case inspectionWanted(Int, discardsPending: Bool)
+    indirect case inspected(Int, NodeReport)
+    case markerProbed(Int, persistsScripts: Bool, hasMarker: Bool?)
+    /// Without a problem, the connection has failed.
+    case inspectionFailed(Int, problem: String?)
+    /// A check after a vote shows that the server has changed since its inspection.
+    case voteCheckFailed(Int)
+    /// The settings that were read after a vote rule out durability.
+    case foundVolatile(Int)
+
+    case clockRead(Int, ClockSample)
+    /// The remaining TTL of a key shows a deviation.
+    case clockDeviated(Int, ClockDeviation)
+    case clockTimerFired
+
+    /// An operator begins this write.
+    indirect case writeRequested(RecordWrite)
+    indirect case writeEnded(RecordWrite, RecordWrite.Outcome)
+    /// An operator selects a roster that no record has yet.
+    case rosterChosen(Roster)
+    /// Nil while the number must still be read from the records.
+    case partitionCountChanged(Int?)
+}
+
+/// What the engine must do after an event, in order.
+package enum AdmissionAction: Hashable, Sendable {
+    /// Ends with `inspected` or `inspectionFailed`.
+    case inspect(Int)
+    /// Checks for the script with this digest; ends with `markerProbed` or `inspectionFailed`.
+    case probeMarker(Int, digest: String?)
+    case inspectFirstPartition
+    /// Reconnects, which resolves the address again and may lead to the new primary.
+    case leaveReplica(Int)
+    /// Ends with `writeEnded`.
+    indirect case write(RecordWrite)
+
+    case readClocks(NodeSet)
+    /// Replaces the timer that ends with `clockTimerFired`; nil cancels it.
+    case setClockTimer(ClockMonitor.Timeout?)
+    /// Discards the votes that the clock reading was to verify.
+    case voidVotes
+    /// Ends every lease and attempt, because the client's own clock is suspect.
+    case voidLeases
+
+    case reportState(Int, AdmissionState)
+    /// Without a node, the client's clock has deviated.
+    case reportClockJump(Int?, milliseconds: Int64)
+    case notifyWaiters
+}

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Whether a node's vote counts, and if not, why.
+package enum AdmissionState: Hashable, Sendable {
+    /// There is no connection, or no valid inspection.
+    case unknown
+    /// Its vote counts.
+    case admitted
+    /// Leases that it may have lost can still be valid.
+    case quarantined(EnrolmentReason)
+    /// It must be enrolled, but this client is read-only so far.
+    case notEnrolled(EnrolmentReason)
+    /// It is being enrolled, or will be once the other nodes have responded.
+    case enrolling(EnrolmentReason)
+    /// It lost no lease, but its record must be updated before it grants another.
+    case refreshing
+    /// It is listed, but is neither a current nor a future member.
+    case standby
+    /// Its record could not be read or written.
+    case enrolmentFailed(String)
+    /// It has no vote until an operator intervenes.
+    case refused(Refusal)
+    /// The record of the given node contradicts this client's list, so no vote counts.
+    case membersDisagree(node: Int)
+
+    /// A quarantined node may lack keys, but those that it has are valid.
+    var countsExtensions: Bool {
+        switch self {
+        case .admitted, .quarantined, .refreshing: true
+        case .standby, .unknown, .notEnrolled, .enrolling, .enrolmentFailed, .refused, .membersDisagree: false
+        }
+    }
+
+    /// Whether the node will get its vote without an operator.
+    var isTemporary: Bool {
+        switch self {
+        case .quarantined, .enrolling, .refreshing: true
+        case .standby, .unknown, .admitted, .notEnrolled, .enrolmentFailed, .refused, .membersDisagree: false
+        }
+    }
+
+    /// Whether only an operator can give the node its vote.
+    var isFinal: Bool {
+        switch self {
+        case .refused, .membersDisagree: true
+        case .standby, .unknown, .admitted, .quarantined, .notEnrolled, .enrolling, .refreshing, .enrolmentFailed: false
+        }
+    }
+}

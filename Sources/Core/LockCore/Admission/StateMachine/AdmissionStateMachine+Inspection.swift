@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// When nodes are inspected, and which replies count.
+extension AdmissionStateMachine {
+    package static let heartbeatNanoseconds: Int64 = 1_000_000_000
+    private static let inspectionNanoseconds: Int64 = 10_000_000_000
+    private static let retryNanoseconds: Int64 = 2_000_000_000
+    /// After this time, every client has seen a changed record.
+    static let noticeMilliseconds: Int64 = (inspectionNanoseconds + 2 * heartbeatNanoseconds) / 1_000_000
+
+    mutating func inspect(_ node: Int, discardsPending: Bool = false) {
+        guard configuration.isGuarding else { return }
+        if nodes[node].isInspected {
+            nodes[node].connection?.inspection = .reading
+            nodes[node].connection?.inspectionStart = environment.now
+            actions.append(.inspect(node))
+        } else if discardsPending {
+            nodes[node].connection?.inspection = .outdated
+        }
+    }
+
+    /// Returns the step that a reply completes; nil if the reply must be ignored.
+    mutating func endInspection(of node: Int) -> AdmissionNode.Inspection? {
+        let step: AdmissionNode.Inspection? = nodes[node].connection?.inspection
+        nodes[node].connection?.inspection = .idle
+        guard step == .outdated else { return step }
+        inspect(node)
+        return nil
+    }
+
+    mutating func inspected(_ node: Int, _ report: NodeReport) -> Bool {
+        guard let step = endInspection(of: node) else { return false }
+        var report: NodeReport = report
+        // A file that was just enabled replaces the old one only when its first rewrite ends.
+        if report.facts.isRewritePending, nodes[node].judgement == .refuse(.appendOnlyDisabled) {
+            report.facts.hasAppendOnlyFile = false
+        }
+        if let time = report.serverMicroseconds {
+            clocks.offsets[node].guess(serverMicroseconds: time, heard: environment.now)
+        }
+        let record: NodeRecord? = report.place.record
+        // Without both run ids, only the marker script identifies the process.
+        if report.facts.runID == nil || record != nil && record?.runID == nil {
+            nodes[node].connection?.inspection = .probingMarker(report)
+            actions.append(.probeMarker(node, digest: record?.marker))
+        } else {
+            completeInspection(of: node, report)
+        }
+        if step == .reading, enrolsNodes, AdmissionJudgement.refusal(of: report.facts) == .replica {
+            actions.append(.leaveReplica(node))
+        }
+        return true
+    }
+
+    mutating func completeInspection(of node: Int, _ report: NodeReport) {
+        nodes[node].accept(report)
+        if nodes[node].clockJump == .underUnknownRecord { nodes[node].clockJump = .under(report.place.record) }
+        nodes[node].connection?.mayRefresh = true
+        untriedNodes.remove(node)
+    }
+
+    mutating func scheduleInspection(of node: Int, _ randomBits: () -> UInt64) {
+        guard configuration.isGuarding, nodes[node].isConnected, nodes[node].connection?.nextInspection == nil else {
+            return
+        }
+        let interval: Int64 = nodes[node].record != nil ? Self.inspectionNanoseconds : Self.retryNanoseconds
+        let jitter: Int64 = Int64(randomBits() % UInt64(interval / 4))
+        nodes[node].connection?.nextInspection = environment.now.advanced(byNanoseconds: interval - jitter)
+    }
+
+    /// Reads the clocks that no other traffic reads, and starts the inspections that are due.
+    mutating func poll(holdsLeases: Bool) {
+        // At every heartbeat while leases are held, otherwise at every second one. Half a heartbeat allows for the round trip.
+        let limit: Instant = environment.now.advanced(
+            byNanoseconds: (holdsLeases ? -1 : -3) * Self.heartbeatNanoseconds / 2
+        )
+        let silent: [Int] = nodes.indices.filter {
+            nodes[$0].isConnected && nodes[$0].mayReadClock && clocks.audits[$0].lastRead ?? limit <= limit
+        }
+        if !silent.isEmpty { actions.append(.readClocks(NodeSet(silent))) }
+        for node in nodes.indices where nodes[node].connection?.nextInspection ?? .never <= environment.now {
+            inspect(node)
+        }
+    }
+
+    /// Extensions do not check the record, so a client that was paused reads the roster before it renews.
+    mutating func inspectOverdueNodes() {
+        let limit: Instant = environment.now.advanced(byNanoseconds: -Self.noticeMilliseconds * 1_000_000)
+        for node in votes.extending where nodes[node].connection?.inspectionStart ?? .never < limit { inspect(node) }
+    }
+}

@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// How long a node waits for its vote.
+extension AdmissionStateMachine {
+    /// When the node's quarantine ends, or would end if it were enrolled now; never if waiting does not help.
+    package func endOfWait(of node: Int) -> Instant {
+        switch nodes[node].judgement {
+        case nil, .refuse: return .never
+        case .recordStands(let record):
+            return environment.now.advanced(byNanoseconds: remainingMicroseconds(of: record, on: node) * 1_000)
+        case .enrol(let reason):
+            let fork: Int64 = forkMilliseconds(of: node, nodes[node].report?.facts)
+            let length: Int64 = quarantineMilliseconds(reason, credit: fork == 0 ? creditMilliseconds(of: node) : 0)
+            return environment.now.advanced(byNanoseconds: (fork + length) * 1_000_000)
+        }
+    }
+
+    /// The quarantine of an operator's update, which outlasts the leases and quarantines under the given records.
+    package func quarantineMilliseconds(replacing records: [(node: Int, record: NodeRecord)]) -> Int64 {
+        let ttl: Int64 = records.map(\.record.maximumTTLMilliseconds).reduce(configuration.maximumTTLMilliseconds, max)
+        return records.map { milliseconds(until: endToCarry(of: $1, on: $0)) }.reduce(
+            quarantineMilliseconds(.requested, ttl: ttl),
+            max
+        )
+    }
+
+    /// How long a joint roster must last, so that every valid lease has a quorum of the future members.
+    package var jointRosterMilliseconds: Int64 {
+        (nodes.indices.map { forkMilliseconds(of: $0, nil) }.max() ?? 0) + quarantineMilliseconds(.requested)
+    }
+
+    /// The time that remains, rounded up.
+    package func milliseconds(until end: Instant) -> Int64 {
+        end > environment.now ? (environment.now.nanoseconds(until: end) - 1) / 1_000_000 + 1 : 0
+    }
+
+    // MARK: The terms
+
+    private func quarantineMilliseconds(_ reason: EnrolmentReason, ttl: Int64? = nil, credit: Int64 = 0) -> Int64 {
+        let surcharge: Int64 =
+            switch reason {
+            // Clients with another list go on renewing until they see the new records.
+            case .requested: Self.noticeMilliseconds
+            case .durabilityLost: NodeRecord.syncDelayMilliseconds
+            default: 0
+            }
+        let length: Int64 = leaseMilliseconds(ttl: ttl ?? longestTTLMilliseconds) + surcharge - credit
+        return max(length, milliseconds(until: carriedQuarantineEnd))
+    }
+
+    private func leaseMilliseconds(ttl: Int64) -> Int64 {
+        NodeRecord.quarantineMilliseconds(maximumTTLMilliseconds: ttl, drift: configuration.drift)
+    }
+
+    /// The longest TTL of this client, or of any record of its set.
+    var longestTTLMilliseconds: Int64 {
+        nodes.indices.compactMap { memberRecord(of: $0)?.maximumTTLMilliseconds }.reduce(
+            configuration.maximumTTLMilliseconds,
+            max
+        )
+    }
+
+    /// For how long a restarted server has had no vote: it cannot have voted under the record of an earlier process.
+    private func creditMilliseconds(of node: Int) -> Int64 {
+        guard enrolsNodes, let seen = nodes[node].connection?.restartSeen, nodes[node].clockJump == nil,
+            let facts = nodes[node].report?.facts, let record = nodes[node].writtenRecord,
+            record.predatesRestart(of: facts), record.hasSameFiles(as: facts), facts.formerReplicationID == nil
+        else { return 0 }
+        let observed: Int64 = seen.nanoseconds(until: environment.now) / 1_000_000
+        guard configuration.trustsServerUptime, let uptime = facts.uptimeSeconds else { return observed }
+        // The uptime is a difference of whole seconds.
+        return max(observed, (uptime - 1) * 1_000)
+    }
+
+    /// How long a previous primary may still vote if the server with these facts is enrolled now.
+    package func forkMilliseconds(of node: Int, _ facts: ServerFacts?) -> Int64 {
+        if let record = nodes[node].writtenRecord, record.runID != nil, record.runID == facts?.runID,
+            record.formerReplicationID == facts?.formerReplicationID, !mayBeForked(node)
+        {
+            return 0
+        }
+        return failoverBound(of: node)
+            ?? (configuration.replicatedNodes.contains(node) ? FailoverBound.assumedMilliseconds : 0)
+    }
+
+    /// The declared or recorded bound; a node that lost its record inherits the longest of the set.
+    package func failoverBound(of node: Int) -> Int64? {
+        var recorded: Int64? = nodes[node].recordedFailoverBound
+        if recorded == nil, nodes[node].writtenRecord == nil {
+            recorded = (nodes + (environment.firstPartition ?? [])).compactMap(\.recordedFailoverBound).max()
+        }
+        return configuration.failoverBoundMilliseconds.map { max($0, recorded ?? 0) } ?? recorded
+    }
+
+    /// Remembers what the node's judgement means for later quarantines.
+    mutating func trackQuarantine(of node: Int) {
+        guard let judgement = nodes[node].judgement else { return }
+        let seen: Instant = nodes[node].connection?.restartSeen ?? environment.now
+        let isRestarted: Bool = judgement == .enrol(.restarted) || judgement == .enrol(.writesSkipped)
+        nodes[node].connection?.restartSeen = isRestarted ? seen : nil
+        // A longer quarantine than usual covers leases from before an update, which concern every node.
+        guard let record = memberRecord(of: node),
+            record.quarantineMilliseconds - record.forkMilliseconds
+                > leaseMilliseconds(ttl: record.maximumTTLMilliseconds)
+        else { return }
+        carriedQuarantineEnd = max(carriedQuarantineEnd, endToCarry(of: record, on: node))
+    }
+
+    private func endToCarry(of record: NodeRecord, on node: Int) -> Instant {
+        // Capped, because a clock that was set back would prolong it without bound.
+        let cap: Int64 = (record.quarantineMilliseconds - record.forkMilliseconds) * 1_000
+        return environment.now.advanced(byNanoseconds: min(remainingMicroseconds(of: record, on: node), cap) * 1_000)
+    }
+
+    // MARK: A running quarantine
+
+    func remainingMicroseconds(of record: NodeRecord, on node: Int) -> Int64 {
+        let remaining: Int64 = record.quarantineRemainingMicroseconds(
+            serverMicroseconds: clocks.microseconds(of: node, at: environment.now) ?? 0,
+            wallMicroseconds: environment.wallMicroseconds
+        )
+        // A damaged record may name any time.
+        return min(remaining, .max / 4_000)
+    }
+
+    /// Whether a previous primary may still vote; extensions do not count until then.
+    func mayBeForked(_ node: Int) -> Bool {
+        guard let record = nodes[node].writtenRecord, record.forkMilliseconds > 0 else { return false }
+        return remainingMicroseconds(of: record, on: node) > (record.quarantineMilliseconds - record.forkMilliseconds)
+            * 1_000
+    }
+
+    /// Whether a power failure could still bring back a record that claims durability.
+    func mayHaveUnsyncedRecord(_ node: Int) -> Bool {
+        guard nodes[node].state == .quarantined(.durabilityLost), let record = nodes[node].record else { return false }
+        return record.quarantineMilliseconds - remainingMicroseconds(of: record, on: node) / 1_000
+            < NodeRecord.syncDelayMilliseconds
+    }
+}

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The state of each node, as a function of the observations.
+extension AdmissionStateMachine {
+    /// The states in the form that each command needs.
+    package struct Votes: Hashable, Sendable {
+        package var granting: NodeSet = []
+        package var extending: NodeSet = []
+        /// The nodes whose persistence settings are read after each vote.
+        package var durable: NodeSet = []
+        /// The nodes with a ``VoteCheck``.
+        package var checked: NodeSet = []
+        let untried: NodeSet
+        /// The record under which each node was last admitted.
+        package var recordIDs: [RecordID]
+    }
+
+    /// The first rule that applies decides.
+    func state(of node: Int, dissenter: Int?) -> AdmissionState {
+        guard let evidence = nodes[node].connection?.evidence else { return .unknown }
+        guard configuration.isGuarding else { return .admitted }
+        if case .refuse(let refusal) = nodes[node].judgement { return .refused(refusal) }
+        guard nodes[node].mayReadClock else { return .refused(.clockUnknown) }
+        if case .failed(let problem) = evidence { return .enrolmentFailed(problem) }
+        guard let judgement = nodes[node].judgement, let facts = nodes[node].report?.facts else { return .unknown }
+        if let twin = twin(of: node) { return .refused(.listedTwice(with: twin)) }
+        // The nodes that have not responded yet may outvote the dissenter.
+        if let dissenter { return untriedNodes.isEmpty ? .membersDisagree(node: dissenter) : .unknown }
+        if let distance = clocks.distanceMilliseconds(of: node),
+            distance.magnitude > configuration.maximumTTLMilliseconds / 4
+        {
+            return .refused(.clockApart(milliseconds: distance))
+        }
+        guard quorum.voters.contains(node) else { return .standby }
+        switch judgement {
+        case .refuse(let refusal): return .refused(refusal)
+        case .enrol(let reason): return enrolsNodes ? .enrolling(reason) : .notEnrolled(reason)
+        case .recordStands(let record):
+            if enrolsNodes, record.mustBeRefreshed(for: facts) || isOutdated(record, on: node) { return .refreshing }
+            return endOfWait(of: node) > environment.now ? .quarantined(record.reason) : .admitted
+        }
+    }
+
+    /// The part of the state that follows from the node's report and history; nil without a current report.
+    func judgement(of node: Int) -> AdmissionJudgement? {
+        guard nodes[node].connection?.evidence == .current, let report = nodes[node].report else { return nil }
+        // A user without INFO can replace a lost record in a set that was enrolled before.
+        let isVouchedFor: Bool = report.facts.refusesInformation && (hadQuorum || hasRecords)
+        let judgement: AdmissionJudgement = .judge(
+            report.facts,
+            report.place,
+            expecting: membership(of: node),
+            assumesNoEviction: configuration.assumesNoEviction || isVouchedFor
+        )
+        guard case .recordStands(let record) = judgement else { return judgement }
+        if nodes[node].hasSuperseded(record) { return .enrol(.restarted) }
+        return nodes[node].clockJump?.voids(record) == true ? .enrol(.clockJumped) : judgement
+    }
+
+    var currentVotes: Votes {
+        var votes: Votes = Votes(untried: untriedNodes, recordIDs: votes.recordIDs)
+        for node in nodes.indices {
+            if nodes[node].state == .admitted {
+                votes.granting.insert(node)
+                if let record = nodes[node].record { votes.recordIDs[node] = record.id }
+            }
+            if nodes[node].state.countsExtensions, !mayHaveUnsyncedRecord(node), !mayBeForked(node) {
+                votes.extending.insert(node)
+            }
+            if nodes[node].report?.facts.isDurable == true { votes.durable.insert(node) }
+            if !nodes[node].voteChecks.isEmpty { votes.checked.insert(node) }
+        }
+        return votes
+    }
+
+    /// Whether a vote counts, given what was observed while it was in flight.
+    package func countsVote(of node: Int, under record: RecordID) -> Bool {
+        votes.granting.contains(node) && votes.recordIDs[node] == record && !clocks.isSuspected(node)
+    }
+
+    package func countsExtension(of node: Int) -> Bool { votes.extending.contains(node) && !clocks.isSuspected(node) }
+
+    /// Another connected address of the same server.
+    package func twin(of node: Int) -> Int? {
+        guard let runID = nodes[node].report?.facts.runID else { return nil }
+        return nodes.indices.first { $0 != node && nodes[$0].isConnected && nodes[$0].report?.facts.runID == runID }
+    }
+
+    package var hasRecords: Bool { nodes.contains { $0.writtenRecord != nil } }
+
+    package var isRefreshing: Bool { nodes.contains { $0.state == .refreshing } }
+
+    /// Whether a few round trips may change the votes; a short-lived client must not exit before it has enrolled its nodes.
+    package var isQuorumNear: Bool {
+        quorum.isReached(by: votes.granting.union(untriedNodes)) || isRefreshing
+            || !untriedNodes.isEmpty && agreement.dissenter != nil
+            || nodes.contains { if case .enrolling = $0.state { true } else { false } }
+    }
+
+    /// Whether waiting can bring a quorum.
+    ///
+    /// Before the first quorum, an unreachable or refused node indicates a wrong configuration rather than an outage.
+    ///
+    /// - Parameter failure: why the node's connection failed; nil if it is usable.
+    package func outlook(failure: (Int) -> (isPermanent: Bool, isUnreachable: Bool)?) -> WaitingLine.Outlook {
+        let expected: NodeSet = votes.granting.union(NodeSet(nodes.indices.filter { nodes[$0].state.isTemporary }))
+        if !quorum.isReached(by: votes.granting), quorum.isReached(by: expected) { return .certain }
+        let lost: [Int] = nodes.indices.filter { node in
+            guard let failure = failure(node) else { return !hadQuorum && nodes[node].state.isFinal }
+            return failure.isPermanent || !hadQuorum && failure.isUnreachable
+        }
+        return quorum.isBlocked(by: NodeSet(lost)) ? .hopeless : .open
+    }
+}

@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// When records are written, and what they contain.
+extension AdmissionStateMachine {
+    mutating func startDueWrites(_ agreement: MembershipAgreement, _ randomBits: () -> UInt64) {
+        // A minority grants nothing anyway, and may lack the longest TTL, a running quarantine or a raised fence.
+        let hasMajority: Bool = quorum.members.count { nodes[$0].judgement != nil } > roster.members.count / 2
+        // The records of the other nodes show whether this client has the right list.
+        let mayEnrol: Bool =
+            untriedNodes.isEmpty && agreement.dissenter == nil && hasMajority && confirmPartitionCount()
+        for node in nodes.indices where nodes[node].isInspected && !nodes[node].isWriting {
+            let enrolment: RecordWrite? = mayEnrol ? dueEnrolment(of: node, agreement, randomBits) : nil
+            guard let write = enrolment ?? dueRefresh(of: node, agreement, randomBits) else { continue }
+            nodes[node].connection?.isWriting = true
+            if enrolment == nil { nodes[node].connection?.mayRefresh = false }
+            actions.append(.write(write))
+        }
+    }
+
+    /// After a total loss, another client may have founded the set with fewer partitions; the first partition decides.
+    private mutating func confirmPartitionCount() -> Bool {
+        guard partitionCount != nil else { return false }
+        guard let first = environment.firstPartition, !hasRecords else {
+            hasQueriedFirstPartition = false
+            return true
+        }
+        if exchange(&hasQueriedFirstPartition, with: true) {
+            return first.contains { $0.isInspected && $0.record != nil }
+        }
+        actions.append(.inspectFirstPartition)
+        return false
+    }
+
+    /// A node whose clock is far off is enrolled too, so that every client learns of the jump from its record.
+    private func dueEnrolment(of node: Int, _ agreement: MembershipAgreement, _ randomBits: () -> UInt64)
+        -> RecordWrite?
+    {
+        guard case .enrol(let reason) = nodes[node].judgement, let facts = nodes[node].report?.facts,
+            nodes[node].mayReadClock, nodes[node].clockJump != .underUnknownRecord, twin(of: node) == nil,
+            // Only an operator gives a standby its first record.
+            quorum.voters.contains(node) || nodes[node].writtenRecord != nil
+        else { return nil }
+        var write: RecordWrite = enrolment(of: node, reason, facts, id: RecordID(bits: randomBits()))
+        let fork: Int64 = forkMilliseconds(of: node, facts)
+        write.record.quarantineMilliseconds = milliseconds(until: endOfWait(of: node)) - fork
+        write.record.allowForFailover(bound: failoverBound(of: node), fork: fork)
+        write.record.isConfirmed = agreement.isConfirmed
+        return write
+    }
+
+    /// An operator's enrolment; only an update, which has a quarantine, may lower the longest TTL.
+    package func requestedEnrolment(
+        of node: Int,
+        _ report: NodeReport,
+        derivedBound: Int64?,
+        quarantineMilliseconds: Int64,
+        id: RecordID
+    ) -> RecordWrite {
+        let isUpdate: Bool = quarantineMilliseconds > 0
+        var write: RecordWrite = enrolment(of: node, .requested, report.facts, id: id)
+        (write.expectedText, write.record.quarantineMilliseconds) = (report.recordText, quarantineMilliseconds)
+        if isUpdate { write.record.maximumTTLMilliseconds = configuration.maximumTTLMilliseconds }
+        let known: Int64? = [report.place.record?.failoverBoundMilliseconds, derivedBound].compactMap(\.self).max()
+        write.record.allowForFailover(
+            bound: configuration.failoverBoundMilliseconds ?? known,
+            fork: isUpdate ? forkMilliseconds(of: node, report.facts) : 0
+        )
+        return write
+    }
+
+    private func enrolment(of node: Int, _ reason: EnrolmentReason, _ facts: ServerFacts, id: RecordID) -> RecordWrite {
+        var record: NodeRecord = NodeRecord(
+            id: id,
+            reason: reason,
+            serverMicroseconds: 0,
+            wallMicroseconds: 0,
+            quarantineMilliseconds: 0,
+            marker: nil,
+            facts: facts,
+            membership: membership(of: node)
+        )
+        record.maximumTTLMilliseconds = longestTTLMilliseconds
+        return write(.enrolment, of: record, on: node, fences: quorum.members)
+    }
+
+    /// Updates the process, durability, roster and confirmation in a valid record.
+    private func dueRefresh(of node: Int, _ agreement: MembershipAgreement, _ randomBits: () -> UInt64) -> RecordWrite?
+    {
+        guard nodes[node].state.countsExtensions || nodes[node].state == .standby,
+            let record = nodes[node].record, let facts = nodes[node].report?.facts
+        else { return nil }
+        let isOutdated: Bool = isOutdated(record, on: node)
+        guard isOutdated || nodes[node].connection?.mayRefresh == true else { return nil }
+        let base: NodeRecord =
+            isOutdated ? updated(record, to: roster, on: node, id: RecordID(bits: randomBits())) : record
+        let new: NodeRecord = base.refreshed(
+            for: facts,
+            isSetConfirmed: agreement.isConfirmed,
+            serverMicroseconds: clocks.microseconds(of: node, at: environment.now) ?? 0,
+            wallMicroseconds: environment.wallMicroseconds
+        )
+        if new != record { return write(.refresh, of: new, on: node, fences: new.runID == record.runID ? nil : [node]) }
+        return record.dueReplayProbe(for: facts).map {
+            write(.replayProbe(retraction: $0, claim: $1), of: record, on: node)
+        }
+    }
+
+    func write(_ kind: RecordWrite.Kind, of record: NodeRecord, on node: Int, fences: NodeSet? = nil) -> RecordWrite {
+        RecordWrite(
+            kind: kind,
+            node: node,
+            record: record,
+            expectedText: nodes[node].report?.recordText,
+            fenceSources: fences,
+            disconnectCount: nodes[node].disconnectCount
+        )
+    }
+
+    /// False after a reconnection: the record describes the server behind the earlier connection.
+    package func maySend(_ write: RecordWrite) -> Bool { nodes[write.node].disconnectCount == write.disconnectCount }
+
+    mutating func ended(_ write: RecordWrite, _ outcome: RecordWrite.Outcome) -> Bool {
+        guard maySend(write) else { return false }
+        let node: Int = write.node
+        nodes[node].connection?.isWriting = false
+        switch outcome {
+        case .enrolled(let text):
+            // An inspection in progress may have read the previous record.
+            guard nodes[node].isInspected, nodes[node].judgement != nil, var report = nodes[node].report else {
+                return ended(write, .executed)
+            }
+            report.facts.hasMarker = write.record.marker != nil
+            nodes[node].accept(
+                NodeReport(facts: report.facts, recordText: text, serverMicroseconds: report.serverMicroseconds)
+            )
+            return true
+        case .executed:
+            inspect(node, discardsPending: true)
+            return false
+        case .rejected where write.kind != .enrolment && ![.refreshing, .standby].contains(nodes[node].state),
+            .connectionFailed:
+            return false
+        case .rejected(let problem), .fencesNotRestored(let problem):
+            nodes[node].conclude(.failed(problem))
+            return true
+        }
+    }
+}

@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Decides which nodes have a vote: events in, actions out, and no I/O.
+///
+/// An event only records an observation. The review that follows derives every node's state from the observations, and starts
+/// the record writes that are due. `docs/architecture.md` has the state diagram and the quarantine formula.
+package struct AdmissionStateMachine: Hashable, Sendable {
+    package struct Configuration: Hashable, Sendable {
+        package let nodeNames: [String]
+        let maximumTTLMilliseconds: Int64
+        let drift: ClockDrift
+        /// False in the compatible profile, where every connected node votes.
+        package var isGuarding: Bool = true
+        package var votesWanted: Int?
+        /// The Sentinel groups and clusters.
+        package var replicatedNodes: NodeSet = []
+        package var failoverBoundMilliseconds: Int64?
+        package var trustsServerUptime: Bool = false
+        package var assumesNoEviction: Bool = false
+
+        package init(nodeNames: [String], maximumTTLMilliseconds: Int64, drift: ClockDrift) {
+            (self.nodeNames, self.maximumTTLMilliseconds, self.drift) = (nodeNames, maximumTTLMilliseconds, drift)
+        }
+    }
+
+    /// What changes without an event.
+    package struct Environment: Hashable, Sendable {
+        package var now: Instant = Instant(nanoseconds: 0)
+        package var wallMicroseconds: Int64 = 0
+        package var isShuttingDown: Bool = false
+        /// The nodes of the first partition, if this is another.
+        package var firstPartition: [AdmissionNode]?
+    }
+
+    package let configuration: Configuration
+    /// The caller updates it before each event, and before each query that depends on time.
+    package var environment: Environment = Environment()
+    package internal(set) var nodes: [AdmissionNode]
+    package internal(set) var clocks: ClockMonitor
+    package internal(set) var roster: Roster
+    package internal(set) var quorum: Quorum
+    package internal(set) var votes: Votes
+    /// The nodes that have neither responded nor failed yet.
+    package internal(set) var untriedNodes: NodeSet
+    package private(set) var enrolsNodes: Bool = false
+    private(set) var partitionCount: Int? = 1
+    var hasQueriedFirstPartition: Bool = false
+    var hadQuorum: Bool = false
+    /// The latest end of a prolonged quarantine in this set; it outlasts the loss of the records.
+    var carriedQuarantineEnd: Instant = Instant(nanoseconds: .min)
+    /// Empty between events.
+    var actions: [AdmissionAction] = []
+
+    package init(_ configuration: Configuration) {
+        let count: Int = configuration.nodeNames.count
+        self.configuration = configuration
+        nodes = Array(repeating: AdmissionNode(), count: count)
+        clocks = ClockMonitor(nodeCount: count, drift: configuration.drift)
+        roster = Roster(members: configuration.nodeNames)
+        quorum = Quorum(nodeCount: count, votesNeeded: configuration.votesWanted ?? count / 2 + 1)
+        untriedNodes = NodeSet(firstNodes: count)
+        votes = Votes(untried: untriedNodes, recordIDs: Array(repeating: RecordID(bits: 0), count: count))
+    }
+
+    /// - Parameter randomBits: the source of record ids and jitter.
+    package mutating func handle(_ event: AdmissionEvent, randomBits: () -> UInt64) -> [AdmissionAction] {
+        if observe(event) { review(randomBits) }
+        return exchange(&actions, with: [])
+    }
+
+    /// Returns whether a state may have changed.
+    private mutating func observe(_ event: AdmissionEvent) -> Bool {
+        switch event {
+        case .votesWanted:
+            return configuration.isGuarding && !exchange(&enrolsNodes, with: true)
+        case .connected(let node):
+            nodes[node].connection = AdmissionNode.Connection(inspectionStart: environment.now)
+            guard !configuration.isGuarding else { return false }
+            untriedNodes.remove(node)
+        case .tried(let node):
+            untriedNodes.remove(node)
+            return false
+        case .disconnected(let node):
+            nodes[node].connection = nil
+            nodes[node].disconnectCount += 1
+            clocks.offsets[node] = ClockOffset()
+        case .heartbeat(let holdsLeases):
+            poll(holdsLeases: holdsLeases)
+        case .extensionDue:
+            inspectOverdueNodes()
+            return false
+
+        case .inspectionWanted(let node, let discardsPending):
+            inspect(node, discardsPending: discardsPending)
+            return false
+        case .inspected(let node, let report):
+            return inspected(node, report)
+        case .markerProbed(let node, let persistsScripts, let hasMarker):
+            guard case .probingMarker(var report) = endInspection(of: node) else { return false }
+            (report.facts.persistsScripts, report.facts.hasMarker) = (persistsScripts, hasMarker)
+            completeInspection(of: node, report)
+        case .inspectionFailed(let node, let problem):
+            guard endInspection(of: node) != nil, let problem else { return false }
+            nodes[node].conclude(.failed(problem))
+            untriedNodes.remove(node)
+        case .foundVolatile(let node):
+            guard votes.durable.contains(node) else { return false }
+            nodes[node].report?.facts.fsyncPolicy = nil
+            // Another client may have marked the record durable since it was read.
+            return observe(.voteCheckFailed(node))
+        case .voteCheckFailed(let node):
+            nodes[node].connection?.evidence = .missing
+            inspect(node, discardsPending: true)
+
+        case .clockRead(let node, let sample):
+            return blame(clocks.read(sample, of: node, at: environment.now, &actions))
+        case .clockDeviated(let node, let deviation):
+            return configuration.isGuarding
+                && blame(clocks.deviated(deviation, on: node, at: environment.now, &actions))
+        case .clockTimerFired:
+            return blame(clocks.timerFired(&actions))
+
+        case .writeRequested(let write):
+            nodes[write.node].connection?.isWriting = true
+            return false
+        case .writeEnded(let write, let outcome):
+            return ended(write, outcome)
+        case .rosterChosen(let roster):
+            adopt(roster)
+        case .partitionCountChanged(let count):
+            partitionCount = count
+        }
+        return true
+    }
+
+    /// Voids the enrolments of the nodes whose clocks have jumped; nil while that is undecided.
+    private mutating func blame(_ jumped: NodeSet?) -> Bool {
+        guard let jumped else { return false }
+        for node in jumped {
+            nodes[node].clockJump = .underUnknownRecord
+            inspect(node, discardsPending: true)
+        }
+        return true
+    }
+
+    private mutating func review(_ randomBits: () -> UInt64) {
+        followRoster()
+        for node in nodes.indices {
+            // A bound declares replicas that the server does not show.
+            if failoverBound(of: node) != nil { nodes[node].report?.facts.hasReplicas = true }
+            nodes[node].voteChecks = nodes[node].report.map { VoteCheck.all(for: $0.facts) } ?? []
+            nodes[node].judgement = judgement(of: node)
+            if nodes[node].record != nil { nodes[node].clockJump = nil }
+            trackQuarantine(of: node)
+            scheduleInspection(of: node, randomBits)
+        }
+        let agreement: MembershipAgreement = agreement
+        var hasChanged: Bool = votes.untried != untriedNodes || !configuration.isGuarding
+        for node in nodes.indices {
+            let state: AdmissionState = state(of: node, dissenter: agreement.dissenter)
+            guard exchange(&nodes[node].state, with: state) != state else { continue }
+            hasChanged = true
+            if configuration.isGuarding { actions.append(.reportState(node, state)) }
+        }
+        votes = currentVotes
+        if quorum.isReached(by: votes.granting) { hadQuorum = true }
+        if enrolsNodes, !environment.isShuttingDown { startDueWrites(agreement, randomBits) }
+        if hasChanged { actions.append(.notifyWaiters) }
+    }
+}

@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Follows the clocks of all nodes, and decides whose clock has jumped: a server's or the client's.
+///
+/// A deviation opens an incident, in which the other nodes are read. The mutating methods return the nodes to blame when they
+/// close an incident, and nil otherwise.
+package struct ClockMonitor: Hashable, Sendable {
+    package enum Timeout: Hashable, Sendable {
+        /// The time in which a connected node replies.
+        case reply
+        /// The time in which a node connects and replies.
+        case connection
+    }
+
+    private struct Incident: Hashable, Sendable {
+        /// Readings that were requested earlier prove nothing.
+        let opened: Instant
+        var deviations: [Int: ClockDeviation] = [:]
+        /// The new baselines of the deviating nodes.
+        var readings: [Int: ClockSample] = [:]
+        /// The nodes that agree with the client, and by how much they may deviate all the same.
+        var agreeing: [Int: ClockDeviation] = [:]
+        var isOwnClockSuspected: Bool = false
+
+        var inOrder: [ClockDeviation] { deviations.sorted { $0.key < $1.key }.map(\.value) }
+    }
+
+    private let drift: ClockDrift
+    private(set) var audits: [ClockAudit]
+    var offsets: [ClockOffset]
+    private var incident: Incident?
+
+    init(nodeCount: Int, drift: ClockDrift) {
+        self.drift = drift
+        audits = Array(repeating: ClockAudit(drift: drift), count: nodeCount)
+        offsets = Array(repeating: ClockOffset(), count: nodeCount)
+    }
+
+    /// Whether the node's clock has deviated in an open incident.
+    package func isSuspected(_ node: Int) -> Bool { incident?.deviations[node] != nil }
+
+    /// The node's time in microseconds since 1970; nil before its first reading.
+    package func microseconds(of node: Int, at now: Instant) -> Int64? {
+        offsets[node].nanoseconds.map { (now.nanoseconds + $0) / 1_000 }
+    }
+
+    /// How far the node's clock is ahead of the median; nil before its first reading.
+    package func distanceMilliseconds(of node: Int) -> Int64? {
+        guard let offset = offsets[node].nanoseconds,
+            let median = ClockComparison.median(offsets.compactMap(\.nanoseconds))
+        else { return nil }
+        return (offset &- median) / 1_000_000
+    }
+
+    mutating func read(_ sample: ClockSample, of node: Int, at now: Instant, _ actions: inout [AdmissionAction])
+        -> NodeSet?
+    {
+        offsets[node].read(sample)
+        let isFirstReading: Bool = audits[node].lastRead == nil
+        let deviation: ClockDeviation? = audits[node].read(sample)
+        // A suspected clock that agrees again has jumped twice.
+        if deviation != nil || isSuspected(node) {
+            actions.append(.voidVotes)
+            return deviation.flatMap { deviated($0, on: node, reading: sample, at: now, &actions) }
+        }
+        guard let opened = incident?.opened, !isFirstReading, sample.sent >= opened else { return nil }
+        incident?.agreeing[node] = audits[node].lastRange
+        return closeIfMajorityAgrees(&actions)
+    }
+
+    mutating func deviated(
+        _ deviation: ClockDeviation,
+        on node: Int,
+        reading: ClockSample? = nil,
+        at now: Instant,
+        _ actions: inout [AdmissionAction]
+    ) -> NodeSet? {
+        if incident == nil {
+            incident = Incident(opened: now)
+            actions += [.readClocks(NodeSet(firstNodes: audits.count)), .setClockTimer(.reply)]
+        }
+        incident?.deviations[node] = deviation
+        incident?.agreeing[node] = nil
+        if let reading { incident?.readings[node] = reading }
+        return closeIfMajorityAgrees(&actions)
+    }
+
+    /// One agreeing node clears the client's clock; without any, the leases end, and connecting nodes get time to respond.
+    mutating func timerFired(_ actions: inout [AdmissionAction]) -> NodeSet? {
+        guard let incident else { return nil }
+        if incident.isOwnClockSuspected { return close(incident, .either, &actions) }
+        guard incident.agreeing.isEmpty else { return close(incident, .servers, &actions) }
+        self.incident?.isOwnClockSuspected = true
+        actions += ownClockFailure(in: incident) + [.setClockTimer(.connection)]
+        return nil
+    }
+
+    private func ownClockFailure(in incident: Incident) -> [AdmissionAction] {
+        let report: AdmissionAction = .reportClockJump(nil, milliseconds: incident.inOrder.first?.milliseconds ?? 0)
+        return incident.isOwnClockSuspected ? [.voidLeases] : [report, .voidLeases]
+    }
+
+    private mutating func closeIfMajorityAgrees(_ actions: inout [AdmissionAction]) -> NodeSet? {
+        guard let incident else { return nil }
+        let culprit: ClockComparison.Culprit = ClockComparison.culprit(incident.inOrder, nodeCount: audits.count)
+        return culprit == .client || incident.agreeing.count > audits.count / 2
+            ? close(incident, culprit, &actions) : nil
+    }
+
+    private mutating func close(
+        _ incident: Incident,
+        _ culprit: ClockComparison.Culprit,
+        _ actions: inout [AdmissionAction]
+    ) -> NodeSet {
+        self.incident = nil
+        actions += [.setClockTimer(nil)] + (culprit == .servers ? [] : ownClockFailure(in: incident))
+        // The error of the client's clock.
+        let common: ClockDeviation? =
+            culprit == .client ? ClockComparison.commonDeviation(incident.inOrder, nodeCount: audits.count) : nil
+        var jumped: NodeSet = []
+        for node in audits.indices {
+            if let reading = incident.readings[node] {
+                audits[node].restart(at: reading)
+            } else if let common, incident.agreeing[node] == nil {
+                // It was not read since, and is expected to have advanced with the majority.
+                audits[node].advance(by: common)
+            } else if culprit != .servers {
+                audits[node] = ClockAudit(drift: drift)
+            }
+            // A node that agrees with a faulty client is faulty too.
+            guard let deviation = incident.deviations[node] ?? (common == nil ? nil : incident.agreeing[node]),
+                common?.isAlike(deviation) != true
+            else { continue }
+            jumped.insert(node)
+            actions.append(
+                .reportClockJump(node, milliseconds: (common.map(deviation.minus) ?? deviation).milliseconds)
+            )
+        }
+        return jumped
+    }
+}

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// A compare-and-swap of a node's record.
+package struct RecordWrite: Hashable, Sendable {
+    package enum Kind: Hashable, Sendable {
+        /// A new record; the writer adds the times.
+        case enrolment
+        case refresh
+        /// Two texts in place of the record; see ``NodeRecord/ReplayProbe``.
+        case replayProbe(retraction: String, claim: String)
+    }
+
+    package enum Outcome: Hashable, Sendable {
+        /// The node has this client's new record.
+        case enrolled(text: String)
+        /// The node has executed the command, but another client may have been first.
+        case executed
+        case rejected(String)
+        case fencesNotRestored(String)
+        case connectionFailed(String)
+    }
+
+    package let kind: Kind
+    package let node: Int
+    package var record: NodeRecord
+    package var expectedText: String?
+    /// If set, the writer first loads a new marker, and restores the raised fences that these nodes list.
+    package var fenceSources: NodeSet?
+    let disconnectCount: Int
+}

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Hiredis
+import LockCore
+import RedisTransport
+
+/// Connects the other parts of the engine to the state machine.
+extension NodeAdmission: Electorate, ClockAuditing {
+    var votingNodes: NodeSet { machine.votes.granting }
+    var extendingNodes: NodeSet { machine.votes.extending }
+    var durableNodes: NodeSet { machine.votes.durable }
+    var checkedNodes: NodeSet { machine.votes.checked }
+    var recordIDs: [RecordID] { machine.votes.recordIDs }
+    var untriedNodes: NodeSet { machine.untriedNodes }
+    var enrolsNodes: Bool { machine.enrolsNodes }
+    var isQuorumNear: Bool { machine.isQuorumNear }
+
+    var outlook: WaitingLine.Outlook {
+        machine.outlook { context.surroundings.failure(of: $0).map { ($0.isPermanent, $0.kind == .unreachable) } }
+    }
+
+    var nodeMicroseconds: Int64? { votingNodes.first { !machine.clocks.isSuspected($0) }.flatMap(microseconds) }
+
+    var medianMicroseconds: Int64? {
+        let times: [Int64] = votingNodes.compactMap(microseconds).sorted()
+        return times.isEmpty ? nil : times[times.count / 2]
+    }
+
+    func microseconds(of node: Int) -> Int64? { machine.clocks.microseconds(of: node, at: context.now) }
+    func countsVote(of node: Int, under record: RecordID) -> Bool { machine.countsVote(of: node, under: record) }
+    func countsExtension(of node: Int) -> Bool { machine.countsExtension(of: node) }
+    func voteChecks(of node: Int) -> [VoteCheck] { machine.nodes[node].voteChecks }
+    func canHaveLocks(_ node: Int) -> Bool { kindWithoutLocks(of: node) == nil && context.quorum.voters.contains(node) }
+
+    /// The refusal of a server that cannot store locks at all.
+    func kindWithoutLocks(of node: Int) -> Refusal? {
+        if case .refused(let refusal) = machine.nodes[node].state, refusal.isKindOfServer { refusal } else { nil }
+    }
+
+    func inspect(_ node: Int) { handle(.inspectionWanted(node, discardsPending: false)) }
+    func inspectOverdueNodes() { handle(.extensionDue) }
+    func voteCheckFailed(at node: Int) { handle(.voteCheckFailed(node)) }
+    func clockDeviated(_ deviation: ClockDeviation, at node: Int) { handle(.clockDeviated(node, deviation)) }
+    func clockRead(_ sample: ClockSample, at node: Int) -> Bool {
+        !handle(.clockRead(node, sample)).contains(.voidVotes)
+    }
+
+    func persistenceRead(_ reply: RESPValue, at node: Int) {
+        var facts: ServerFacts = ServerFacts()
+        NodeInspection.readPersistence(reply, into: &facts)
+        if facts.isKnownVolatile { handle(.foundVolatile(node)) }
+    }
+}

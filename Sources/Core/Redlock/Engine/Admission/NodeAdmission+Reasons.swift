@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import LockCore
+import RedisTransport
+
+/// Explains why a node has no vote.
+extension NodeAdmission {
+    func problem(of node: Int) -> String {
+        context.surroundings.failure(of: node)?.message ?? reasonWithoutVote(of: node, in: machine.nodes[node].state)
+            ?? "its vote came too late"
+    }
+
+    func waitMilliseconds(of node: Int) -> Int64 {
+        let machine: AdmissionStateMachine = current
+        return machine.milliseconds(until: machine.endOfWait(of: node))
+    }
+
+    private func notEnrolledText(_ reason: EnrolmentReason, _ node: Int) -> String {
+        let seconds: Int64 = (waitMilliseconds(of: node) + 999) / 1_000
+        let enrolment = "the next lock request enrols it, and its vote counts \(seconds) s later"
+        let event = reason == .noRecord ? "it has no record: it is new, was flushed, or lost its data" : reason.text
+        guard machine.hasRecords else {
+            return "has no vote: \(event); if none of the servers ever granted a lock, `redlock init` lets "
+                + "them vote immediately; otherwise \(enrolment)"
+        }
+        // `redlock init` refuses a set of which a node has a record.
+        return "has no vote: \(event); nothing to do: \(enrolment); to begin now: `redlock run any-name -- sleep 1`"
+    }
+
+    func reasonWithoutVote(of node: Int, in state: AdmissionState) -> String? {
+        switch state {
+        case .admitted: return nil
+        case .standby: return "on standby: it is not a member of the set"
+        case .unknown: return "not queried yet"
+        case .refreshing: return "its record is being refreshed"
+        case .quarantined(let reason):
+            return "in quarantine for another \((waitMilliseconds(of: node) + 999) / 1_000) s: \(reason.text)"
+        case .notEnrolled(let reason): return notEnrolledText(reason, node)
+        case .enrolling(let reason): return "about to be enrolled: \(reason.text)"
+        case .enrolmentFailed(let problem): return "could not be enrolled: \(problem)"
+        case .refused(.otherMembership) where machine.agreement.isConfirmed:
+            return
+                "has no vote: its record names other members than those of the majority; if no other set uses this server, "
+                + "delete \(context.profile.recordKey) on it"
+        case .refused(let refusal):
+            let (reason, remedy) = explain(refusal, of: node, machine.nodes[node].report?.facts)
+            return "has no vote: \(reason); \(remedy)"
+        case .membersDisagree(let other):
+            return "has no vote: \(context.nodeNames[other]) was enrolled with other members than this client knows"
+        }
+    }
+
+    func explain(_ refusal: Refusal, of node: Int, _ facts: ServerFacts?) -> (reason: String, remedy: String) {
+        refusal.text(
+            nodeNames: context.nodeNames,
+            endpoint: context.surroundings.endpoint(of: node),
+            services: facts?.services ?? []
+        )
+    }
+}

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Hiredis
+import LockCore
+import RedisTransport
+
+/// Sends the commands of a `RecordWrite`.
+extension NodeAdmission {
+    /// Receives the write with the marker that was loaded for it.
+    typealias WriteCompletion = (RecordWrite, RecordWrite.Outcome) -> Void
+
+    /// Performs an operator's enrolment; completes with the reason if it has failed.
+    func enrol(_ write: RecordWrite, completion: @escaping (String?) -> Void) {
+        handle(.writeRequested(write))
+        send(write) { write, outcome in
+            self.handle(.writeEnded(write, outcome))
+            switch outcome {
+            case .enrolled: completion(nil)
+            case .executed: completion("another client enrolled it at the same moment")
+            case .rejected(let problem), .fencesNotRestored(let problem), .connectionFailed(let problem):
+                completion(problem)
+            }
+        }
+    }
+
+    func send(_ write: RecordWrite, completion: @escaping WriteCompletion) {
+        guard let sources = write.fenceSources else { return swapRecord(write, completion) }
+        let marker: String = "return '\(RecordID(bits: context.surroundings.randomBits()))'"
+        sender.send([.plain(["SCRIPT", "LOAD", marker])], to: write.node, form: .digest) { [self] result in
+            var write: RecordWrite = write
+            switch result {
+            case .failure(let failure): return completion(write, .connectionFailed(failure.message))
+            // The user may lack the permission; then the record has no marker.
+            case .success(let replies): write.record.marker = replies[0].string
+            }
+            let now: Int64 = medianMicroseconds ?? microseconds(of: write.node) ?? 0
+            FenceRestoration(
+                of: write.node,
+                nowMicroseconds: now,
+                firstVoteMicroseconds: now + write.record.quarantineMilliseconds * 1_000,
+                context: context,
+                sender: sender
+            ) { [self] failure in
+                guard let failure else { return swapRecord(write, completion) }
+                let problem: String = failure.message
+                completion(
+                    write,
+                    failure.kind == .notServing ? .fencesNotRestored(problem) : .connectionFailed(problem)
+                )
+            }.start(from: sources)
+        }
+    }
+
+    private func swapRecord(_ write: RecordWrite, _ completion: @escaping WriteCompletion) {
+        guard machine.maySend(write) else { return completion(write, .connectionFailed("the connection was closed")) }
+        // Whole scripts: they are seldom used, and the user may lack the permission to load them.
+        sender.send(commands(for: write), to: write.node, form: .whole) { result in
+            switch result.map({ $0[0] }) {
+            case .failure(let failure): completion(write, .connectionFailed(failure.message))
+            case .success(.bulkString(let bytes)) where write.kind == .enrolment:
+                let text: String = String(decoding: bytes, as: UTF8.self)
+                completion(write, NodeRecord(text: text)?.id == write.record.id ? .enrolled(text: text) : .executed)
+            case .success(let reply):
+                let isRejected: Bool = write.kind == .enrolment || reply.error != nil
+                completion(write, isRejected ? .rejected(reply.problem.printable()) : .executed)
+            }
+        }
+    }
+
+    func commands(for write: RecordWrite) -> [NodeCommand] {
+        let (key, expected): (String, String) = (context.profile.recordKey, write.expectedText ?? "")
+        switch write.kind {
+        case .enrolment:
+            var record: NodeRecord = write.record
+            record.wallMicroseconds = context.surroundings.wallMicroseconds
+            let (before, after) = record.textAroundServerTime
+            return [.enrol(Enrol(recordKey: key, expected: expected, before: before, after: after))]
+        case .refresh:
+            return [.replaceRecord(ReplaceRecord(recordKey: key, expected: expected, new: write.record.text))]
+        case .replayProbe(let retraction, let claim):
+            return [
+                .replaceRecord(ReplaceRecord(recordKey: key, expected: expected, new: retraction)),
+                .replaceRecord(ReplaceRecord(recordKey: key, expected: retraction, new: claim, isTransaction: true)),
+            ]
+        }
+    }
+}
