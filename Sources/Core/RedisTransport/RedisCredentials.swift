@@ -37,7 +37,7 @@ public final class RedisCredentialsProvider: Hashable, Sendable {
         RedisCredentialsProvider {
             do throws(SettingsFile.Failure) {
                 let bytes: [UInt8] = try SettingsFile.contents(path: path)
-                let line: ArraySlice<UInt8> = bytes.dropFirst(bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0).prefix {
+                let line: ArraySlice<UInt8> = TextDecoder.utf8(bytes).prefix {
                     $0 != 10 && $0 != 13
                 }
                 guard let password = String(validating: line, as: UTF8.self), !password.isEmpty else {

@@ -78,7 +78,7 @@ struct ConfigurationFile: Sendable {
     private static func contents(path: String) throws -> Data {
         let contents: [UInt8]
         do throws(SettingsFile.Failure) {
-            contents = try SettingsFile.contents(path: path)
+            contents = try TextDecoder.utf8(SettingsFile.contents(path: path))
         } catch {
             throw UsageError("\(path): the configuration file cannot be read: \(error)")
         }

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import RedisTransport
+
 /// The quantities in a CSV file: `sku,location,quantity`, or an export of Shopify or WooCommerce.
 public struct StockCSV: Sendable {
     /// The header of an export.
@@ -24,7 +26,7 @@ public struct StockCSV: Sendable {
     ///   - location: for a file without locations, where it is `default` otherwise; a file with others is refused.
     /// - Throws: ``StockError`` with `invalidArgument`, which names up to ten bad rows.
     public init(_ bytes: [UInt8], location: String? = nil) throws(StockError) {
-        var (records, columns): (CSVRecords, StockColumns) = try Self.findHeader(in: Self.utf8(bytes))
+        var (records, columns): (CSVRecords, StockColumns) = try Self.findHeader(in: TextDecoder.utf8(bytes))
         var rows: [StockPlace: Int] = [:]
         var problems: [String] = []
         while problems.count < 10, let cells = try records.next() {
@@ -98,17 +100,6 @@ public struct StockCSV: Sendable {
                 ? "this is a workbook or a ZIP file; save it as CSV"
                 : "no header with the columns \(header), or of Shopify or WooCommerce, is in the first 100 rows"
         )
-    }
-
-    private static func utf8(_ bytes: [UInt8]) -> [UInt8] {
-        if bytes.starts(with: [0xEF, 0xBB, 0xBF]) { return Array(bytes.dropFirst(3)) }
-        guard let high = [[0xFE, 0xFF], [0xFF, 0xFE]].firstIndex(where: { bytes.starts(with: $0 as [UInt8]) }) else {
-            return bytes
-        }
-        let units: [UInt16] = stride(from: 2, to: bytes.count - 1, by: 2).map {
-            UInt16(bytes[$0 + high]) << 8 | UInt16(bytes[$0 + 1 - high])
-        }
-        return Array(String(decoding: units, as: UTF16.self).utf8)
     }
 
     /// Accepts the forms that mean the same whole number in every locale.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import RedisTransport
 import Redlock
 
 extension UnitDefinition {
@@ -25,7 +26,7 @@ extension UnitDefinition {
     /// - Throws: ``PoolError`` with `invalidArgument`, which names the line and the unit.
     public static func read(_ text: String, from file: String) throws(PoolError) -> [UnitDefinition] {
         var reader = UnitListReader(file: file)
-        for line in text.drop(while: { $0 == "\u{FEFF}" }).split(
+        for line in TextDecoder.removingMark(from: text).split(
             omittingEmptySubsequences: false,
             whereSeparator: \.isNewline
         ) { try reader.take(line) }

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import RedisTransport
+
 /// The tasks of a crontab: the file that crontab(5) describes, with options of our own in its comments.
 package struct Crontab: Sendable {
     /// A line that runs a command, with all that the lines above it say.
@@ -75,7 +77,7 @@ package struct Crontab: Sendable {
     /// The lines, without a byte order mark and the ends that they have in files from Windows.
     package static func lines(of text: String) -> [Substring] {
         // By bytes: both characters of such an end are one `Character`.
-        text.utf8.dropFirst(text.unicodeScalars.first == "\u{FEFF}" ? 3 : 0).split(
+        TextDecoder.removingMark(from: text).utf8.split(
             separator: UInt8(ascii: "\n"),
             omittingEmptySubsequences: false
         ).map { line in

@@ -93,7 +93,9 @@ struct PoolDefineCommand: ParsableCommand {
         } catch {
             throw UsageError("\(file): the pool file cannot be read: \(error)")
         }
-        guard let text = String(validating: bytes, as: UTF8.self) else { throw UsageError("\(file) is not UTF-8") }
+        guard let text = String(validating: TextDecoder.utf8(bytes), as: UTF8.self) else {
+            throw UsageError("\(file) is not UTF-8")
+        }
         return text
     }
 }

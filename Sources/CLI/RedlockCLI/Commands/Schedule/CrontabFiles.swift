@@ -109,7 +109,7 @@ struct CrontabFiles: ParsableArguments {
     private static func text(of path: String) throws -> String {
         let contents: [UInt8]
         do throws(SettingsFile.Failure) {
-            contents = try SettingsFile.contents(path: path, mebibytes: 16, mayBeEmpty: true)
+            contents = try TextDecoder.utf8(SettingsFile.contents(path: path, mebibytes: 16, mayBeEmpty: true))
         } catch {
             throw UsageError("\(path) cannot be read: \(error)")
         }

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Handles the byte order marks that editors and spreadsheets write.
+package enum TextDecoder {
+    private static let mark: [UInt8] = [0xEF, 0xBB, 0xBF]
+
+    /// Removes a byte order mark, and converts the UTF-16 that one announces.
+    ///
+    /// Invalid UTF-16 becomes invalid UTF-8, so that the reader can name the line.
+    package static func utf8(_ bytes: [UInt8]) -> [UInt8] {
+        guard let high = [[0xFE, 0xFF], [0xFF, 0xFE]].firstIndex(where: { bytes.starts(with: $0 as [UInt8]) }) else {
+            var rest: ArraySlice<UInt8> = bytes[...]
+            while rest.starts(with: mark) { rest = rest.dropFirst(mark.count) }
+            return Array(rest)
+        }
+        var units = stride(from: 2, to: bytes.count - 1, by: 2).lazy.map {
+            UInt16(bytes[$0 + high]) << 8 | UInt16(bytes[$0 + 1 - high])
+        }.makeIterator()
+        var text: [UInt8] = []
+        var decoder = UTF16()
+        while true {
+            switch decoder.decode(&units) {
+            case .scalarValue(let scalar): UTF8.encode(scalar) { text.append($0) }
+            case .error: text.append(0xFF)
+            // Unix tools append a newline of one byte.
+            case .emptyInput: return bytes.count.isMultiple(of: 2) || bytes.last == 10 ? text : text + [0xFF]
+            }
+        }
+    }
+
+    package static func removingMark(from text: String) -> String {
+        String(decoding: utf8(Array(text.utf8)), as: UTF8.self)
+    }
+}
