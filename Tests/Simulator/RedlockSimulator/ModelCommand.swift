@@ -15,6 +15,8 @@ struct ModelCommand: ParsableCommand {
 
             The waiting line is driven in the same way: two clients whose tasks come, hand over, are cancelled and meet \
             their deadlines, while wake-ups are lost, doubled and late.
+
+            So is the state machine of admission, through restarts, failovers and changes of the set.
             """
     )
 
@@ -38,6 +40,9 @@ struct ModelCommand: ParsableCommand {
 
     @Flag(help: "Only the runs of the waiting line.")
     var waiting = false
+
+    @Flag(help: "Only the runs of admission.")
+    var admission: Bool = false
 
     @Option(help: "The most worlds of a run.")
     var maximumWorlds = ExplorerLimits().worlds
@@ -79,27 +84,38 @@ struct ModelCommand: ParsableCommand {
             transitions += exploration.transitions
             report(run, exploration, isPassed: isPassed)
         }
-        for run in waitingRuns {
+        func search<State>(_ name: String, expectingViolation: Bool, _ explore: (ExplorerLimits) -> StateSearch<State>)
+        {
             let began = clock.now
-            let result = run.explore(limits: limits)
-            if !run.isPassed(result) { failures += 1 }
+            let result = explore(limits)
+            let isPassed = result.isPassed(expectingViolation: expectingViolation)
+            if !isPassed { failures += 1 }
             worlds += result.states
             transitions += result.transitions
-            report(run, result, time: clock.now - began)
+            report(name, result, isPassed: isPassed, time: clock.now - began)
+        }
+        for run in waitingRuns { search("waiting: \(run.name)", expectingViolation: run.mistake != nil, run.explore) }
+        for run in admissionRuns {
+            search("admission: \(run.name)", expectingViolation: run.expectsViolation, run.explore)
         }
         let seconds = Self.seconds(clock.now - start)
         print(
-            "\n\(runs.count + waitingRuns.count) runs, \(failures) failed; \(worlds) worlds, \(transitions) transitions, \(seconds) s"
+            "\n\(runs.count + waitingRuns.count + admissionRuns.count) runs, \(failures) failed; \(worlds) worlds, \(transitions) transitions, \(seconds) s"
         )
         if failures > 0 { throw ExitCode.failure }
     }
 
     private var waitingRuns: [WaitingRun] {
-        attempts == nil ? WaitingRun.sound + (isMutatedCopy ? WaitingRun.mistaken : []) : []
+        attempts == nil && !admission ? WaitingRun.sound + (isMutatedCopy ? WaitingRun.mistaken : []) : []
+    }
+
+    private var admissionRuns: [AdmissionRun] {
+        attempts == nil && !waiting
+            ? AdmissionRun.quick + AdmissionRun.large + (isMutatedCopy ? AdmissionRun.mutated : []) : []
     }
 
     private var runs: [ModelRun] {
-        guard !waiting else { return [] }
+        guard !waiting, !admission else { return [] }
         guard let attempts else { return ModelRun.all }
         let bounds = ModelBounds(
             attempts: attempts,
@@ -129,10 +145,10 @@ struct ModelCommand: ParsableCommand {
         for (index, step) in steps.enumerated() { print("      \(index + 1). \(step)") }
     }
 
-    private func report(_ run: WaitingRun, _ result: WaitingRun.Result, time: Duration) {
+    private func report<State>(_ name: String, _ result: StateSearch<State>, isPassed: Bool, time: Duration) {
         let verdict =
             result.violation?.0.rawValue ?? (result.isFinished ? "no violation" : "not finished within the limits")
-        print("\(run.isPassed(result) ? "pass" : "FAIL")  waiting: \(run.name): \(verdict)")
+        print("\(isPassed ? "pass" : "FAIL")  \(name): \(verdict)")
         print(
             """
                   \(result.states) worlds, \(result.transitions) transitions, depth \(result.depth), \

@@ -8,19 +8,7 @@ import MutationSwitch
 /// Each state is judged as it is. Each state in which nothing is on its way, or at the bounds, is also run to a calm end, in which every
 /// waiter must get the lock: at once, or by its own timer if a wake-up was lost.
 struct WaitingRun {
-    struct Result {
-        /// What is wrong, and the shortest way there.
-        var violation: (WaitingViolation, steps: [WaitingStep])?
-        var isFinished = true
-        var states = 1
-        var transitions = 0
-        var depth = 0
-        /// How many of the states were run to a calm end.
-        var calmEnds = 0
-    }
-
-    /// The states of one level are kept whole: the run must end before the memory does.
-    private static let widestLevel = 1_000_000
+    typealias Result = StateSearch<WaitingState>
 
     let name: String
     let bounds: WaitingBounds
@@ -28,54 +16,16 @@ struct WaitingRun {
     var mistake: PlantedBug?
 
     func explore(limits: ExplorerLimits = ExplorerLimits()) -> Result {
-        if let mistake { Mutant(mistake: .client(mistake)).plant(true) }
-        defer { if let mistake { Mutant(mistake: .client(mistake)).plant(false) } }
-        let deadline = ContinuousClock.now + limits.time
-        var result = Result()
-        var level = [(state: WaitingState(bounds), way: Way?.none)]
-        // Hashes of 64 bits, as a state takes 2 KB. The chance that two of five million states share one is below 1 in a million.
-        var seen: Set = [level[0].state.hashValue]
-        while !level.isEmpty {
-            result.depth += 1
-            for (state, way) in exchange(&level, with: []) {
-                for step in state.steps {
-                    var next = state
-                    next.take(step)
-                    result.transitions += 1
-                    guard seen.insert(next.hashValue).inserted else { continue }
-                    result.states += 1
-                    let endsCalmly = next.isQuiet || !next.isWithinBounds
-                    if endsCalmly { result.calmEnds += 1 }
-                    let way = Way(step, after: way)
-                    result.violation = (next.judge() ?? (endsCalmly ? next.judgeCalmEnd() : nil)).map {
-                        ($0, way.steps)
-                    }
-                    result.isFinished =
-                        result.states < limits.worlds && level.count < Self.widestLevel
-                        && ContinuousClock.now < deadline
-                    guard result.violation == nil, result.isFinished else { return result }
-                    if next.isWithinBounds { level.append((next, way)) }
-                }
-            }
-        }
-        return result
+        StateSearch(from: WaitingState(bounds), mutant: mistake, limits: limits)
     }
 
-    func isPassed(_ result: Result) -> Bool {
-        mistake == nil ? result.violation == nil && result.isFinished : result.violation != nil
-    }
+    func isPassed(_ result: Result) -> Bool { result.isPassed(expectingViolation: mistake != nil) }
+}
 
-    /// The steps that led to a state, from the last one back.
-    private final class Way {
-        let step: WaitingStep
-        let before: Way?
-
-        init(_ step: WaitingStep, after before: Way?) {
-            self.step = step
-            self.before = before
-        }
-
-        var steps: [WaitingStep] { sequence(first: self, next: \.before).map(\.step).reversed() }
+extension WaitingState: SearchState {
+    func check() -> (violation: WaitingViolation?, isCalmEnd: Bool) {
+        let endsCalmly = isQuiet || !isWithinBounds
+        return (judge() ?? (endsCalmly ? judgeCalmEnd() : nil), endsCalmly)
     }
 }
 

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Testing
+
+@testable import RedlockSimulator
+
+struct AdmissionModelTests {
+    @Test(arguments: AdmissionRun.quick.map(\.name))
+    func onlyTheControlsHaveTwoHolders(name: String) throws {
+        let run = try #require(AdmissionRun.quick.first { $0.name == name })
+        let result = run.explore()
+        #expect(result.isPassed(expectingViolation: run.expectsViolation), "\(result.violation?.steps ?? [])")
+    }
+}
