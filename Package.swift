@@ -211,7 +211,8 @@ let examples: [Target] = [
 
 /// What a plain `swift test` runs.
 let unitTests: [Target] = [
-    library("Tests/Support/TestSupport", ["Hiredis", "LocalRedis", "Redlock"]),
+    library("Tests/Support/PostgreSQLLauncher", ["LocalRedis"]),
+    library("Tests/Support/TestSupport", ["Hiredis", "LocalRedis", "PostgreSQLLauncher", "Redlock"]),
     tests("HiredisTests", ["CHiredis", "Hiredis", "RedlockTesting"]),
     tests("LockCoreTests", ["LockCore", "RedlockTesting", "TestSupport"]),
     tests("LocalRedisTests", ["CSpawn", "LocalRedis"]),
@@ -263,6 +264,7 @@ let benchmarks: [Target] = [
             .target(name: "HummingbirdSessionManagement", condition: .when(traits: ["Hummingbird"])),
             .target(name: "InventoryManagement", condition: .when(traits: ["PostgreSQL"])),
             .target(name: "MicroservicesCoordination", condition: .when(traits: ["PostgreSQL"])),
+            .target(name: "PostgreSQLLauncher", condition: .when(traits: ["PostgreSQL"])),
             .target(name: "ResourceAllocation", condition: .when(traits: ["PostgreSQL"])),
             .target(name: "SessionManagement", condition: .when(traits: ["Hummingbird"])),
             .target(name: "TaskScheduling", condition: .when(traits: ["PostgreSQL"])), argumentParser, histogram,

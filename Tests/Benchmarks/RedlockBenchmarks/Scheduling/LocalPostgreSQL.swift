@@ -4,7 +4,7 @@
 
     import FencedStorage
     import Foundation
-    import LocalRedis
+    import PostgreSQLLauncher
 
     /// A private PostgreSQL server with the settings that it comes with: what is committed is on the disk.
     struct LocalPostgreSQL {
@@ -23,60 +23,23 @@
 
         /// Starts a server, runs the body with it, and ends and removes it.
         static func with(_ body: (LocalPostgreSQL) async throws -> Void) async throws {
-            let folder = try TemporaryFolder()
-            defer { folder.remove() }
-            let server = LocalPostgreSQL(port: try PortChooser.reserveAny())
-            let process = Process()
-            // The server ends when this closes, which the end of this process does as well.
-            let lifeline = Pipe()
-            process.executableURL = URL(fileURLWithPath: "/bin/sh")
-            process.arguments = ["-c", script, "sh", "\(server.port)"]
-            process.currentDirectoryURL = folder.url("")
-            process.standardInput = lifeline
-            try process.run()
-            defer {
-                try? lifeline.fileHandleForWriting.close()
-                process.waitUntilExit()
-            }
-            try await server.prepare(log: folder.url("log"))
+            let process = try await PostgreSQLServer(settings: [
+                "shared_preload_libraries=pg_stat_statements", "pg_stat_statements.track=none",
+            ])
+            defer { process.stop() }
+            let server = LocalPostgreSQL(port: process.port)
+            try await server.createCountedRole()
             try await body(server)
         }
 
-        /// Runs the server as a user that cannot change the machine; packages do not put its programs into the search path.
-        private static let script = """
-            exec 3<&0 >log 2>&1 </dev/null
-            PATH=$(ls -d /usr/lib/postgresql/*/bin 2>/dev/null | sort -V | tail -n 1):$PATH
-            as_user=
-            if [ "$(id -u)" = 0 ]; then
-                chown postgres .
-                as_user='setpriv --reuid=postgres --regid=postgres --clear-groups'
-            fi
-            $as_user initdb -D data -A trust -U redlock --no-sync --no-locale -E UTF8
-            $as_user postgres -D data -c port="$1" -c listen_addresses=127.0.0.1 -c unix_socket_directories= \\
-                -c shared_preload_libraries=pg_stat_statements -c pg_stat_statements.track=none &
-            read -r _ <&3
-            kill -QUIT $!
-            wait
-            """
-
-        /// Waits until the server answers, and has it count the queries of one role.
-        private func prepare(log: URL) async throws {
-            for _ in 0..<300 {
-                try await Task.sleep(for: .milliseconds(100))
-                guard let database = try? await PostgreSQLDatabase(connectionString()) else { continue }
-                defer { database.shutdown() }
-                return try await database.write { transaction in
-                    try transaction.run("CREATE EXTENSION pg_stat_statements")
-                    try transaction.run("CREATE ROLE \(identifier: Self.countedRole) SUPERUSER LOGIN")
-                    try transaction.run(
-                        "ALTER ROLE \(identifier: Self.countedRole) SET pg_stat_statements.track = 'top'"
-                    )
-                }
+        private func createCountedRole() async throws {
+            let database = try await PostgreSQLDatabase(connectionString())
+            defer { database.shutdown() }
+            try await database.write { transaction in
+                try transaction.run("CREATE EXTENSION pg_stat_statements")
+                try transaction.run("CREATE ROLE \(identifier: Self.countedRole) SUPERUSER LOGIN")
+                try transaction.run("ALTER ROLE \(identifier: Self.countedRole) SET pg_stat_statements.track = 'top'")
             }
-            let reason = (try? String(contentsOf: log, encoding: .utf8)) ?? ""
-            throw BenchmarkError(
-                "PostgreSQL does not start; install postgresql if it is not there. \(reason.suffix(500))"
-            )
         }
 
         /// Has pgbench run the statements of a file again and again.

@@ -25,7 +25,7 @@ package final class SimulatedClient: @unchecked Sendable {
         configuration: RedlockConfiguration
     ) {
         self.process = process
-        surroundings = SimulatedSurroundings(process: process)
+        surroundings = SimulatedSurroundings(process: process, nodes: nodes.map(\.node))
         let profile = LockProfile.standard(prefix: configuration.keyPrefix)
         core = LockClientCore(
             profile: profile,

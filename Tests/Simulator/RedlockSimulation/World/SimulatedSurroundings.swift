@@ -7,6 +7,7 @@ package import Redlock
 /// The surroundings of a client in a simulated process.
 package final class SimulatedSurroundings: Surroundings {
     private let process: SimulatedProcess
+    private let nodes: [SimulatedNode]
     private var links: [SimulatedLink] = []
     private var subscriptions: [SimulatedSubscription] = []
     private var listener: (any SubscriptionLinkDelegate)?
@@ -19,7 +20,8 @@ package final class SimulatedSurroundings: Surroundings {
     private let processIdentity: ClientIdentity
 
     /// The surroundings of a client that is yet to be made.
-    package init(process: SimulatedProcess) {
+    package init(process: SimulatedProcess, nodes: [SimulatedNode]) {
+        self.nodes = nodes
         self.process = process
         processIdentity = ClientIdentity(host: "simulated", process: Int32(process.number))
     }
@@ -147,7 +149,7 @@ package final class SimulatedSurroundings: Surroundings {
     }
 
     package func endpoint(of node: Int) -> RedisEndpoint? {
-        links[node].node.server.settings.isClusterNode ? Self.cluster : nil
+        nodes[node].server.settings.isClusterNode ? Self.cluster : nil
     }
 
     private static let cluster: RedisEndpoint? = try? RedisEndpoint(url: "redis+cluster://simulated")

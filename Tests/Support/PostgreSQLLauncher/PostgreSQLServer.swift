@@ -35,7 +35,12 @@ package final class PostgreSQLServer: Sendable {
         return text.split(separator: "\n").suffix(20).joined(separator: "\n")
     }
 
-    fileprivate init(settings: [String], certificates: Certificates?, primary: PostgreSQLServer?) async throws {
+    /// Starts a server with settings of the form `name=value`.
+    ///
+    /// - Parameter tlsFile: returns the paths of `server.crt` and `server.key`, to enable TLS.
+    package init(settings: [String], tlsFile: ((String) -> String)? = nil, primary: PostgreSQLServer? = nil)
+        async throws
+    {
         folder = FileManager.default.temporaryDirectory.appending(path: "redlock-postgresql-\(UUID().uuidString)")
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         port = try PortChooser.reserveAny()
@@ -43,10 +48,10 @@ package final class PostgreSQLServer: Sendable {
         // The server runs as a user that cannot change the machine.
         let asUser = getuid() == 0 ? "setpriv --reuid=postgres --regid=postgres --clear-groups" : ""
         var settings =
-            ["port=\(port)", "listen_addresses=127.0.0.1", "unix_socket_directories=", "max_connections=50"] + settings
-        if let certificates {
+            ["port=\(port)", "listen_addresses=127.0.0.1", "unix_socket_directories="] + settings
+        if let tlsFile {
             for name in ["server.crt", "server.key"] {
-                try FileManager.default.copyItem(atPath: certificates.path(name), toPath: folder.path + "/" + name)
+                try FileManager.default.copyItem(atPath: tlsFile(name), toPath: folder.path + "/" + name)
             }
             settings += ["ssl=on", "ssl_cert_file=\(folder.path)/server.crt", "ssl_key_file=\(folder.path)/server.key"]
         }
@@ -56,10 +61,14 @@ package final class PostgreSQLServer: Sendable {
         let script = """
             set -e
             cd "$1"
+            # A copy of a new cluster takes a fraction of the time of initdb.
+            template=\(primary == nil ? "${REDLOCK_TEST_CACHE:+$REDLOCK_TEST_CACHE/postgresql}" : "")
+            if [ -e "$template/ready" ]; then cp -Rp "$template/data" data; fi
             if [ -n "\(asUser)" ]; then chown -R postgres:postgres "$1"; fi
             chmod 700 "$1"
             if [ -e server.key ]; then chmod 600 server.key; fi
-            \(asUser) '\(programs)/\(creation) -D "$1/data" --no-sync >initdb.log 2>&1
+            [ -d data ] || \(asUser) '\(programs)/\(creation) -D "$1/data" --no-sync >initdb.log 2>&1
+            if mkdir "$template" 2>/dev/null; then cp -Rp data "$template" && touch "$template/ready"; fi
             # Started again after a crash, until it is no longer wanted.
             until [ -e unwanted ]; do
                 \(asUser) '\(programs)/postgres' -D "$1/data" \(settings.map { "-c '\($0)'" }.joined(separator: " ")) \
@@ -139,7 +148,7 @@ package final class PostgreSQLServer: Sendable {
         process.waitUntilExit()
     }
 
-    fileprivate func stop() {
+    package func stop() {
         halt()
         try? FileManager.default.removeItem(at: folder)
         PortChooser.giveBack(port)
@@ -167,20 +176,4 @@ package final class PostgreSQLServer: Sendable {
         process.waitUntilExit()
         return process.terminationStatus == 0
     }
-}
-
-/// Starts a PostgreSQL server, runs `body` with it, and ends and removes it.
-///
-/// - Parameters:
-///   - settings: what to set, as `name=value`.
-///   - certificates: has the server offer TLS with them.
-package func withPostgreSQL<Result>(
-    settings: [String] = ["fsync=off"],
-    certificates: Certificates? = nil,
-    standbyOf primary: PostgreSQLServer? = nil,
-    _ body: (PostgreSQLServer) async throws -> Result
-) async throws -> Result {
-    let server = try await PostgreSQLServer(settings: settings, certificates: certificates, primary: primary)
-    defer { server.stop() }
-    return try await body(server)
 }
