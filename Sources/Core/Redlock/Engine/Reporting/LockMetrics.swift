@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import LockCore
 import Metrics
 
 /// The figures that a client reports through swift-metrics.
