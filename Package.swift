@@ -5,7 +5,7 @@ import PackageDescription
 
 /// The build of `make test`: warnings are errors, and the code that the simulator runs is optimised.
 let isTestBuild: Bool = Context.environment["REDLOCK_TEST_BUILD"] == "1"
-/// Adds the simulator, the benchmarks, the test programs, and the tests that need them.
+/// Adds the simulator, the benchmarks and `toolTests`.
 let hasTools: Bool = isTestBuild || Context.environment["REDLOCK_TOOLS"] == "1"
 /// The commit that `redlock --version` prints.
 let commit: String? = Context.environment["REDLOCK_COMMIT"]
@@ -19,9 +19,6 @@ let base: [SwiftSetting] =
 let strict: [SwiftSetting] =
     base + [.enableUpcomingFeature("InternalImportsByDefault"), .enableUpcomingFeature("MemberImportVisibility")]
 let optimised: [SwiftSetting] = strict + (isTestBuild ? [.unsafeFlags(["-O"])] : [])
-/// The model checker consists of small generic values: optimised file by file, it is ten times slower.
-let wholeModule: [SwiftSetting] =
-    isTestBuild ? [.unsafeFlags(["-disable-batch-mode", "-whole-module-optimization", "-num-threads", "2"])] : []
 
 // MARK: Dependencies
 
@@ -209,10 +206,10 @@ let examples: [Target] = [
 
 // MARK: Tests and tools
 
-/// What a plain `swift test` runs.
 let unitTests: [Target] = [
     library("Tests/Support/PostgreSQLLauncher", ["LocalRedis"]),
-    library("Tests/Support/TestSupport", ["Hiredis", "LocalRedis", "PostgreSQLLauncher", "Redlock"]),
+    .target(name: "CSerialTests", path: "Tests/Support/CSerialTests"),
+    library("Tests/Support/TestSupport", ["CSerialTests", "Hiredis", "LocalRedis", "PostgreSQLLauncher", "Redlock"]),
     tests("HiredisTests", ["CHiredis", "Hiredis", "RedlockTesting"]),
     tests("LockCoreTests", ["LockCore", "RedlockTesting", "TestSupport"]),
     tests("LocalRedisTests", ["CSpawn", "LocalRedis"]),
@@ -234,7 +231,6 @@ let simulator: [Target] = [
         pkgConfig: "lua5.1",
         providers: [.apt(["liblua5.1-0-dev"]), .brew(["lua@5.1"])]
     ),
-    library("Tests/Simulator/MutationSwitch", [], optimised),
     library(
         "Tests/Simulator/RedlockSimulation",
         [
@@ -250,7 +246,7 @@ let simulator: [Target] = [
             "MicroservicesCoordination", "MutationSwitch", "Redlock", "RedlockSimulation", "RedlockTesting",
             "ResourceAllocation", "SagaTesting", "SessionManagement", "TaskScheduling", argumentParser,
         ],
-        optimised + wholeModule
+        optimised
     ),
 ]
 
@@ -275,6 +271,7 @@ let benchmarks: [Target] = [
 ]
 
 let testPrograms: [Target] = [
+    library("Tests/Simulator/MutationSwitch", [], optimised),
     library("Tests/Support/ServiceSupport", [httpTypes, hummingbird, logging, nioEmbedded]),
     library(
         "Tests/Support/TrialSupport",
@@ -312,14 +309,6 @@ let testPrograms: [Target] = [
         ]
     ),
     executable("Tests/Support/FencedWriter", ["FencedStorage", "Redlock", grdb]),
-    executable("Tests/Compatibility/ClientOfRelease3", ["FencedStorage", "MicroservicesCoordination", "Redlock"]),
-    executable(
-        "Tests/Compatibility/ClientOfRelease2",
-        [
-            "FencedStorage", "InventoryManagement", "LeaderElection", "MicroservicesCoordination", "Redlock",
-            "ResourceAllocation", "SessionManagement", "TaskScheduling",
-        ]
-    ),
 ]
 
 let integrationTests: [Target] = [
@@ -377,31 +366,10 @@ let integrationTests: [Target] = [
         ]
     ),
     tests(
-        "RedlockCLITests",
-        [
-            "ClientOfRelease2", "ClientOfRelease3", "CommandSupport", "Dashboard", "FencedStorage", "HTMLMarkup",
-            "Hiredis",
-            "InventoryManagement", "LocalRedis", "MicroservicesCoordination", "ProcessSupervision", "RedisTransport",
-            "Redlock", "RedlockCLI", "RedlockTesting", "ResourceAllocation", "SessionManagement", "TaskScheduling",
-            "TestSupport", "TrialSupport",
-        ]
-    ),
-    tests(
         "ExampleShopTests",
         [
             "ExampleShop", "FencedStorage", "InventoryManagement", "LocalRedis", "Redlock", "TaskScheduling",
             "TestSupport", "TrialSupport",
-        ]
-    ),
-    tests(
-        "RedlockBenchmarksTests",
-        ["HTMLMarkup", "Hiredis", "LocalRedis", "LockCore", "Redlock", "RedlockBenchmarks", "TestSupport"]
-    ),
-    tests(
-        "SimulationTests",
-        [
-            "Hiredis", "LocalRedis", "LockCore", "MutationSwitch", "Redlock", "RedlockSimulation", "RedlockSimulator",
-            "RedlockTesting", "TestSupport",
         ]
     ),
     tests(
@@ -419,6 +387,39 @@ let integrationTests: [Target] = [
             "FencedStorage", "InventoryManagement", "LocalRedis", "MicroservicesCoordination", "Redlock", "RedlockCLI",
             "RedlockTesting", "ResourceAllocation", "SagaHTTP", "ServiceSupport", "SessionManagement", "TaskScheduling",
             "TestSupport", asyncHTTPClient, hummingbird, inMemoryTracing, metricsTestKit, serviceLifecycle, tracing,
+        ]
+    ),
+]
+
+/// These need Lua, the benchmarks, or the command with all of its traits.
+let toolTests: [Target] = [
+    executable("Tests/Compatibility/ClientOfRelease3", ["FencedStorage", "MicroservicesCoordination", "Redlock"]),
+    executable(
+        "Tests/Compatibility/ClientOfRelease2",
+        [
+            "FencedStorage", "InventoryManagement", "LeaderElection", "MicroservicesCoordination", "Redlock",
+            "ResourceAllocation", "SessionManagement", "TaskScheduling",
+        ]
+    ),
+    tests(
+        "RedlockCLITests",
+        [
+            "ClientOfRelease2", "ClientOfRelease3", "CommandSupport", "Dashboard", "FencedStorage", "HTMLMarkup",
+            "Hiredis",
+            "InventoryManagement", "LocalRedis", "MicroservicesCoordination", "ProcessSupervision", "RedisTransport",
+            "Redlock", "RedlockCLI", "RedlockTesting", "ResourceAllocation", "SessionManagement", "TaskScheduling",
+            "TestSupport", "TrialSupport",
+        ]
+    ),
+    tests(
+        "RedlockBenchmarksTests",
+        ["HTMLMarkup", "Hiredis", "LocalRedis", "LockCore", "Redlock", "RedlockBenchmarks", "TestSupport"]
+    ),
+    tests(
+        "SimulationTests",
+        [
+            "Hiredis", "LocalRedis", "LockCore", "MutationSwitch", "Redlock", "RedlockSimulation", "RedlockSimulator",
+            "RedlockTesting", "TestSupport",
         ]
     ),
 ]
@@ -479,11 +480,13 @@ let package = Package(
         .package(url: "https://github.com/swift-server/async-http-client", from: "1.37.0"),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.6.0"),
     ],
-    targets: system + core + useCases + testing + command + examples + unitTests
+    targets: Array(
+        [system, core, useCases, testing, command, examples, unitTests, testPrograms, integrationTests].joined()
+    )
 )
 
 if hasTools {
-    package.targets += simulator + benchmarks + testPrograms + integrationTests
+    package.targets += simulator + benchmarks + toolTests
     package.dependencies.append(
         .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift", .upToNextMinor(from: "0.2.0"))
     )
