@@ -25,21 +25,23 @@ SUDO ?=
 
 # The build of the tests: everything, for debugging, with what simulated worlds consist of optimised.
 # It has only as much debug information as a backtrace needs. SwiftPM needs its index to link the tests.
-TEST_OPTIONS = $(ALL_GUARDS) -debug-info-format none -Xswiftc -gline-tables-only -Xswiftc -index-ignore-system-modules
+# Whole modules compile faster than their files one by one, and the model checker runs ten times as fast.
+TEST_OPTIONS = $(ALL_GUARDS) -debug-info-format none $(addprefix -Xswiftc ,-gline-tables-only -index-ignore-system-modules \
+	-disable-batch-mode -whole-module-optimization -num-threads 2 -no-emit-module-separately-wmo)
 TEST_FLAGS = $(TEST_OPTIONS) $(SWIFT_FLAGS)
 TEST_BUILD = REDLOCK_TEST_BUILD=1 swift build $(TEST_FLAGS)
 TEST_PROGRAMS = "$$($(TEST_BUILD) --show-bin-path)"
 
 # The benchmarks and the C program that they compare with, beside each other. They measure no TLS, and build without it, as
 # that would take longer than all the rest; so they have a folder of their own. Only some need the scheduler.
-BENCHMARK_TRAITS = --disable-default-traits
-timetables schedule-bench schedule-trial stock-trial pool-trial: BENCHMARK_TRAITS = --traits PostgreSQL
-stock-bench pool-bench saga-bench: BENCHMARK_TRAITS = --traits PostgreSQL,SQLite
-session-bench session-trial: BENCHMARK_TRAITS = --traits Hummingbird
+BENCHMARK_TRAITS = $(if $(traits.$(NAME)),--traits $(traits.$(NAME)),--disable-default-traits)
+$(foreach name,timetables schedule stock pool saga,$(eval traits.$(name) = PostgreSQL,SQLite))
+traits.session = Hummingbird
 BENCHMARK_FLAGS = --configuration release --scratch-path .build/benchmarks -debug-info-format none $(BENCHMARK_TRAITS) $(SWIFT_FLAGS)
 BENCHMARKS = "$$(swift build $(BENCHMARK_FLAGS) --show-bin-path)/RedlockBenchmarks"
-benchmarks bench burst-bench instructions timetables schedule-bench session-bench stock-bench pool-bench saga-bench \
-	schedule-trial session-trial stock-trial pool-trial: export REDLOCK_TOOLS = 1
+benchmarks bench trial: export REDLOCK_TOOLS = 1
+# Not from the environment, where some systems set it to the host name.
+NAME =
 # make bench CHECK=1    make bench SHORT=1    make bench BENCH_OPTIONS='--only W2 --rounds 5'
 BENCH_OPTIONS ?=
 BENCH_FOLDER ?= .build
@@ -50,6 +52,7 @@ RELEASE_FLAGS += --static-swift-stdlib -Xlinker --no-export-dynamic
 # To instantiate a type from its mangled name, the runtime scans every protocol conformance, which dominates startup.
 RELEASE_FLAGS += -Xswiftc -Xfrontend -Xswiftc -disable-concrete-type-metadata-mangled-name-accessors
 BENCHMARK_FLAGS += --static-swift-stdlib
+TEST_OPTIONS += -Xswiftc -use-ld=lld
 endif
 
 SIMULATOR = $(TEST_PROGRAMS)/RedlockSimulator
@@ -66,7 +69,8 @@ export SWIFT_FLAGS
 export SWIFT_DETERMINISTIC_HASHING = 1
 
 .NOTPARALLEL:
-.PHONY: help build release install uninstall deb test test-only test-full lint check format docs examples demo shop report benchmarks bench burst-bench instructions timetables schedule-bench session-bench stock-bench pool-bench saga-bench trials election-trial schedule-trial session-trial stock-trial pool-trial saga-trial topology-trial cluster-bench crontab-bench scale-bench simulator simulate mutated-simulator mutants mutant-controls quickstart necessity model soak sanitize clean
+.PHONY: help build release install uninstall deb test test-only test-full lint check format docs examples demo shop report
+.PHONY: benchmarks bench trials trial simulator simulate mutated-simulator mutants mutant-controls quickstart necessity model soak sanitize clean
 .PHONY: requirements python-packages requirements-for-simulator requirements-for-tests
 
 help: ## Lists these targets (the default)
@@ -102,7 +106,7 @@ lint: python-packages ## Checks the formatting and the style of the sources
 	swift format lint --strict --recursive $(SOURCES)
 	@.scripts/lint-scripts
 
-check: ## Checks the imports between the layers, the documentation, docker-compose.yml and the Dockerfile
+check: ## Checks the imports between the layers, the documentation and the mutants
 	@.scripts/check
 
 format: ## Formats the sources in place
@@ -135,83 +139,49 @@ benchmarks: requirements
 	swift build $(BENCHMARK_FLAGS) --product ServerLimit
 	swift build $(BENCHMARK_FLAGS) --product RedlockBenchmarks
 
-bench: benchmarks ## Measures the client against the limit of the servers (a quarter of an hour; a minute with SHORT=1)
-	@$(BENCHMARKS) --json $(BENCH_FOLDER)/bench.json --html $(BENCH_FOLDER)/bench.html $(if $(SHORT),--short) $(if $(CHECK),--check) $(BENCH_OPTIONS)
+measure = $(BENCHMARKS) $(1) $(if $(CHECK),--check)
+bench.locks = $(call measure,--json $(BENCH_FOLDER)/bench.json --html $(BENCH_FOLDER)/bench.html $(if $(SHORT),--short) $(BENCH_OPTIONS))
+bench.burst = $(call measure,bursts $(BENCH_OPTIONS))
+bench.schedule = $(call measure,schedule --peers Tests/Benchmarks/Peers/schedule-peers $(BENCH_OPTIONS))
+bench.session = $(call measure,sessions --peers Tests/Benchmarks/Peers/session-peers $(BENCH_OPTIONS))
+bench.saga = $(call measure,sagas --peers Tests/Benchmarks/Peers/saga-peers $(BENCH_OPTIONS)) && $(call measure,waiting-sagas)
+$(foreach name,stock pool,$(eval bench.$(name) = $$(call measure,$(name) $$(BENCH_OPTIONS))))
+$(foreach name,instructions timetables,$(eval bench.$(name) = $$(call measure,$(name))))
+$(foreach name,cluster crontab scale,$(eval bench.$(name) = Tests/Benchmarks/$(name).py $$(COMMAND)))
 
-burst-bench: benchmarks ## Measures bursts of 10,000 and 100,000 acquires beside held leases (two minutes)
-	@$(BENCHMARKS) bursts $(if $(CHECK),--check) $(BENCH_OPTIONS)
+# The entry of the current target's table for NAME, or for the given default.
+entry = $(or $($@.$(or $(NAME),$(1))),$(error NAME must be one of: $(sort $(patsubst $@.%,%,$(filter $@.%,$(.VARIABLES))))))
 
-cluster-bench: release ## Compares a cluster with a standalone server (two minutes)
-	@Tests/Benchmarks/cluster.py $(COMMAND)
-
-crontab-bench: release ## Measures crontabs of 1,000 and 10,000 tasks, and a burst (two minutes)
-	@Tests/Benchmarks/crontab.py $(COMMAND)
-
-scale-bench: release ## Measures stock imports, large orders and crowded pools (two minutes)
-	@Tests/Benchmarks/scale.py $(COMMAND)
-
-instructions: benchmarks ## Counts the instructions of one cycle, which a busy machine does not change
-	@$(BENCHMARKS) instructions $(if $(CHECK),--check)
-
-timetables: benchmarks ## Measures how many times of schedules are found in a second, beside croniter of Python
-	@$(BENCHMARKS) timetables $(if $(CHECK),--check)
-
-schedule-bench: benchmarks ## Measures scheduled tasks beside other programs that run them (ten minutes)
-	@$(BENCHMARKS) schedule --peers Tests/Benchmarks/Peers/schedule-peers $(if $(CHECK),--check) $(BENCH_OPTIONS)
-
-session-bench: benchmarks ## Measures requests with sessions beside those of other programs (six minutes)
-	@$(BENCHMARKS) sessions --peers Tests/Benchmarks/Peers/session-peers $(if $(CHECK),--check) $(BENCH_OPTIONS)
-
-stock-bench: benchmarks ## Measures how fast a stock sells, beside the statements that shops write themselves (two minutes)
-	@$(BENCHMARKS) stock $(if $(CHECK),--check) $(BENCH_OPTIONS)
-
-pool-bench: benchmarks ## Measures how fast units are claimed, and what a gate before a device costs (a minute)
-	@$(BENCHMARKS) pool $(if $(CHECK),--check) $(BENCH_OPTIONS)
-
-saga-bench: benchmarks ## Measures barriers, sagas and takeovers, beside the statements of dtm and DBOS (five minutes)
-	@$(BENCHMARKS) sagas --peers Tests/Benchmarks/Peers/saga-peers $(if $(CHECK),--check) $(BENCH_OPTIONS)
-	@$(BENCHMARKS) waiting-sagas $(if $(CHECK),--check)
+bench: ## Measures locks (a quarter of an hour; a minute with SHORT=1), or the benchmark NAME; see docs/performance.md
+	@env -u REDLOCK_TOOLS $(MAKE) --no-print-directory $(if $(findstring .py,$(call entry,locks)),release,benchmarks)
+	@$(call entry,locks)
+	@$(if $(NAME),,$(bench.instructions))
 
 # make report STAGES='worlds model'    make report QUOTE=1
 report: ## Proves and measures all, and shows it on one page (an hour); with QUOTE=1 the documentation gets the figures
 	@.scripts/report $(if $(QUOTE),--quote) $(STAGES)
 
-trials: requirements-for-tests ## Runs the short form of the six use-case trials below, with their controls (ten minutes)
+trials: requirements-for-tests ## Runs the short form of the six use-case trials, with their controls (ten minutes)
 	$(TEST_BUILD) --build-tests
 	REDLOCK_TEST_BUILD=1 swift test --skip-build --no-parallel $(TEST_FLAGS) --filter TrialTests
 
-election-trial: requirements-for-tests ## Kills and stops leaders in ten processes, loses nodes, sets clocks (a quarter of an hour)
-	$(TEST_BUILD) --build-tests
-	REDLOCK_TEST_BUILD=1 REDLOCK_ELECTION_TRIAL=full swift test --skip-build $(TEST_FLAGS) --filter ElectionTrialTests
+# The tests of each trial, and the program that it needs optimised.
+trial.election = ElectionTrialTests
+trial.schedule = ScheduleTrialTests ScheduleWorker
+trial.session = SessionTrialTests.whatBrowsers SessionServer
+trial.stock = StockTrialTests.whatIsSold StockSeller
+trial.pool = PoolTrialTests.whatIsClaimed UnitClaimant
+trial.saga = SagaTrialTests
+trial.topology = (Topology|Growth)TrialTests
 
-schedule-trial: requirements-for-tests ## Kills and stops workers with scheduled tasks, restarts the database (a quarter of an hour)
-	$(TEST_BUILD) --build-tests
-	swift build $(BENCHMARK_FLAGS) --product ScheduleWorker
-	REDLOCK_TRIAL_PROGRAMS="$$(swift build $(BENCHMARK_FLAGS) --show-bin-path)" REDLOCK_TEST_BUILD=1 REDLOCK_SCHEDULE_TRIAL=full swift test --skip-build $(TEST_FLAGS) --filter ScheduleTrialTests
+trial: requirements-for-tests ## Runs the chaos test NAME on real servers (a quarter of an hour); see docs/simulator.md
+	$(if $(word 2,$(entry)),swift build $(BENCHMARK_FLAGS) --product $(word 2,$(entry)))
+	$(if $(word 2,$(entry)),REDLOCK_TRIAL_PROGRAMS="$$(swift build $(BENCHMARK_FLAGS) --show-bin-path)") REDLOCK_TEST_BUILD=1 \
+		REDLOCK_$(shell echo $(NAME) | tr a-z A-Z)_TRIAL=full swift test $(TEST_FLAGS) --filter '$(firstword $(entry))'
 
-session-trial: requirements-for-tests ## Kills and stops servers with sessions, while 500 visitors load pages (a quarter of an hour)
-	$(TEST_BUILD) --build-tests
-	swift build $(BENCHMARK_FLAGS) --product SessionServer
-	REDLOCK_TRIAL_PROGRAMS="$$(swift build $(BENCHMARK_FLAGS) --show-bin-path)" REDLOCK_TEST_BUILD=1 REDLOCK_SESSION_TRIAL=full swift test --skip-build $(TEST_FLAGS) --filter SessionTrialTests.whatBrowsers
-
-stock-trial: requirements-for-tests ## Kills and stops the processes of a shop, while 4,000 buyers want more than there is (a quarter of an hour)
-	$(TEST_BUILD) --build-tests
-	swift build $(BENCHMARK_FLAGS) --product StockSeller
-	REDLOCK_TRIAL_PROGRAMS="$$(swift build $(BENCHMARK_FLAGS) --show-bin-path)" REDLOCK_TEST_BUILD=1 REDLOCK_STOCK_TRIAL=full swift test --skip-build $(TEST_FLAGS) --filter StockTrialTests.whatIsSold
-
-pool-trial: requirements-for-tests ## Kills and stops processes that claim units behind gates, and changes the units (a quarter of an hour)
-	$(TEST_BUILD) --build-tests
-	swift build $(BENCHMARK_FLAGS) --product UnitClaimant
-	REDLOCK_TRIAL_PROGRAMS="$$(swift build $(BENCHMARK_FLAGS) --show-bin-path)" REDLOCK_TEST_BUILD=1 REDLOCK_POOL_TRIAL=full swift test --skip-build $(TEST_FLAGS) --filter PoolTrialTests.whatIsClaimed
-
-topology-trial: requirements-for-tests ## Fails Sentinel and Cluster over, reshards, and grows a set under load (ten minutes)
-	$(TEST_BUILD) --build-tests
-	REDLOCK_TEST_BUILD=1 REDLOCK_TOPOLOGY_TRIAL=full swift test --skip-build $(TEST_FLAGS) --filter TopologyTrialTests
-	REDLOCK_TEST_BUILD=1 REDLOCK_TOPOLOGY_TRIAL=full swift test --skip-build $(TEST_FLAGS) --filter GrowthTrialTests
-
-saga-trial: requirements-for-tests ## Kills and stops coordinators and banks, while 4,000 sagas move money (a quarter of an hour)
-	$(TEST_BUILD) --build-tests
-	REDLOCK_TEST_BUILD=1 REDLOCK_SAGA_TRIAL=full swift test --skip-build $(TEST_FLAGS) --filter SagaTrialTests
+# The former names. A pattern rule with two targets would run only one of `make pool-bench pool-trial`.
+$(foreach kind,bench trial,$(eval %-$(kind): ; @$$(MAKE) --no-print-directory $(kind) NAME=$$*))
+instructions timetables: %: %-bench ;
 
 simulator: requirements-for-simulator
 	$(TEST_BUILD) --product RedlockSimulator

@@ -8,7 +8,7 @@ import Redlock
 import TestSupport
 import Testing
 
-/// Chaos runs take minutes, so only `make topology-trial` starts them.
+/// Chaos runs take minutes, so only `make trial NAME=topology` starts them.
 let runsTopologyTrials = ProcessInfo.processInfo.environment["REDLOCK_TOPOLOGY_TRIAL"] == "full"
 
 /// Real failovers and reshardings, under contention.
