@@ -4,6 +4,7 @@ import Foundation
 import LocalRedis
 import Redlock
 import RedlockTesting
+import TestSupport
 import Testing
 
 /// Many processes want one lock while servers are killed and restarted under them.
@@ -103,10 +104,15 @@ struct Soak {
             result.exitCodes = Set(workers.map(\.terminationStatus))
             result.time = ContinuousClock.now - began
             // What a killed server could not be told dies with its TTL.
-            try await Task.sleep(for: .seconds(Self.ttlSeconds + 1))
-            for server in redis.servers {
-                let keys = try await server.send("KEYS", "".lockKey + "*") ?? "?"
-                result.keysLeftBehind += keys.split(separator: "\n").count
+            let expiry = ContinuousClock.now + .seconds(Self.ttlSeconds + 1)
+            try await eventually {
+                let isLastPoll = ContinuousClock.now > expiry
+                result.keysLeftBehind = 0
+                for server in redis.servers {
+                    let keys = try await server.send("KEYS", "".lockKey + "*") ?? "?"
+                    result.keysLeftBehind += keys.split(separator: "\n").count
+                }
+                return result.keysLeftBehind == 0 || isLastPoll
             }
             return result
         }

@@ -213,18 +213,13 @@ struct BadInputTests {
     }
 
     @Test
-    func helpVersionAndCompletionWork() async throws {
+    func helpAndVersionWork() async throws {
         for arguments in [
             ["--help"], ["run", "--help"], ["acquire", "--help"], ["status", "--help"], ["doctor", "--help"],
             ["init", "--help"], ["fence", "--help"], ["bench", "--help"], ["--version"],
         ] {
             let result = try await Executable.run(arguments)
             #expect(result.exitCode == 0 && !result.output.isEmpty && result.errors.isEmpty, "\(arguments)")
-        }
-        for shell in ["bash", "zsh", "fish"] {
-            let result = try await Executable.run(["--generate-completion-script", shell])
-            #expect(result.exitCode == 0 && result.output.contains("max-hold"))
-            #expect(result.output.contains("doctor") && result.output.contains("at-least"))
         }
     }
 }

@@ -43,7 +43,11 @@ struct InstallationTests {
                     encoding: .utf8
                 )
                 #expect(text.contains(content), "\(path)")
+                if !path.hasPrefix("man") {
+                    #expect(["max-hold", "doctor", "at-least"].allSatisfy(text.contains), "\(path)")
+                }
             }
+            try await checkManual(in: folder)
             let others = folder.appending(path: "share/man/man1/other.1")
             try "not ours".write(to: others, atomically: true, encoding: .utf8)
             try await install("--remove", folder.path)
@@ -51,45 +55,42 @@ struct InstallationTests {
         }
     }
 
-    @Test
-    func theManualHasEverySubcommandAndEveryLongOption() async throws {
+    /// The manual has every subcommand and every long option.
+    private func checkManual(in folder: URL) async throws {
         let root = try await CommandHelp.read()
         let commands = (root.subcommands ?? []).filter { $0.commandName != "help" }
         #expect(commands.contains { $0.commandName == "run" && $0.longOptions.contains("wait") })
-        try await withFolder { folder in
-            try await install(Executable.path, folder.path)
-            func page(_ name: String) throws -> String {
-                try String(contentsOf: folder.appending(path: "share/man/man1/\(name).1"), encoding: .utf8)
-            }
-            func names(_ option: String, in page: String) -> Bool {
-                let written = "--\(option)".replacing("-", with: "\\-")
-                // As a term of its own: --ttl does not stand in --max-ttl or --ttl-of-another.
-                return page.split(separator: "\n").contains { $0.contains("\\fB\(written)\\fR") }
-            }
-            let overview = try page("redlock")
-            for section in ["NAME", "SYNOPSIS", "ENVIRONMENT", "FILES", "EXIT STATUS", "EXAMPLES"] {
-                #expect(overview.contains(".SH \"\(section)\""))
-            }
-            for command in commands {
-                let text = try page("redlock-\(command.commandName)")
-                #expect(overview.contains("redlock\\-\(command.commandName)"))
-                for option in command.longOptions {
-                    #expect(names(option, in: text), "\(command.commandName) \(option)")
-                }
-                for nested in command.subcommands ?? [] where nested.commandName != "help" {
-                    #expect(text.contains(".SS \"\(nested.commandName.replacing("-", with: "\\-"))\""))
-                    for option in nested.longOptions {
-                        #expect(names(option, in: text), "\(nested.commandName) \(option)")
-                    }
-                }
-            }
-            // The search finds nothing where there is nothing.
-            let run = try page("redlock-run")
-            #expect(!names("nodes", in: run) && !names("tt", in: run))
-            // The lines of examples stay apart.
-            let examples = try #require(run.components(separatedBy: ".SH \"EXAMPLES\"").last)
-            #expect(examples.contains(".EX") && examples.contains("\nredlock run \\-n deploy \\-\\- make deploy"))
+        func page(_ name: String) throws -> String {
+            try String(contentsOf: folder.appending(path: "share/man/man1/\(name).1"), encoding: .utf8)
         }
+        func names(_ option: String, in page: String) -> Bool {
+            let written = "--\(option)".replacing("-", with: "\\-")
+            // As a term of its own: --ttl does not stand in --max-ttl or --ttl-of-another.
+            return page.split(separator: "\n").contains { $0.contains("\\fB\(written)\\fR") }
+        }
+        let overview = try page("redlock")
+        for section in ["NAME", "SYNOPSIS", "ENVIRONMENT", "FILES", "EXIT STATUS", "EXAMPLES"] {
+            #expect(overview.contains(".SH \"\(section)\""))
+        }
+        for command in commands {
+            let text = try page("redlock-\(command.commandName)")
+            #expect(overview.contains("redlock\\-\(command.commandName)"))
+            for option in command.longOptions {
+                #expect(names(option, in: text), "\(command.commandName) \(option)")
+            }
+            for nested in command.subcommands ?? [] where nested.commandName != "help" {
+                #expect(text.contains(".SS \"\(nested.commandName.replacing("-", with: "\\-"))\""))
+                for option in nested.longOptions {
+                    #expect(names(option, in: text), "\(nested.commandName) \(option)")
+                }
+            }
+        }
+        // The search finds nothing where there is nothing.
+        let run = try page("redlock-run")
+        #expect(!names("nodes", in: run) && !names("tt", in: run))
+        // The lines of examples stay apart.
+        let examples = try #require(run.components(separatedBy: ".SH \"EXAMPLES\"").last)
+        #expect(examples.contains(".EX") && examples.contains("\nredlock run \\-n deploy \\-\\- make deploy"))
     }
 }
 
