@@ -41,7 +41,7 @@ public final class RedisCredentialsProvider: Hashable, Sendable {
                     $0 != 10 && $0 != 13
                 }
                 guard let password = String(validating: line, as: UTF8.self), !password.isEmpty else {
-                    throw SettingsFile.Failure(description: "its first line is empty or not UTF-8")
+                    throw SettingsFile.Failure(description: "its first line is empty or not UTF-8 or valid UTF-16")
                 }
                 return RedisCredentials(password: password)
             } catch {

@@ -94,7 +94,7 @@ struct PoolDefineCommand: ParsableCommand {
             throw UsageError("\(file): the pool file cannot be read: \(error)")
         }
         guard let text = String(validating: TextDecoder.utf8(bytes), as: UTF8.self) else {
-            throw UsageError("\(file) is not UTF-8")
+            throw UsageError("\(file) is not UTF-8 or valid UTF-16")
         }
         return text
     }

@@ -119,7 +119,9 @@ struct CrontabFiles: ParsableArguments {
         if let index = lines.firstIndex(where: {
             $0.first { $0 > 32 } != UInt8(ascii: "#") && String(validating: $0, as: UTF8.self) == nil
         }) {
-            throw UsageError("\(path):\(index + 1): the file is not UTF-8; convert it with `iconv -t utf-8`")
+            throw UsageError(
+                "\(path):\(index + 1): the file is not UTF-8 or valid UTF-16; convert it with `iconv -f ENCODING -t utf-8`"
+            )
         }
         return String(decoding: contents, as: UTF8.self)
     }
