@@ -229,6 +229,14 @@ struct AdmissionStateMachineTests {
             $0.wait(4_000)
             $0.send(.votesWanted)
         },
+        Wait("a longer TTL, read just before a disconnection", (21_000, 0)) {
+            $0.inspect(1) { facts, record in
+                facts.runID = nil
+                record?.maximumTTLMilliseconds = 20_000
+            }
+            $0.send(.disconnected(1))
+            $0.flush()
+        },
         Wait("an untrusted uptime", (11_000, 0)) {
             $0.facts[0].uptimeSeconds = 6
             $0.restart()
@@ -278,7 +286,7 @@ struct AdmissionStateMachineTests {
     static let reactions: [Reaction] = [
         Reaction(
             "a demoted primary is left",
-            [.inspect(0), .leaveReplica(0), .reportState(0, .refused(.replica)), .notifyWaiters]
+            [.inspect(0), .reportState(0, .refused(.replica)), .notifyWaiters, .leaveReplica(0)]
         ) { $0.inspect { facts, _ in facts.isMaster = false } },
         Reaction("a heartbeat reads clocks", [.readClocks([0, 1, 2])]) { $0.wait(1_000) },
         Reaction("a timely extension", []) {
@@ -360,6 +368,7 @@ struct AdmissionStateMachineTests {
         other.send(.votesWanted)
         #expect(other.actions.contains(.inspectFirstPartition))
         for node in 0..<3 { first.send(.inspectionWanted(node, discardsPending: true)) }
+        first.send(.inspectionFailed(1, problem: nil))
         for hasReplied in [false, true] {
             if hasReplied { first.reply() }
             other.machine.environment.firstPartition = first.machine.nodes

@@ -108,6 +108,15 @@ package struct AdmissionNode: Hashable, Sendable {
         conclude(.current)
     }
 
+    /// A changed record counts for later quarantines, even if its marker is never probed.
+    mutating func abandonProbe() {
+        guard case .probingMarker(let pending) = connection?.inspection, pending.recordText != report?.recordText else {
+            return
+        }
+        accept(pending)
+        conclude(.missing)
+    }
+
     mutating func conclude(_ evidence: Evidence) {
         connection?.evidence = evidence
         connection?.nextInspection = nil

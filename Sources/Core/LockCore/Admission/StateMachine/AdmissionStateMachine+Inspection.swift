@@ -15,6 +15,7 @@ extension AdmissionStateMachine {
             nodes[node].connection?.inspectionStart = environment.now
             actions.append(.inspect(node))
         } else if discardsPending {
+            nodes[node].abandonProbe()
             nodes[node].connection?.inspection = .outdated
         }
     }

@@ -25,7 +25,7 @@ extension AdmissionStateMachine {
             return true
         }
         if exchange(&hasQueriedFirstPartition, with: true) {
-            return first.contains { $0.isInspected && $0.record != nil }
+            return first.contains { $0.isInspected && $0.connection?.evidence == .current && $0.record != nil }
         }
         actions.append(.inspectFirstPartition)
         return false

@@ -2,7 +2,7 @@
 
 /// Decides which nodes have a vote: events in, actions out, and no I/O.
 ///
-/// An event only records an observation. The review that follows derives every node's state from the observations, and starts
+/// An event records an observation. The review that follows derives every node's state from the observations, and starts
 /// the record writes that are due. `docs/architecture.md` has the state diagram and the quarantine formula.
 package struct AdmissionStateMachine: Hashable, Sendable {
     package struct Configuration: Hashable, Sendable {
@@ -81,6 +81,7 @@ package struct AdmissionStateMachine: Hashable, Sendable {
             untriedNodes.remove(node)
             return false
         case .disconnected(let node):
+            nodes[node].abandonProbe()
             nodes[node].connection = nil
             nodes[node].disconnectCount += 1
             clocks.offsets[node] = ClockOffset()
@@ -100,8 +101,11 @@ package struct AdmissionStateMachine: Hashable, Sendable {
             (report.facts.persistsScripts, report.facts.hasMarker) = (persistsScripts, hasMarker)
             completeInspection(of: node, report)
         case .inspectionFailed(let node, let problem):
-            guard endInspection(of: node) != nil, let problem else { return false }
-            nodes[node].conclude(.failed(problem))
+            nodes[node].abandonProbe()
+            guard endInspection(of: node) != nil else { return false }
+            nodes[node].conclude(problem.map { .failed($0) } ?? .missing)
+            // Otherwise, `disconnected` follows.
+            guard problem != nil else { return false }
             untriedNodes.remove(node)
         case .foundVolatile(let node):
             guard votes.durable.contains(node) else { return false }
@@ -112,11 +116,12 @@ package struct AdmissionStateMachine: Hashable, Sendable {
             nodes[node].connection?.evidence = .missing
             inspect(node, discardsPending: true)
 
+        case .clockRead where !configuration.isGuarding, .clockDeviated where !configuration.isGuarding:
+            return false
         case .clockRead(let node, let sample):
             return blame(clocks.read(sample, of: node, at: environment.now, &actions))
         case .clockDeviated(let node, let deviation):
-            return configuration.isGuarding
-                && blame(clocks.deviated(deviation, on: node, at: environment.now, &actions))
+            return blame(clocks.deviated(deviation, on: node, at: environment.now, &actions))
         case .clockTimerFired:
             return blame(clocks.timerFired(&actions))
 
@@ -166,5 +171,9 @@ package struct AdmissionStateMachine: Hashable, Sendable {
         if quorum.isReached(by: votes.granting) { hadQuorum = true }
         if enrolsNodes, !environment.isShuttingDown { startDueWrites(agreement, randomBits) }
         if hasChanged { actions.append(.notifyWaiters) }
+        // Last, because the disconnection outdates the other actions.
+        if let index = actions.firstIndex(where: { if case .leaveReplica = $0 { true } else { false } }) {
+            actions.append(actions.remove(at: index))
+        }
     }
 }

@@ -47,7 +47,9 @@ final class FenceRestoration {
     }
 
     private func read(_ source: Int, from start: Int) {
-        let collector = ReplyCollector(replyCount: 1) { [self] result in
+        let range: [String] = ["\(start)", "\(start + Self.pageCount - 1)"]
+        let command: [String] = ["ZRANGE", context.profile.raisedFencesKey] + range + ["WITHSCORES"]
+        sender.send([.plain(command)], to: source, form: .digest) { [self] result in
             let reply: RESPValue? = try? result.get()[0]
             // A user without the right to sorted sets has no list.
             if reply?.array == nil, reply?.isDenied != true, reply?.isOfWrongType != true { failuresAllowed -= 1 }
@@ -67,10 +69,6 @@ final class FenceRestoration {
             }
             write(leads.sorted { $0.key.lexicographicallyPrecedes($1.key) }[...])
         }
-        let command: [String] = [
-            "ZRANGE", context.profile.raisedFencesKey, "\(start)", "\(start + Self.pageCount - 1)", "WITHSCORES",
-        ]
-        sender.send(.plain(command), to: [source], receiver: collector, form: .digest)
     }
 
     private func write(_ fences: ArraySlice<(key: [UInt8], value: Int64)>) {
