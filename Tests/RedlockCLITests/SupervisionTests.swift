@@ -215,7 +215,10 @@ struct SupervisionTests {
                 echo code $? >&3
                 """
             let running = try Executable.Running(
-                ["run", "outer", "--", "bash", "-c", "exec 3>&1; { \(line)\n } 2> >(sleep 25)"],
+                [
+                    "run", "outer", "--", "bash", "-c",
+                    "exec 3>&1; { \(line)\n } 2> >(while kill -0 $$; do sleep 0.1; done)",
+                ],
                 redis: redis.urls
             )
             let began = ContinuousClock.now
