@@ -26,7 +26,8 @@ package enum TextDecoder {
             case .scalarValue("\u{FEFF}") where text.isEmpty: continue
             case .scalarValue(let scalar): UTF8.encode(scalar) { text.append($0) }
             case .error: text.append(0xFF)
-            case .emptyInput: return endsCleanly(bytes) ? text : text + [0xFF]
+            // On a line of its own as well, in case the last one is a comment.
+            case .emptyInput: return endsCleanly(bytes) ? text : text + [0xFF, 10, 0xFF]
             }
         }
     }

@@ -65,7 +65,7 @@ extension AdmissionStateMachine {
             return
         }
         let interval: Int64 = nodes[node].record != nil ? Self.inspectionNanoseconds : Self.retryNanoseconds
-        let jitter: Int64 = Int64(randomBits() % UInt64(interval / 4))
+        let jitter = Int64(randomBits() % UInt64(interval / 4))
         nodes[node].connection?.nextInspection = environment.now.advanced(byNanoseconds: interval - jitter)
     }
 

@@ -4,11 +4,8 @@
 extension AdmissionStateMachine {
     /// What this client expects of a node's record.
     package func membership(of node: Int) -> Membership {
-        var membership: Membership = Membership(
-            node: configuration.nodeNames[node],
-            members: [],
-            maximumTTLMilliseconds: configuration.maximumTTLMilliseconds
-        )
+        let ttl: Int64 = configuration.maximumTTLMilliseconds
+        var membership = Membership(node: configuration.nodeNames[node], members: [], maximumTTLMilliseconds: ttl)
         (membership.roster, membership.partitionCount) = (roster, partitionCount)
         return membership
     }

@@ -69,7 +69,7 @@ extension AdmissionStateMachine {
     }
 
     private func enrolment(of node: Int, _ reason: EnrolmentReason, _ facts: ServerFacts, id: RecordID) -> RecordWrite {
-        var record: NodeRecord = NodeRecord(
+        var record = NodeRecord(
             id: id,
             reason: reason,
             serverMicroseconds: 0,

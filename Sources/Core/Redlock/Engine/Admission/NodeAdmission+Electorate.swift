@@ -46,7 +46,7 @@ extension NodeAdmission: Electorate, ClockAuditing {
     }
 
     func persistenceRead(_ reply: RESPValue, at node: Int) {
-        var facts: ServerFacts = ServerFacts()
+        var facts = ServerFacts()
         NodeInspection.readPersistence(reply, into: &facts)
         if facts.isKnownVolatile { handle(.foundVolatile(node)) }
     }

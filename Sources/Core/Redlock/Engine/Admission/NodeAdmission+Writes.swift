@@ -58,7 +58,7 @@ extension NodeAdmission {
             switch result.map({ $0[0] }) {
             case .failure(let failure): completion(write, .connectionFailed(failure.message))
             case .success(.bulkString(let bytes)) where write.kind == .enrolment:
-                let text: String = String(decoding: bytes, as: UTF8.self)
+                let text = String(decoding: bytes, as: UTF8.self)
                 completion(write, NodeRecord(text: text)?.id == write.record.id ? .enrolled(text: text) : .executed)
             case .success(let reply):
                 let isRejected: Bool = write.kind == .enrolment || reply.error != nil
@@ -67,7 +67,7 @@ extension NodeAdmission {
         }
     }
 
-    func commands(for write: RecordWrite) -> [NodeCommand] {
+    private func commands(for write: RecordWrite) -> [NodeCommand] {
         let (key, expected): (String, String) = (context.profile.recordKey, write.expectedText ?? "")
         switch write.kind {
         case .enrolment:

@@ -109,10 +109,7 @@ final class NodeAdmission {
 
     private func event(of node: Int, inspection replies: [RESPValue]) -> AdmissionEvent {
         do {
-            let inspection: NodeInspection = try NodeInspection(
-                replies: replies,
-                topology: context.surroundings.topology(of: node)
-            )
+            let inspection = try NodeInspection(replies: replies, topology: context.surroundings.topology(of: node))
             unanswered[node] = inspection.unanswered
             return .inspected(node, inspection.report)
         } catch {

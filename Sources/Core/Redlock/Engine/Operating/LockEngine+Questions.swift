@@ -31,12 +31,7 @@ extension LockEngine {
     /// Asks one node several things at once; an answer may be an error.
     func ask(_ node: Int, _ commands: [NodeCommand]) async -> Result<[RESPValue], NodeFailure> {
         await withCheckedContinuation { continuation in
-            submit(.acquire) { engine in
-                let collector = ReplyCollector(replyCount: commands.count) { continuation.resume(returning: $0) }
-                for command in commands {
-                    engine.sender.send(command, to: [node], receiver: collector, form: .whole)
-                }
-            }
+            submit(.acquire) { $0.sender.send(commands, to: node, form: .whole) { continuation.resume(returning: $0) } }
         }
     }
 

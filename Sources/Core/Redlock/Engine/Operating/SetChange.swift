@@ -103,17 +103,20 @@ struct SetChange {
 
     /// Writes a roster to one member, from which every client copies it.
     private func replace(_ current: Roster, with next: Roster) async throws -> Roster {
-        let write: (node: Int, commands: [NodeCommand])? = await engine.onLoop { engine in
+        let write: RecordWrite? = await engine.onLoop { engine in
             let id: RecordID = RecordID(bits: engine.context.surroundings.randomBits())
-            return engine.admission.current.announcement(of: next, replacing: current, id: id).map {
-                ($0.node, engine.admission.commands(for: $0))
-            }
+            return engine.admission.current.announcement(of: next, replacing: current, id: id)
         }
-        guard let write, case .success([.integer(1)]) = await engine.ask(write.node, write.commands)
+        guard let write, await swapRecord(write.expectedText ?? "", for: write.record.text, on: write.node)
         else {
             throw await refusal("a record was changed concurrently, or could not be written; repeat the command")
         }
         return next
+    }
+
+    private func swapRecord(_ old: String, for new: String, on node: Int) async -> Bool {
+        let command = ReplaceRecord(recordKey: engine.context.profile.recordKey, expected: old, new: new)
+        return (try? await engine.ask(node, [.replaceRecord(command)]).get()) == [.integer(1)]
     }
 
     /// Returns false if too many members lost their records meanwhile, and so may have served the old roster again.
@@ -129,14 +132,7 @@ struct SetChange {
         for node in before.indices where before[node] != nil && before[node] == after[node] {
             // A write, which a primary that was replaced before the wait can no longer accept.
             let text: String = await engine.onLoop { $0.admission.machine.nodes[node].report?.recordText ?? "" }
-            let command: ReplaceRecord = ReplaceRecord(
-                recordKey: engine.context.profile.recordKey,
-                expected: text,
-                new: text
-            )
-            if case .success([.integer(1)]) = await engine.ask(node, [.replaceRecord(command)]) {
-                unchanged.insert(node)
-            }
+            if await swapRecord(text, for: text, on: node) { unchanged.insert(node) }
         }
         return await engine.quorum.isReached(by: unchanged)
     }

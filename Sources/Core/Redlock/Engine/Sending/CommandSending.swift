@@ -27,7 +27,7 @@ extension CommandSending {
         form: ScriptForm,
         completion: @escaping (Result<[RESPValue], NodeFailure>) -> Void
     ) {
-        let collector: ReplyCollector = ReplyCollector(replyCount: commands.count, completion: completion)
+        let collector = ReplyCollector(replyCount: commands.count, completion: completion)
         for command in commands { send(command, to: [node], receiver: collector, form: form) }
     }
 }
