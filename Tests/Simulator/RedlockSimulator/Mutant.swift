@@ -266,9 +266,13 @@ extension Mutant {
         Mutant(mistake: .client(.driftForgotten), faults: network) {
             $0.drift = .strict; $0.clockRate = 72_500
         },
-        Mutant(mistake: .client(.validityFromDecision), faults: network) { $0.isSlow() },
+        Mutant(mistake: .client(.validityFromDecision), faults: [.processStop]) {
+            $0.repeats([.processStop], everyMilliseconds: 100, forMilliseconds: 90)
+        },
         Mutant(mistake: .client(.extensionFromAnswer), faults: [.slowness]) { $0.isSlowNowAndThen() },
-        Mutant(mistake: .client(.lateGrantReturned), faults: network.union([.processStop])),
+        Mutant(mistake: .client(.lateGrantReturned), faults: [.processStop]) {
+            $0.repeats([.processStop], everyMilliseconds: 400, forMilliseconds: 600)
+        },
         Mutant(mistake: .client(.missingKeyCountsAsExtended), faults: [.flush, .restart, .nodeStop]),
         Mutant(mistake: .client(.tokenUnconfirmed)),
         Mutant(mistake: .client(.tokenOfFirstAnswer)),
@@ -317,13 +321,14 @@ extension Mutant {
             scenario.judgesLiveness = false
         },
         Mutant(mistake: .client(.maximumTTLIgnored), faults: [.restart]) { scenario in
+            scenario.repeats([.restart], everyMilliseconds: 3_500, forMilliseconds: 10)
             scenario.isDurable = false
             scenario.setup = .longerTTL
             scenario.judgesLiveness = false
         },
         Mutant(mistake: .client(.clocksNotCompared), faults: [.clockJump]) { $0.setNodes(3, quorum: 2) },
         Mutant(mistake: .client(.votesNotVerified), faults: [.clockJump]),
-        Mutant(mistake: .client(.jumpForgiven), faults: [.clockJump, .crash]),
+        Mutant(mistake: .client(.jumpForgiven), faults: [.clockJump]) { $0.jumpsAndReturns() },
         Mutant(mistake: .client(.ownerTokenReused), faults: network),
         Mutant(mistake: .client(.givenUpCallNotReleased), faults: [.cancellation]),
         Mutant(mistake: .client(.lateVoteNotTakenBack), faults: [.slowness]) { scenario in

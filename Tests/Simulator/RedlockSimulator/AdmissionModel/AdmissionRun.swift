@@ -54,8 +54,8 @@ struct AdmissionRun {
         AdmissionRun(name: "a failover, a loss", bounds: .init(losses: 1, failovers: 1)),
         AdmissionRun(name: "a failover, a pause", bounds: .init(ticks: 6, failovers: 1, pauses: 1)),
         AdmissionRun(
-            name: "three nodes, two losses",
-            bounds: .init(members: [0, 1, 2], ticks: 2, faultyNodes: [0, 1], losses: 2)
+            name: "three nodes, a loss, a pause",
+            bounds: .init(members: [0, 1, 2], ticks: 3, losses: 1, pauses: 1)
         ),
         AdmissionRun(name: "three nodes, a failover", bounds: .init(members: [0, 1, 2], failovers: 1)),
         AdmissionRun(
