@@ -29,6 +29,8 @@ extension Simulation {
     /// Once the faults have ended, repeating the command must complete the change.
     func finishOnlineChange(_ state: OperatorState) {
         for attempt in 0..<4 {
+            // An address may lead to a demoted primary for twice the bound; that fault has not ended before then.
+            if attempt == 2, state.futureMembers != nil { runUntil(world.now + 2 * (scenario.topology?.bound ?? 0)) }
             if attempt > 0, state.futureMembers != nil { _ = startOnlineChange(state, updating: []) }
             runUntil(world.now + 300 * .second) { state.runningCommandCount == 0 }
         }
