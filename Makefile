@@ -204,7 +204,7 @@ mutant-controls: requirements-for-tests ## Runs the tests on real servers whose 
 necessity: mutated-simulator ## Breaks every assumption, with the guard against it and without
 	@$(MUTATED_SIMULATOR) necessity --worlds $(WORLDS)
 
-model: mutated-simulator ## Tries everything that can happen to a small set of nodes (ten minutes once built)
+model: mutated-simulator ## Tries everything that can happen to a small set of nodes (twenty minutes once built)
 	@$(MUTATED_SIMULATOR) model
 
 soak: requirements-for-tests ## Runs the long form of the tests of load and deadlines
