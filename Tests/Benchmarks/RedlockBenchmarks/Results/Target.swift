@@ -56,7 +56,7 @@ extension Target {
         [
             ratio(.acquireMedian, of: .compatible, at: oneTask, 1.8, usual: 2.7),
             ratio(.acquireMedian, of: .compatibleOnLoop, at: oneTask, 1.45, usual: 2, reached: 1.42),
-            ratio(.acquireMedian, of: .standard, at: oneTask, 2, usual: 3, reached: 2.52),
+            ratio(.acquireMedian, of: .standard, at: oneTask, 2, usual: 3, reached: 2.1),
             ratio(.acquireMedian, of: .standardOnLoop, at: oneTask, 1.6, usual: 2.5, reached: 1.88),
         ]
     }
@@ -65,10 +65,10 @@ extension Target {
         [
             ratio(.cycles, of: .standard, at: oneTaskAndNode, 0.48, reached: 0.4),
             ratio(.cycles, of: .compatible, at: oneTaskAndNode, 0.6, reached: 0.45),
-            ratio(.cycles, of: .standardUnawaited, at: oneTaskAndNode, 0.66, reached: 0.69),
-            ratio(.cycles, of: .compatibleUnawaited, at: oneTaskAndNode, 0.85, reached: 0.87),
-            ratio(.cycles, of: .standard, at: oneTask, 0.42, reached: 0.45),
-            ratio(.cycles, of: .compatible, at: oneTask, 0.55, reached: 0.61),
+            ratio(.cycles, of: .standardUnawaited, at: oneTaskAndNode, 0.66),
+            ratio(.cycles, of: .compatibleUnawaited, at: oneTaskAndNode, 0.85),
+            ratio(.cycles, of: .standard, at: oneTask, 0.42),
+            ratio(.cycles, of: .compatible, at: oneTask, 0.55),
             ratio(.cycles, of: .compatibleOnLoop, at: oneTaskAndNode, 0.9, reached: 0.69),
             ratio(.cycles, of: .standardOnLoop, at: oneTaskAndNode, 0.75, reached: 0.54),
             ratio(.cycles, of: .compatible, at: fiveNodes, 0.58, usual: 0.45, reached: 0.52),
