@@ -155,7 +155,7 @@ entry = $(or $($@.$(or $(NAME),$(1))),$(error NAME must be one of: $(sort $(pats
 bench: ## Measures locks (a quarter of an hour; a minute with SHORT=1), or the benchmark NAME; see docs/performance.md
 	@env -u REDLOCK_TOOLS $(MAKE) --no-print-directory $(if $(findstring .py,$(call entry,locks)),release,benchmarks)
 	@$(call entry,locks)
-	@$(if $(NAME),,$(bench.instructions))
+	@$(if $(NAME),,$(and $(CHECK),$(filter Linux,$(shell uname -s)),$(bench.instructions)))
 
 # make report STAGES='worlds model'    make report QUOTE=1
 report: ## Proves and measures all, and shows it on one page (an hour); with QUOTE=1 the documentation gets the figures
