@@ -243,12 +243,6 @@ struct Scenario: Sendable {
     /// what a node puts up with on either side.
     var distanceOfSeeds: Int64 { 2 * (nearby + furthestWander + nodeTimeout) / 1_000 }
 
-    /// Makes the network so slow that an answer takes a good part of the time that it may take.
-    mutating func isSlow() {
-        delays = nodeTimeout / 10...nodeTimeout / 3
-        longestRest = maximumTTL / 4
-    }
-
     /// Lets some answers take a good part of the time that they may take, and others next to none.
     mutating func isSlowNowAndThen() {
         delays = nodeTimeout / 250...nodeTimeout / 200
