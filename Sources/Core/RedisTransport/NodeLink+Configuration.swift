@@ -24,6 +24,8 @@ extension NodeLink {
         package var connectTimeoutHint: String = ""
         /// In a cluster, the link follows the primary of this slot.
         package var hashSlot: Int = 0
+        /// Whether the last address is also used after DNS has reported that the name no longer exists.
+        package var keepsAddressOfRemovedName: Bool = true
         var toleratesRefusedCredentials: Bool = false
 
         /// A configuration of the given values.

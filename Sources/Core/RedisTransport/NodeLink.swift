@@ -3,7 +3,6 @@
 import Hiredis
 public import Logging
 public import NIOCore
-internal import NIOPosix
 
 /// The way to one node: connects, shakes hands, sends, and connects again, with growing delays, as often as it must.
 ///
@@ -13,17 +12,10 @@ public final class NodeLink {
     private enum State {
         case idle
         case locating
-        case connecting(Attempt)
+        case connecting(ConnectionAttempt)
         case ready(RedisConnection, since: NIODeadline)
-        case waiting(Scheduled<Void>)
+        case waiting(Scheduled<Void>, since: NIODeadline)
         case closed
-    }
-
-    /// One attempt to connect, until the handshake is through.
-    private struct Attempt {
-        let number: Int
-        let deadlineTimer: Scheduled<Void>
-        var connection: RedisConnection?
     }
 
     /// Why the link cannot be used now; nil when it can.
@@ -51,7 +43,7 @@ public final class NodeLink {
     var lookup: PrimaryLookup?
     /// The periodic work of the open connection.
     var upkeep: [RepeatedTask] = []
-    private let tlsContext: TLSContext?
+    let tlsReloader: Reloader<TLSContext>?
     let logger: Logger
     @exclusivity(unchecked) private var state = State.idle {
         didSet {
@@ -62,7 +54,8 @@ public final class NodeLink {
     /// The connection of the state `ready`, for every command: taking it out of the state takes longer than sending.
     @exclusivity(unchecked) private var ready: RedisConnection?
     private var attempts = 0
-    private var backoff = Backoff(firstNanoseconds: 50_000_000, longestNanoseconds: 2_000_000_000)
+    private var reconnectPolicy: ReconnectPolicy = ReconnectPolicy()
+    private var wasConnected: Bool = false
 
     /// A link that does nothing yet.
     ///
@@ -82,14 +75,14 @@ public final class NodeLink {
         }
         var logger: Logger = logger
         logger[metadataKey: "redis_node"] = "\(endpoint)"
-        self.init(node, endpoint, configuration, eventLoop, delegate, logger, try endpoint.tls.map(TLSContext.init))
+        self.init(node, endpoint, configuration, eventLoop, delegate, logger, try endpoint.tls.map(TLSContext.reloader))
     }
 
     /// Creates a link to another member of the same deployment, without loading the TLS files again.
     func sibling(node: Int, endpoint: RedisEndpoint, configuration: Configuration, delegate: any NodeLinkDelegate)
         -> NodeLink
     {
-        NodeLink(node, endpoint, configuration, eventLoop, delegate, logger, tlsContext)
+        NodeLink(node, endpoint, configuration, eventLoop, delegate, logger, tlsReloader)
     }
 
     private init(
@@ -99,7 +92,7 @@ public final class NodeLink {
         _ eventLoop: any EventLoop,
         _ delegate: any NodeLinkDelegate,
         _ logger: Logger,
-        _ tlsContext: TLSContext?
+        _ tlsReloader: Reloader<TLSContext>?
     ) {
         self.node = node
         self.endpoint = endpoint
@@ -107,7 +100,7 @@ public final class NodeLink {
         self.configuration = configuration
         self.eventLoop = eventLoop
         self.delegate = delegate
-        self.tlsContext = tlsContext
+        self.tlsReloader = tlsReloader
         self.logger = logger
         self.failure = NodeFailure(.connecting, "not connected yet")
     }
@@ -140,12 +133,28 @@ public final class NodeLink {
         ready?.flush()
     }
 
+    /// How long the oldest outstanding reply has taken so far.
+    package var replyDelay: TimeAmount { ready?.replyDelay ?? .zero }
+
+    var awaitsOverdueReplies: Bool { (delegate as? any ReplyTimeoutDelegate)?.awaitsOverdueReplies(from: node) == true }
+
     // MARK: Connecting
 
     /// Begins to connect.
     public func start() {
         guard case .idle = state else { return }
         connect()
+    }
+
+    /// Connects now, regardless of the backoff, if the last try is at least that old.
+    package func reconnect(after interval: TimeAmount) {
+        switch state {
+        case .waiting(let timer, let since) where .now() - since >= interval:
+            timer.cancel()
+            connect()
+        case .connecting(let attempt): attempt.redial(after: interval)
+        case .idle, .locating, .ready, .waiting, .closed: break
+        }
     }
 
     /// Ends the connection and tries no more.
@@ -156,10 +165,10 @@ public final class NodeLink {
         failure = end
         switch before {
         case .connecting(let attempt):
-            attempt.deadlineTimer.cancel()
+            attempt.end()
             attempt.connection?.end(end)
         case .ready(let connection, _): connection.end(end)
-        case .waiting(let timer): timer.cancel()
+        case .waiting(let timer, _): timer.cancel()
         case .idle, .locating, .closed: break
         }
     }
@@ -197,67 +206,15 @@ public final class NodeLink {
 
     private func beginAttempt() {
         attempts += 1
-        let number = attempts
-        let timer: Scheduled<Void> = eventLoop.assumeIsolated().scheduleTask(in: configuration.connectTimeout) {
-            [self] in attemptTimedOut(number)
-        }
-        state = .connecting(Attempt(number: number, deadlineTimer: timer))
-        refreshCredentials { [self] failure in
-            if let failure { return attemptFailed(number, failure) }
-            if case .connecting(let attempt) = state, attempt.number == number { open(number) }
-        }
+        let attempt = ConnectionAttempt(number: attempts, of: self)
+        state = .connecting(attempt)
+        attempt.start()
     }
 
-    private func open(_ number: Int) {
-        let bound = NIOLoopBound(self, eventLoop: eventLoop)
-        let bootstrap = ClientBootstrap(group: eventLoop)
-            .connectTimeout(configuration.connectTimeout)
-            .channelOption(.socketOption(.so_keepalive), value: 1)
-            .channelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture { try bound.value.addHandlers(to: channel, attempt: number) }
-            }
-        bootstrap.connect(to: target).assumeIsolated().whenFailure { error in
-            bound.value.attemptFailed(number, NodeFailure(channelError: error))
-        }
-    }
-
-    /// Called for every address that is tried; the first that opens is the connection of the attempt.
-    private func addHandlers(to channel: any Channel, attempt number: Int) throws {
-        guard case .connecting(let attempt) = state, attempt.number == number else {
-            throw NodeFailure(.closed, "the connection attempt was abandoned")
-        }
-        let pipeline = channel.pipeline.syncOperations
-        if let tlsContext {
-            try pipeline.addHandler(tlsContext.makeHandler(serverName: target.tlsServerName))
-        }
-        try pipeline.addHandler(
-            RedisConnection(
-                node: node,
-                attempt: number,
-                link: self,
-                messageReceiver: messageReceiver,
-                replyLimits: configuration.replyLimits,
-                allocator: channel.allocator
-            )
-        )
-    }
-
-    private func attemptTimedOut(_ number: Int) {
+    func attemptFailed(_ number: Int, _ failure: NodeFailure) {
         guard case .connecting(let attempt) = state, attempt.number == number else { return }
-        let milliseconds = configuration.connectTimeout.nanoseconds / 1_000_000
-        let what = attempt.connection == nil ? "no connection" : "connected, but no response"
-        let doubt =
-            attempt.connection != nil && tlsContext != nil
-            ? "; if it does not speak TLS on this port, write redis:// for rediss://" : ""
-        attemptFailed(
-            number,
-            NodeFailure(.timedOut, "\(what) within \(milliseconds) ms\(configuration.connectTimeoutHint)\(doubt)")
-        )
-    }
-
-    private func attemptFailed(_ number: Int, _ failure: NodeFailure) {
-        guard case .connecting(let attempt) = state, attempt.number == number else { return }
-        attempt.deadlineTimer.cancel()
+        attempt.end()
+        let failure: NodeFailure = attempt.explaining(failure)
         // An unreachable primary is a failover in progress, not a wrong address.
         let ofPrimary: NodeFailure = NodeFailure(
             failure.kind == .unreachable ? .notServing : failure.kind,
@@ -276,14 +233,13 @@ public final class NodeLink {
     }
 
     func connectionOpened(_ connection: RedisConnection) {
-        guard case .connecting(var attempt) = state, attempt.number == connection.attempt, attempt.connection == nil
+        guard case .connecting(let attempt) = state, attempt.number == connection.attempt, attempt.connection == nil
         else {
             connection.end(NodeFailure(.closed, "another connection to the same server was quicker"))
             return
         }
         setLatencyAllowance(.zero)
         attempt.connection = connection
-        state = .connecting(attempt)
         var encoder = CommandEncoder()
         let receiver = HandshakeReceiver(replyCount: handshake.commands.count) { [self] replies, failure in
             handshakeEnded(attempt.number, replies, failure)
@@ -313,7 +269,7 @@ public final class NodeLink {
             // A server that refuses a client altogether says so once and closes: its answer tells more than the end.
             let furtherReplies = try handshake.judge(replies)
             if let failure {
-                throw replies.isEmpty ? failure.withoutAnyAnswer(overTLS: tlsContext != nil) : failure
+                throw replies.isEmpty ? failure.withoutAnyAnswer(overTLS: tlsReloader != nil) : failure
             }
             if endpoint.topology == .cluster,
                 let error = furtherReplies.first(where: { $0.showsFailover(inCluster: true) })?.error
@@ -321,9 +277,10 @@ public final class NodeLink {
                 throw NodeFailure(.notServing, error.printable())
             }
             guard let connection = attempt.connection else { return }
-            attempt.deadlineTimer.cancel()
+            attempt.end()
             state = .ready(connection, since: .now())
             self.failure = nil
+            wasConnected = true
             logger.debug("connected")
             startUpkeep()
             delegate.linkBecameReady(node, handshakeReplies: furtherReplies)
@@ -342,54 +299,26 @@ public final class NodeLink {
         case .connecting(let attempt) where attempt.connection === connection:
             attemptFailed(attempt.number, failure)
         case .ready(let current, let since) where current === connection:
-            // A server that takes every connection and soon ends it gets growing delays as well.
-            if .now() - since > .seconds(2) { backoff.reset() }
+            reconnectPolicy.connectionEnded(afterNanoseconds: (.now() - since).nanoseconds)
             reconnectLater(after: failure)
         default: break
         }
     }
 
-    /// After a failure that only a change of the configuration can mend, the next attempt is half a minute away.
     private func reconnectLater(after failure: NodeFailure) {
-        let mayRotate: Bool = failure.kind == .authentication && endpoint.credentialsProvider != nil
-        let delay =
-            failure.isPermanent && !mayRotate
-            ? Int64.random(in: 25_000_000_000...35_000_000_000)
-            : backoff.nextNanoseconds(random: .random(in: 0 ... .max))
+        let mayRotate: Bool = endpoint.mayBeRotating(failure) && (wasConnected || failure.kind != .tls)
+        let delay: Int64 = reconnectPolicy.nextNanoseconds(
+            isPermanent: failure.isPermanent && !mayRotate,
+            random: .random(in: 0 ... .max)
+        )
         self.failure = failure
         let timer: Scheduled<Void> = eventLoop.assumeIsolated().scheduleTask(in: .nanoseconds(delay)) { [self] in
             // A timer that is already on its way cannot be cancelled: the link may have been closed meanwhile.
             guard case .waiting = state else { return }
             connect()
         }
-        state = .waiting(timer)
+        state = .waiting(timer, since: .now())
         logger.debug("not connected", metadata: ["reason": "\(failure)"])
         delegate.linkWentDown(node, failure: failure)
-    }
-}
-
-extension ClientBootstrap {
-    /// Addresses are used as they are; only names need the resolver, which tries all addresses of a name.
-    fileprivate func connect(to endpoint: RedisEndpoint) -> EventLoopFuture<any Channel> {
-        switch endpoint.address {
-        case .unixSocket(let path): return connect(unixDomainSocketPath: path)
-        case .host(let host, let port):
-            return endpoint.numericAddress.map { connect(to: $0) } ?? connect(host: host, port: port)
-        }
-    }
-}
-
-extension RedisEndpoint {
-    /// The name to check the certificate against; nil lets an IP address be checked as one.
-    fileprivate var tlsServerName: String? {
-        if let name = tls?.serverName { return name }
-        guard case .host(let host, _) = address else { return nil }
-        return numericAddress == nil ? host : nil
-    }
-
-    /// The address, if the host is written as one and is no name.
-    fileprivate var numericAddress: SocketAddress? {
-        guard case .host(let host, let port) = address else { return nil }
-        return try? SocketAddress(ipAddress: host, port: port)
     }
 }

@@ -31,3 +31,9 @@ extension NodeLinkDelegate {
     /// Does nothing.
     public func linkAdaptedTimeout(_ node: Int, nanoseconds: Int64) {}
 }
+
+/// A delegate that can postpone the reply timeout.
+package protocol ReplyTimeoutDelegate: NodeLinkDelegate {
+    /// Returns whether the connection stays open; it is called again while a reply remains overdue.
+    func awaitsOverdueReplies(from node: Int) -> Bool
+}

@@ -68,6 +68,7 @@ final class RedisConnection: ChannelInboundHandler {
     @exclusivity(unchecked) private var outgoing: ByteBuffer
     @exclusivity(unchecked) private var context: ChannelHandlerContext?
     @exclusivity(unchecked) private var deadlineTimer: Scheduled<Void>?
+    private var wasPostponed: Bool = false
     /// How many of the last entries of `awaited` have not been written yet, at most.
     @exclusivity(unchecked) private var unwrittenCount: Int = 0
     /// When the reply that is being handed out was due.
@@ -141,6 +142,11 @@ final class RedisConnection: ChannelInboundHandler {
 
     // MARK: Deadlines
 
+    var replyDelay: TimeAmount {
+        guard let oldest = awaited.first, oldest.deadline < Self.unwritten else { return .zero }
+        return .now() - oldest.deadline + oldest.timeout
+    }
+
     private func scheduleDeadlineTimer() {
         guard state == .open, let context, let next = awaited.lazy.map(\.deadline).min(), next < Self.unwritten else {
             deadlineTimer = nil
@@ -169,13 +175,23 @@ final class RedisConnection: ChannelInboundHandler {
             if pollsLeft > 1, .now() - pollEnd > Self.pollTime {
                 return confirmTimeout(ofRepliesDue: due, pollsLeft: pollsLeft - 1)
             }
-            end(
+            replyIsOverdue(late)
+        }
+    }
+
+    private func replyIsOverdue(_ late: Awaited) {
+        guard link?.awaitsOverdueReplies == true else {
+            let waited: TimeAmount = wasPostponed ? max(replyDelay, late.timeout) : late.timeout
+            return end(
                 NodeFailure(
                     .timedOut,
-                    "no response within \(late.timeout.nanoseconds / 1_000_000) ms\(link?.configuration.replyTimeoutHint ?? "")"
+                    "no response within \(waited.nanoseconds / 1_000_000) ms\(link?.configuration.replyTimeoutHint ?? "")"
                 )
             )
         }
+        wasPostponed = true
+        deadlineTimer = context?.eventLoop.assumeIsolated().scheduleTask(in: .nanoseconds(late.timeout.nanoseconds / 2))
+        { [self] in deadlineTimerFired() }
     }
 
     // MARK: Ending

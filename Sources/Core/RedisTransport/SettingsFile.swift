@@ -39,6 +39,12 @@ package enum SettingsFile {
         return contents
     }
 
+    /// Whether the file can be read again, unlike a pipe.
+    package static func isRegular(_ path: String) -> Bool {
+        var status = stat()
+        return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
+    }
+
     private static func failure(_ errorNumber: CInt) -> Failure {
         switch errorNumber {
         case ENOENT: Failure(description: "there is no such file")

@@ -86,7 +86,8 @@ package final class SubscriptionLink {
         configuration: Configuration,
         eventLoop: any EventLoop,
         delegate: any SubscriptionLinkDelegate,
-        logger: Logger
+        logger: Logger,
+        sharingTLSWith sibling: NodeLink? = nil
     ) throws(NodeFailure) {
         precondition(!configuration.channels.isEmpty, "a subscription needs at least one channel")
         self.node = node
@@ -107,14 +108,16 @@ package final class SubscriptionLink {
             handshakeCommands: [["PING"]] + channels.map { ["SUBSCRIBE", $0] }
         )
         linkConfiguration.hashSlot = configuration.hashSlot
-        let link = try NodeLink(
-            node: node,
-            endpoint: endpoint,
-            configuration: linkConfiguration,
-            eventLoop: eventLoop,
-            delegate: self,
-            logger: logger
-        )
+        let link =
+            try sibling?.sibling(node: node, endpoint: endpoint, configuration: linkConfiguration, delegate: self)
+            ?? NodeLink(
+                node: node,
+                endpoint: endpoint,
+                configuration: linkConfiguration,
+                eventLoop: eventLoop,
+                delegate: self,
+                logger: logger
+            )
         link.messageReceiver = self
         self.link = link
     }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Foundation
 import RedisTransport
 import Redlock
 
@@ -14,8 +13,7 @@ extension Settings {
 
     /// Follows the password of a configuration file, unless that is a pipe.
     mutating func follow(_ password: String, in path: String) {
-        var status: stat = stat()
-        guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG else { return }
+        guard SettingsFile.isRegular(path) else { return }
         let provider: RedisCredentialsProvider = RedisCredentialsProvider {
             RedisCredentials(password: (try? await ConfigurationFile.load(path: path))?.settings.password ?? password)
         }

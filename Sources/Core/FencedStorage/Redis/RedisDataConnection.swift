@@ -18,8 +18,8 @@ package final class RedisDataConnection: @unchecked Sendable {
         package var name: String
         /// In a cluster, a key of the slot to use, if the caller chooses the keys; nil puts all keys under one hash tag.
         package var routingKey: String?
-        /// How long an attempt to connect may take.
-        package var connectTimeout = Duration.seconds(5)
+        /// The connect timeout; it exceeds the 5 s after which the system tries its next name server.
+        package var connectTimeout = Duration.seconds(7)
         /// How long the server may take to answer.
         package var replyTimeout = Duration.seconds(5)
         /// The longest reply that is read.
@@ -96,6 +96,8 @@ package final class RedisDataConnection: @unchecked Sendable {
             )
         )
         linkConfiguration.hashSlot = hashSlot
+        // A store has no node record, so another server at the old address would not be detected.
+        linkConfiguration.keepsAddressOfRemovedName = false
         link = try NodeLink(
             node: 0,
             endpoint: endpoint,

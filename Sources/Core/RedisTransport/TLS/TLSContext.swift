@@ -6,17 +6,29 @@
     internal import NIOSSL
 
     /// What the connections to one node need in order to speak TLS.
-    struct TLSContext {
+    struct TLSContext: Sendable {
         private let context: NIOSSLContext
         private var pins: [NIOSSLCertificate] = []
 
-        /// Reads the files; done once per node, before the first connection, so that a wrong one is told at once.
+        private let files: TLSFiles
+
+        /// Reads the files now, so that errors surface before the first connection, and again for each later one.
         ///
         /// - Throws: `NodeFailure` that names the file and says what is wrong with it.
-        init(_ settings: TLSSettings) throws(NodeFailure) {
-            context = try settings.makeContext()
+        static func reloader(_ settings: TLSSettings) throws(NodeFailure) -> Reloader<TLSContext> {
+            Reloader(initial: try TLSContext(settings, TLSFiles(settings, previous: nil))) {
+                previous throws(NodeFailure) in
+                let files = try TLSFiles(settings, previous: previous?.files)
+                if let previous, previous.files == files { return previous }
+                return try TLSContext(settings, files)
+            }
+        }
+
+        private init(_ settings: TLSSettings, _ files: TLSFiles) throws(NodeFailure) {
+            self.files = files
+            context = try settings.makeContext(files)
             if let file = settings.pinnedCertificateFile {
-                pins = try TLSSettings.certificates(in: file, of: "the pinned certificate")
+                pins = try TLSSettings.certificates(in: file, of: "the pinned certificate", files)
             }
         }
 
@@ -36,27 +48,20 @@
     }
 
     extension TLSSettings {
-        /// Reads the files.
-        fileprivate func makeContext() throws(NodeFailure) -> NIOSSLContext {
+        fileprivate func makeContext(_ files: TLSFiles) throws(NodeFailure) -> NIOSSLContext {
             var configuration = TLSConfiguration.makeClientConfiguration()
             configuration.certificateVerification =
                 pinnedCertificateFile == nil ? .fullVerification : .noHostnameVerification
             configuration.minimumTLSVersion = .tlsv12
             if let certificateAuthorityFile {
                 configuration.trustRoots = .certificates(
-                    try Self.certificates(in: certificateAuthorityFile, of: "the CA file")
+                    try Self.certificates(in: certificateAuthorityFile, of: "the CA file", files)
                 )
             }
-            guard (certificateFile == nil) == (keyFile == nil) else {
-                throw NodeFailure(.tls, "a client certificate needs both its certificate file and its key file")
-            }
-            guard keyPassphrase == nil || keyFile != nil else {
-                throw NodeFailure(.tls, "there is a passphrase for a key, and no key file")
-            }
             if let certificateFile, let keyFile {
-                let chain = try Self.certificates(in: certificateFile, of: "the certificate file")
+                let chain = try Self.certificates(in: certificateFile, of: "the certificate file", files)
                 configuration.certificateChain = chain.map { .certificate($0) }
-                configuration.privateKey = .privateKey(try key(in: keyFile))
+                configuration.privateKey = .privateKey(try key(in: keyFile, files))
             }
             do {
                 return try NIOSSLContext(configuration: configuration)
@@ -82,18 +87,10 @@
             )
         }
 
-        private static func contents(of path: String, _ what: String) throws(NodeFailure) -> [UInt8] {
-            do throws(SettingsFile.Failure) {
-                return try SettingsFile.contents(path: path)
-            } catch {
-                throw NodeFailure(.tls, "\(what) \(path) cannot be read: \(error)")
-            }
-        }
-
-        fileprivate static func certificates(in path: String, of what: String) throws(NodeFailure)
+        fileprivate static func certificates(in path: String, of what: String, _ files: TLSFiles) throws(NodeFailure)
             -> [NIOSSLCertificate]
         {
-            let contents = try contents(of: path, what)
+            let contents = files[path]
             if let certificates = try? NIOSSLCertificate.fromPEMBytes(contents), !certificates.isEmpty {
                 return certificates
             }
@@ -107,11 +104,11 @@
             throw NodeFailure(.tls, "\(what) \(path) cannot be used: \(problem)")
         }
 
-        private func key(in path: String) throws(NodeFailure) -> NIOSSLPrivateKey {
+        private func key(in path: String, _ files: TLSFiles) throws(NodeFailure) -> NIOSSLPrivateKey {
             func unusable(_ problem: String) -> NodeFailure {
                 NodeFailure(.tls, "the key file \(path) cannot be used: \(problem)")
             }
-            let contents = try Self.contents(of: path, "the key file")
+            let contents = files[path]
             let text = String(decoding: contents, as: UTF8.self)
             guard text.contains("PRIVATE KEY-----") else {
                 throw unusable(

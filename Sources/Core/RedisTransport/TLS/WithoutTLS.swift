@@ -9,7 +9,7 @@
         private let impossible: Never
 
         /// - Throws: always; the error says how to build with TLS.
-        init(_ settings: TLSSettings) throws(NodeFailure) {
+        static func reloader(_ settings: TLSSettings) throws(NodeFailure) -> Reloader<TLSContext> {
             throw NodeFailure(
                 .tls,
                 "this program was built without TLS; enable the trait TLS of the package redlock, or write redis:// for "

@@ -8,7 +8,7 @@ package import NIOCore
 /// One node whose keys are spread over the shards of a cluster.
 ///
 /// It connects to shards on demand, and delivers their replies in the order of the commands, as a single link does.
-package final class ShardRouter: NodeLinkDelegate {
+package final class ShardRouter: ReplyTimeoutDelegate {
     private final class Request: ReplyReceiver {
         let bytes: [UInt8]
         let slot: Int?
@@ -78,6 +78,16 @@ package final class ShardRouter: NodeLinkDelegate {
 
     package func abandonConnection(_ failure: NodeFailure) {
         for link in shards.values { link.abandonConnection(failure) }
+    }
+
+    package func reconnect(after interval: TimeAmount) {
+        for link in shards.values { link.reconnect(after: interval) }
+    }
+
+    package var replyDelay: TimeAmount { shards.values.map(\.replyDelay).max() ?? .zero }
+
+    package func awaitsOverdueReplies(from shard: Int) -> Bool {
+        (delegate as? any ReplyTimeoutDelegate)?.awaitsOverdueReplies(from: node) == true
     }
 
     /// Queues a command for the shard of the key, or for any shard.

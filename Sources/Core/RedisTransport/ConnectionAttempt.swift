@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import NIOCore
+internal import NIOPosix
+
+/// One attempt of a link to connect: it obtains credentials, TLS files and addresses, and then opens sockets.
+final class ConnectionAttempt {
+    let number: Int
+    /// The first socket that opened.
+    var connection: RedisConnection?
+
+    private let link: NodeLink
+    private var tls: TLSContext?
+    private var addresses: HostAddresses?
+    private var isResolving: Bool = false
+    private var lastDial: NIODeadline?
+    /// Why an earlier address or earlier TLS files are in use.
+    private var reloadFailures: [NodeFailure] = []
+    /// Nil once the attempt has ended.
+    private var cancellations: [() -> Void]? = []
+
+    init(number: Int, of link: NodeLink) { (self.number, self.link) = (number, link) }
+
+    func start() {
+        let timer: Scheduled<Void> = link.eventLoop.assumeIsolated().scheduleTask(in: link.configuration.connectTimeout)
+        { [self] in
+            link.attemptFailed(number, timeout)
+        }
+        cancellations?.append(timer.cancel)
+        link.refreshCredentials { [self] failure in
+            guard cancellations != nil else { return }
+            if let failure { link.attemptFailed(number, failure) } else { reloadTLS() }
+        }
+    }
+
+    /// Cancels the timeout and the pending steps.
+    func end() {
+        for cancel in cancellations.take() ?? [] { cancel() }
+    }
+
+    private func reloadTLS() {
+        guard let reloader = link.tlsReloader else { return resolve() }
+        let cancel = reloader.request(on: link.eventLoop) { [self] context, failure in
+            tls = context
+            if let failure { reloadFailures.append(failure) }
+            resolve()
+        }
+        cancellations?.append(cancel)
+    }
+
+    private func resolve() {
+        guard let host = link.target.hostName else { return dial() }
+        isResolving = true
+        let cancel = HostAddresses.reloader(for: host).request(on: link.eventLoop) { [self] found, failure in
+            (addresses, isResolving) = (found, false)
+            if let failure {
+                guard found != nil, failure.kind != .unreachable || link.configuration.keepsAddressOfRemovedName else {
+                    return link.attemptFailed(number, NodeFailure(.unreachable, failure.message))
+                }
+                reloadFailures.append(failure)
+            }
+            dial()
+        }
+        cancellations?.append(cancel)
+    }
+
+    /// Opens another socket if none has connected, because the system retransmits a lost SYN only after a second.
+    func redial(after interval: TimeAmount) {
+        guard connection == nil, let lastDial,
+            .now() - lastDial >= max(interval, .nanoseconds(ReconnectPolicy.redialNanoseconds))
+        else { return }
+        dial()
+    }
+
+    private func dial() {
+        lastDial = .now()
+        let bound = NIOLoopBound(self, eventLoop: link.eventLoop)
+        let bootstrap = ClientBootstrap(group: link.eventLoop)
+            .connectTimeout(link.configuration.connectTimeout)
+            .resolver(addresses?.resolver(on: link.eventLoop))
+            .channelOption(.socketOption(.so_keepalive), value: 1)
+            .channelInitializer { channel in
+                channel.eventLoop.makeCompletedFuture { try bound.value.addHandlers(to: channel) }
+            }
+        let channel: EventLoopFuture<any Channel> =
+            switch link.target.address {
+            case .unixSocket(let path): bootstrap.connect(unixDomainSocketPath: path)
+            case .host(let host, let port):
+                link.target.numericAddress.map { bootstrap.connect(to: $0) }
+                    ?? bootstrap.connect(host: host, port: port)
+            }
+        channel.assumeIsolated().whenFailure { [self] error in
+            if connection == nil { link.attemptFailed(number, NodeFailure(channelError: error)) }
+        }
+    }
+
+    private func addHandlers(to channel: any Channel) throws {
+        guard cancellations != nil else { throw NodeFailure(.closed, "the connection attempt was abandoned") }
+        let pipeline = channel.pipeline.syncOperations
+        if let tls {
+            // Without a name, the certificate is checked against the IP address.
+            try pipeline.addHandler(tls.makeHandler(serverName: link.target.tls?.serverName ?? link.target.hostName))
+        }
+        try pipeline.addHandler(
+            RedisConnection(
+                node: link.node,
+                attempt: number,
+                link: link,
+                messageReceiver: link.messageReceiver,
+                replyLimits: link.configuration.replyLimits,
+                allocator: channel.allocator
+            )
+        )
+    }
+
+    private var timeout: NodeFailure {
+        let limit: String =
+            "within \(link.configuration.connectTimeout.nanoseconds / 1_000_000) ms\(link.configuration.connectTimeoutHint)"
+        if isResolving { return NodeFailure(.timedOut, "DNS did not resolve the host name \(limit)") }
+        guard connection != nil else { return NodeFailure(.timedOut, "no connection \(limit)") }
+        let hint: String = tls == nil ? "" : "; if it does not speak TLS on this port, write redis:// for rediss://"
+        return NodeFailure(.timedOut, "connected, but no response \(limit)\(hint)")
+    }
+
+    /// Adds the failed reloads, which may be the cause.
+    func explaining(_ failure: NodeFailure) -> NodeFailure {
+        NodeFailure(failure.kind, ([failure] + reloadFailures).map(\.message).joined(separator: "; "))
+    }
+}
+
+extension RedisEndpoint {
+    /// Nil for an IP address or a Unix socket.
+    fileprivate var hostName: String? {
+        if case .host(let host, _) = address, numericAddress == nil { host } else { nil }
+    }
+
+    fileprivate var numericAddress: SocketAddress? {
+        guard case .host(let host, let port) = address else { return nil }
+        return try? SocketAddress(ipAddress: host, port: port)
+    }
+}

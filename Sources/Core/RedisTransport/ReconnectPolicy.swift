@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The delay before a link connects again, unless its user expedites it.
+package struct ReconnectPolicy: Sendable {
+    /// The shortest interval between the sockets of one connection attempt.
+    package static let redialNanoseconds: Int64 = 100_000_000
+
+    private var backoff: Backoff = Backoff(firstNanoseconds: 50_000_000, longestNanoseconds: 2_000_000_000)
+
+    package init() {}
+
+    /// A server that closes every connection soon after accepting it gets growing delays too.
+    package mutating func connectionEnded(afterNanoseconds age: Int64) {
+        if age > 2_000_000_000 { backoff.reset() }
+    }
+
+    /// - Parameter isPermanent: whether only another configuration can fix the failure.
+    package mutating func nextNanoseconds(isPermanent: Bool, random: UInt64) -> Int64 {
+        isPermanent ? 25_000_000_000 + Int64(random % 10_000_000_000) : backoff.nextNanoseconds(random: random)
+    }
+}
+
+extension RedisEndpoint {
+    /// Whether the failure can be due to a rotation of certificates or credentials that is still in progress.
+    package func mayBeRotating(_ failure: NodeFailure) -> Bool {
+        failure.kind == .authentication && credentialsProvider != nil || failure.kind == .tls && tls != nil
+    }
+}
