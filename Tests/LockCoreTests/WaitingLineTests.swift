@@ -186,7 +186,7 @@ struct WaitingLineTests {
         func keeps(joinedAt milliseconds: Int64 = 0, _ outlook: WaitingLine.Outlook) -> Bool {
             line.line.keepsPatientWaiter(
                 joined: Instant(nanoseconds: milliseconds * DrivenLine.millisecond),
-                toleranceNanoseconds: 100 * DrivenLine.millisecond,
+                policy: OutagePolicy(toleranceNanoseconds: 100 * DrivenLine.millisecond),
                 outlook: outlook,
                 at: line.situation.now
             )

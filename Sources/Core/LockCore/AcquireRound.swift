@@ -156,6 +156,21 @@ package struct AcquireRound: Hashable, Sendable {
 
     package var quorum: Quorum { tally.quorum }
 
+    /// The round until it is decided.
+    ///
+    /// - Parameter waitEnd: when the caller gives up; nil if it makes only this attempt.
+    package func pending(waitEnd: Instant?) -> PendingRound? {
+        guard decision == nil else { return nil }
+        let lastGrant: Instant = timing.validUntil(start: start).advanced(
+            byNanoseconds: -timing.leastRemainingNanoseconds
+        )
+        return PendingRound(
+            waitEnd == nil ? .onlyAttempt : .acquire,
+            failedNodes: fence.unconfirmable.subtracting(held),
+            usefulNanoseconds: start.nanoseconds(until: min(lastGrant, waitEnd ?? .never))
+        )
+    }
+
     /// The nodes that granted.
     package var granted: NodeSet { tally.votesFor }
 

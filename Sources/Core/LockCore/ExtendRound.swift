@@ -56,6 +56,13 @@ package struct ExtendRound: Hashable, Sendable {
         self.validUntil = validUntil
     }
 
+    /// The round until it is decided.
+    package func pending(lossDeadline: Instant?) -> PendingRound? {
+        guard decision == nil else { return nil }
+        let end: Instant = lossDeadline ?? timing.validUntil(start: start)
+        return PendingRound(.renewal, failedNodes: tally.votesAgainst, usefulNanoseconds: start.nanoseconds(until: end))
+    }
+
     /// Takes one node's answer; returns the decision if this answer made it.
     package mutating func answered(_ answer: Answer, by node: Int, at now: Instant) -> Decision? {
         if answer == .missing { missing.insert(node) }

@@ -98,7 +98,9 @@ extension LockClient {
         return await withCheckedContinuation { continuation in
             engine.submit { engine in
                 // Every node ends by its own deadline; this one is only a net below them.
-                engine.nodes.read(lock, within: engine.context.nodeTimeoutNanoseconds * 2) { status in
+                let slowReply: Int64 =
+                    engine.context.configuration.awaitsNeededReplies ? PendingRound.longestWaitNanoseconds : 0
+                engine.nodes.read(lock, within: engine.context.nodeTimeoutNanoseconds * 2 + slowReply) { status in
                     continuation.resume(returning: status)
                 }
             }

@@ -14,7 +14,7 @@ internal import RedisTransport
     /// Attempts until the time is over, in turn with the tasks of this client that came before; if there are none, at
     /// least one attempt, which may take one node timeout.
     case atMost(Duration)
-    /// Attempts until the lock is obtained or the task is cancelled.
+    /// Attempts until the lock is obtained, the task is cancelled, or an outage exceeds ``RedlockConfiguration/outageTolerance``.
     case forever
 }
 

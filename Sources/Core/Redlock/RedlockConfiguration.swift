@@ -42,15 +42,18 @@ public struct DriftProfile: Hashable, Sendable {
 public struct RedlockConfiguration: Sendable {
     /// How long each reply of a node may take; 100 ms by default, plus an allowance for distant nodes.
     ///
-    /// The allowance is twice the measured round trip, from a round trip of 20 ms, and at most 1 s. A value that you set is exact.
+    /// The allowance is twice the measured round trip, from a round trip of 20 ms, and at most 1 s. A reply that the
+    /// quorum needs is awaited while the lease can still be useful, for up to 5 s. A value that you set is exact.
     ///
     /// Raising it tolerates slower nodes and networks, and makes every operation that meets a dead node that much
     /// slower. No TTL may be shorter than ten times this.
     public var nodeTimeout: Duration = .milliseconds(100) {
-        didSet { adaptsToLatency = false }
+        didSet { (adaptsToLatency, awaitsNeededReplies) = (false, false) }
     }
 
     private(set) var adaptsToLatency: Bool = true
+    /// Whether a reply that the quorum needs may exceed the node timeout.
+    package var awaitsNeededReplies: Bool = true
 
     /// What error messages call the options; the command has its own names.
     package var optionNames: (nodeTimeout: String, connectTimeout: String) = ("nodeTimeout", "connectTimeout")
@@ -63,12 +66,19 @@ public struct RedlockConfiguration: Sendable {
     /// Raising it lets a lock outlive its crashed holder for longer. All clients of a set of nodes should agree on it.
     public var maximumTTL: Duration = .seconds(30)
 
-    /// How long a call that waits puts up with too few nodes; 5 s by default.
+    /// How long a waiting call tolerates a missing quorum.
     ///
-    /// It fails at once where waiting does not help: if too many nodes refuse the client's password, rights or TLS;
-    /// and, for a client that never had a quorum, if too many refuse the connection, have names that cannot be
-    /// resolved, or have no vote until an operator acts. Then it is the configuration rather than an outage.
-    public var outageTolerance: Duration = .seconds(5)
+    /// Unless you set it, a call with ``WaitPolicy/atMost(_:)`` waits for its whole time, and an unlimited one for 5 s.
+    ///
+    /// Every call fails immediately if too many nodes reject the client's password, permissions or TLS, or, before the client's
+    /// first quorum, have no vote until an operator acts. Where this tolerance applies, refused connections and unknown
+    /// host names before the first quorum also fail immediately.
+    public var outageTolerance: Duration = .seconds(5) {
+        didSet { hasExplicitOutageTolerance = true }
+    }
+    private var hasExplicitOutageTolerance: Bool = false
+    /// Whether ``outageTolerance`` also covers nodes that this client has never reached.
+    package var toleratesOutageAtStart: Bool = false
 
     /// How long tasks of this client may hand one lock over to each other before it is released, so that other processes
     /// get their turn; 200 ms by default, and not at all if zero.
@@ -187,6 +197,8 @@ public struct RedlockConfiguration: Sendable {
         if let maximumQueuedAcquires { self.maximumQueuedAcquires = maximumQueuedAcquires }
         storedAllowsDirectCalls = allowsDirectCalls
         adaptsToLatency = nodeTimeout == nil
+        awaitsNeededReplies = nodeTimeout == nil
+        hasExplicitOutageTolerance = outageTolerance != nil
     }
 
     static var defaultLabel: String {
@@ -259,6 +271,11 @@ extension RedlockConfiguration {
         try require(keyPrefix.utf8.count <= 128, "the key prefix is longer than 128 bytes")
         try require(!keyPrefix.containsControlCharacters, "the key prefix has control characters")
         try Self.validate(label: label, .invalidConfiguration)
+    }
+
+    func outagePolicy(for wait: WaitPolicy) -> OutagePolicy {
+        if case .atMost = wait, !hasExplicitOutageTolerance { return .untilDeadline }
+        return OutagePolicy(toleranceNanoseconds: outageTolerance.nanoseconds, coversStart: toleratesOutageAtStart)
     }
 
     func quorum(nodeCount: Int) -> Quorum {

@@ -21,6 +21,8 @@ extension WaitingLine {
         case certain
         /// Nodes may come back.
         case open
+        /// Too many nodes have been unreachable since the client started: an outage, or wrong addresses.
+        case neverReached
         /// Too many nodes are out of reach for reasons that waiting does not mend.
         case hopeless
     }
@@ -93,21 +95,17 @@ extension WaitingLine {
     ///
     /// - Parameters:
     ///   - joined: when it joined; an outage counts against a waiter from then on only.
-    ///   - toleranceNanoseconds: for how long an outage is waited out.
+    ///   - policy: for how long an outage is waited out.
     package mutating func keepsPatientWaiter(
         joined: Instant,
-        toleranceNanoseconds: Int64,
+        policy: OutagePolicy,
         outlook: @autoclosure () -> Outlook,
         at now: Instant
     ) -> Bool {
         guard let outageBegan = setbacks.outageBegan else { return true }
-        switch outlook() {
-        case .certain:
-            setbacks.outageBegan = nil
-            return true
-        case .open: return max(outageBegan, joined).nanoseconds(until: now) < toleranceNanoseconds
-        case .hopeless: return false
-        }
+        let outlook: Outlook = outlook()
+        if outlook == .certain { setbacks.outageBegan = nil }
+        return policy.tolerates(outlook, afterNanoseconds: max(outageBegan, joined).nanoseconds(until: now))
     }
 
     /// Whether a waiter that does not wait tries once more, because no client may have got the lock.

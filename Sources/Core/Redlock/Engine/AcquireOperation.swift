@@ -13,7 +13,8 @@ final class AcquireOperation: @unchecked Sendable {
 
     let lock: LockKind
     let terms: LeaseTerms
-    let wait: WaitPolicy
+    /// The caller deducts the time that it has spent before the start.
+    @exclusivity(unchecked) var wait: WaitPolicy
     /// Whether an error about contention is to name the holder.
     let looksUpHolder: Bool
     /// Set by the caller before the start.
@@ -47,6 +48,15 @@ final class AcquireOperation: @unchecked Sendable {
     /// Whether it is willing to wait for a holder.
     var isPatient: Bool {
         if case .never = wait { false } else { true }
+    }
+
+    /// When it gives up; nil if it does not wait.
+    var waitEnd: Instant? {
+        switch wait {
+        case .never: nil
+        case .atMost(let time): begun.advanced(byNanoseconds: time.nanoseconds)
+        case .forever: Instant.never
+        }
     }
 
     var asWaiter: WaitingLine.Waiter { WaitingLine.Waiter(isPatient: isPatient, isFair: terms.isFair) }

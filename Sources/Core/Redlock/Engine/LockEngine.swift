@@ -106,7 +106,23 @@ final class LockEngine: @unchecked Sendable {
     }
 }
 
-extension LockEngine: NodeLinkDelegate {
+extension LockEngine: ReplyTimeoutDelegate {
+    func awaitsOverdueReplies(from node: Int) -> Bool {
+        guard context.configuration.awaitsNeededReplies else { return false }
+        let delay: (Int) -> Int64 = context.surroundings.replyDelayNanoseconds
+        let responsive = NodeSet(
+            admission.votingNodes.filter { $0 != node && delay($0) < context.nodeTimeoutNanoseconds / 2 }
+        )
+        return delay(node)
+            < PendingRound.replyTimeout(
+                for: sender.pendingRounds(at: node),
+                responsive: responsive,
+                quorum: context.quorum,
+                nodeTimeout: context.nodeTimeoutNanoseconds,
+                idleTimeout: context.configuration.connectTimeout.nanoseconds
+            )
+    }
+
     func linkBecameReady(_ node: Int, handshakeReplies: [RESPValue]) {
         if let failure = context.profile.failure(inHandshake: handshakeReplies) {
             return context.surroundings.abandonConnection(to: node, failure)
@@ -125,7 +141,9 @@ extension LockEngine: NodeLinkDelegate {
     }
 
     func linkWentDown(_ node: Int, failure: NodeFailure) {
-        if failure.kind == .timedOut, sender.connectedNodes.contains(node) { context.throttle.nodeTimedOut() }
+        let isReplyTimeout: Bool = failure.kind == .timedOut && sender.connectedNodes.contains(node)
+        if isReplyTimeout { context.throttle.nodeTimedOut() }
+        keeper.recovery.connectionFailed(to: node, isReplyTimeout: isReplyTimeout)
         admission.handle(.tried(node))
         waitingRoom.nodeFailed(node, failure)
         if sender.connectedNodes.contains(node) || failure.isPermanent { context.reporter.unusable(node, failure) }
@@ -140,6 +158,7 @@ extension LockEngine: AdmissionObserver {
 
     func votesChanged() {
         context.throttle.quorumChanged(isPresent: context.quorum.isReached(by: admission.votingNodes))
+        keeper.votesChanged()
         waitingRoom.votesChanged()
         resumeWaitersForNodes()
     }

@@ -20,6 +20,16 @@ final class NodeAccess {
         sender.send(command, to: nodes, receiver: receiver, form: .digest)
     }
 
+    /// Shortens the backoff of the disconnected nodes, because a lease or a waiter depends on them.
+    func reconnect(urgentInterval: Int64? = nil) {
+        for node in context.allNodes {
+            let isRejected: Bool = context.surroundings.failure(of: node)?.isPermanent == true
+            let usual: Int64 =
+                isRejected ? LeaseRecovery.rejectedReconnectNanoseconds : LeaseRecovery.reconnectNanoseconds
+            context.surroundings.reconnect(to: node, afterNanoseconds: urgentInterval ?? usual)
+        }
+    }
+
     /// How long a counter lives that is raised to a token now.
     func counterLifeMilliseconds(raisedTo token: Int64, life: Int64 = TokenCounter.lifeMilliseconds) -> Int64 {
         let now = electorate.nodeMicroseconds ?? context.surroundings.wallMicroseconds

@@ -50,20 +50,25 @@ final class Partitions: Sendable {
     }
 
     nonisolated(nonsending) func engine(for operation: AcquireOperation) async throws -> LockEngine {
-        let engines: [LockEngine] = if let known { known } else { try await engines(waiting: operation.wait) }
+        let engines: [LockEngine] = if let known { known } else { try await engines(for: operation) }
         return engines[try PartitionLayout.partition(of: operation.lock, count: engines.count)]
     }
 
-    private func engines(waiting wait: WaitPolicy) async throws -> [LockEngine] {
-        var patience: Duration = wait == .never ? .zero : root.context.configuration.outageTolerance
-        if case .atMost(let limit) = wait { patience = min(patience, limit) }
-        let start: ContinuousClock.Instant = .now
+    /// Reads the number of partitions, within the operation's wait.
+    private func engines(for operation: AcquireOperation) async throws -> [LockEngine] {
+        let (wait, start) = (operation.wait, ContinuousClock.now)
+        let policy: OutagePolicy = root.context.configuration.outagePolicy(for: wait)
         while true {
             do {
                 return try await engines(founding: true)
             } catch {
-                guard error.code == .quorumUnavailable, .now - start < patience,
-                    await root.onLoop({ $0.admission.outlook != .hopeless })
+                let elapsed: Duration = .now - start
+                if case .atMost(let limit) = wait {
+                    guard elapsed < limit else { throw error }
+                    operation.wait = .atMost(limit - elapsed)
+                }
+                guard error.code == .quorumUnavailable, operation.isPatient,
+                    policy.tolerates(await root.onLoop(\.admission.outlook), afterNanoseconds: elapsed.nanoseconds)
                 else { throw error }
             }
             try await Task.sleep(for: .milliseconds(100))

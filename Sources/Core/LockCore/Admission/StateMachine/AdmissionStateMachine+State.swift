@@ -101,14 +101,19 @@ extension AdmissionStateMachine {
     ///
     /// Before the first quorum, an unreachable or refused node indicates a wrong configuration rather than an outage.
     ///
-    /// - Parameter failure: why the node's connection failed; nil if it is usable.
-    package func outlook(failure: (Int) -> (isPermanent: Bool, isUnreachable: Bool)?) -> WaitingLine.Outlook {
-        let expected: NodeSet = votes.granting.union(NodeSet(nodes.indices.filter { nodes[$0].state.isTemporary }))
-        if !quorum.isReached(by: votes.granting), quorum.isReached(by: expected) { return .certain }
-        let lost: [Int] = nodes.indices.filter { node in
-            guard let failure = failure(node) else { return !hadQuorum && nodes[node].state.isFinal }
-            return failure.isPermanent || !hadQuorum && failure.isUnreachable
+    /// - Parameters:
+    ///   - unfit: the nodes whose quarantine keeps restarting.
+    ///   - failure: why the node's connection failed; nil if it is usable.
+    package func outlook(unfit: NodeSet, failure: (Int) -> (isPermanent: Bool, isUnreachable: Bool)?)
+        -> WaitingLine.Outlook
+    {
+        let returning: NodeSet = NodeSet(nodes.indices.filter { nodes[$0].state.isTemporary }).subtracting(unfit)
+        if !quorum.isReached(by: votes.granting), quorum.isReached(by: votes.granting.union(returning)) {
+            return .certain
         }
-        return quorum.isBlocked(by: NodeSet(lost)) ? .hopeless : .open
+        let lost = NodeSet(nodes.indices.filter { failure($0)?.isPermanent ?? (!hadQuorum && nodes[$0].state.isFinal) })
+        if quorum.isBlocked(by: lost) { return .hopeless }
+        let unreached = NodeSet(nodes.indices.filter { !hadQuorum && failure($0)?.isUnreachable == true })
+        return quorum.isBlocked(by: lost.union(unreached)) ? .neverReached : .open
     }
 }

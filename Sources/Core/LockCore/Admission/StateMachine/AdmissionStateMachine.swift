@@ -45,7 +45,7 @@ package struct AdmissionStateMachine: Hashable, Sendable {
     package private(set) var enrolsNodes: Bool = false
     private(set) var partitionCount: Int? = 1
     var hasQueriedFirstPartition: Bool = false
-    var hadQuorum: Bool = false
+    package private(set) var hadQuorum: Bool = false
     /// The latest end of a prolonged quarantine in this set; it outlasts the loss of the records.
     var carriedQuarantineEnd: Instant = Instant(nanoseconds: .min)
     /// Empty between events.

@@ -16,7 +16,12 @@ extension NodeAdmission: Electorate, ClockAuditing {
     var isQuorumNear: Bool { machine.isQuorumNear }
 
     var outlook: WaitingLine.Outlook {
-        machine.outlook { context.surroundings.failure(of: $0).map { ($0.isPermanent, $0.kind == .unreachable) } }
+        machine.outlook(unfit: evictions.unfitNodes) { node in
+            guard let failure = context.surroundings.failure(of: node) else { return nil }
+            let mayBeRotating: Bool =
+                machine.hadQuorum && context.surroundings.endpoint(of: node)?.mayBeRotating(failure) == true
+            return (failure.isPermanent && !mayBeRotating, failure.kind == .unreachable)
+        }
     }
 
     var nodeMicroseconds: Int64? { votingNodes.first { !machine.clocks.isSuspected($0) }.flatMap(microseconds) }

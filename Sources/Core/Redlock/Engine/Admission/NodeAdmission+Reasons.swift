@@ -33,6 +33,9 @@ extension NodeAdmission {
         case .standby: return "on standby: it is not a member of the set"
         case .unknown: return "not queried yet"
         case .refreshing: return "its record is being refreshed"
+        case .quarantined where evictions.unfitNodes.contains(node):
+            return
+                "has no vote: it is a full cache, and each eviction restarts its quarantine; use another server, or set maxmemory-policy noeviction"
         case .quarantined(let reason):
             return "in quarantine for another \((waitMilliseconds(of: node) + 999) / 1_000) s: \(reason.text)"
         case .notEnrolled(let reason): return notEnrolledText(reason, node)

@@ -15,6 +15,7 @@ final class NodeAdmission {
     @exclusivity(unchecked) private(set) var machine: AdmissionStateMachine
     /// What each node refused to report, for the diagnosis.
     private(set) var unanswered: [Int: [Question: Explanation]] = [:]
+    private(set) var evictions: EvictionMonitor = EvictionMonitor()
     private var heartbeat: (any LoopTimer)?
     private var clockTimer: (any LoopTimer)?
     private var isStopped: Bool = false
@@ -93,6 +94,7 @@ final class NodeAdmission {
         case .voidVotes: break
         case .voidLeases: observer?.ownClockFailed()
         case .reportState(let node, let state):
+            if state == .admitted { evictions.reset(node) }
             context.reporter.standingChanged(of: node, to: state, reason: reasonWithoutVote(of: node, in: state))
         case .reportClockJump(let node?, let milliseconds):
             context.reporter.clockDeviated(of: node, milliseconds: milliseconds)
@@ -111,6 +113,12 @@ final class NodeAdmission {
         do {
             let inspection = try NodeInspection(replies: replies, topology: context.surroundings.topology(of: node))
             unanswered[node] = inspection.unanswered
+            evictions.inspected(
+                node,
+                inspection.facts,
+                maximumTTLNanoseconds: context.configuration.maximumTTL.nanoseconds,
+                at: context.now
+            )
             return .inspected(node, inspection.report)
         } catch {
             return .inspectionFailed(node, problem: error.message)

@@ -5,7 +5,7 @@ import LockCore
 import RedisTransport
 
 /// One round of extending a lease, on its way to the nodes.
-final class ExtendExchange: ScriptReplyReceiver {
+final class ExtendExchange: RoundReceiver {
     /// Told the decision, and what is known of each node unless the lock was extended.
     typealias Completion = (ExtendRound.Decision, [Int: String]) -> Void
 
@@ -24,6 +24,8 @@ final class ExtendExchange: ScriptReplyReceiver {
     @exclusivity(unchecked) private var completion: Completion?
     private var context: EngineContext { nodes.context }
     private var tokens: NodeTokens { lease?.footprint.tokens ?? guessedTokens }
+
+    var pendingRound: PendingRound? { round.pending(lossDeadline: lease?.lossDeadline) }
 
     /// The extension of a lock by its owner token.
     init(

@@ -15,6 +15,7 @@ final class LeaseKeeper: LeaseKeeping {
     let releaser: any Releasing
     /// What a shutdown waits for, beside the leases that are kept.
     @exclusivity(unchecked) var unfinished = UnfinishedWork()
+    @exclusivity(unchecked) var recovery: LeaseRecovery = LeaseRecovery()
     @exclusivity(unchecked) private var leases = LeaseHeap()
     @exclusivity(unchecked) private var timer: (handle: any LoopTimer, due: Instant)?
     /// Where the grid of the renewals of this client lies.
@@ -67,7 +68,8 @@ final class LeaseKeeper: LeaseKeeping {
 
     private func setTimer(at now: Instant) {
         guard let due = leases.first?.nextDue else { return }
-        let next = min(due, now.advanced(byNanoseconds: Self.longestTickNanoseconds))
+        let interval: Int64 = min(Self.longestTickNanoseconds, recovery.urgentReconnectNanoseconds(at: now) ?? .max)
+        let next = min(due, now.advanced(byNanoseconds: interval))
         if let due = timer?.due, due <= next { return }
         timer?.handle.cancel()
         timer = (context.surroundings.schedule(at: next) { [self] in tick() }, next)
@@ -82,6 +84,8 @@ final class LeaseKeeper: LeaseKeeping {
         timer = nil
         context.inbox.drain()
         let now = context.now
+        if count > 0 { nodes.reconnect(urgentInterval: recovery.urgentReconnectNanoseconds(at: now)) }
+        renewEarlyIfDue(at: now)
         while let lease = leases.first, lease.nextDue <= now {
             if lease.isHandedOver {
                 // The next lease has its own deadlines, as soon as the keeper has followed.
@@ -104,6 +108,19 @@ final class LeaseKeeper: LeaseKeeping {
 
     // MARK: Renewal
 
+    func votesChanged() {
+        let now: Instant = context.now
+        let present: NodeSet = nodes.electorate.extendingNodes.union(nodes.electorate.untriedNodes)
+        recovery.absentNodesChanged(to: context.allNodes.subtracting(present), at: now)
+        renewEarlyIfDue(at: now)
+        setTimer(at: now)
+    }
+
+    private func renewEarlyIfDue(at now: Instant) {
+        guard recovery.takeEarlyRenewal(leaseCount: count, at: now) else { return }
+        for lease in all where lease.nextRenewal != .never { scheduleRenewal(lease, at: now) }
+    }
+
     private func scheduleRenewal(_ lease: HeldLease, at instant: Instant) {
         lease.nextRenewal = instant
         lease.nextDue = min(instant, lease.lossDeadline)
@@ -117,6 +134,7 @@ final class LeaseKeeper: LeaseKeeping {
     private func renewalInstant(_ lease: HeldLease, from start: Instant) -> Instant {
         // The last stretch of a bounded hold needs no renewal.
         guard lease.validUntil < lease.holdEnd else { return .never }
+        if recovery.missedNode(roundStart: start) { return context.now }
         let third = lease.terms.timing.ttlNanoseconds / 3
         let spacing = third / 16
         let instant = start.advanced(byNanoseconds: third)
@@ -124,22 +142,28 @@ final class LeaseKeeper: LeaseKeeping {
         return instant.advanced(byNanoseconds: -(offset < 0 ? offset + spacing : offset))
     }
 
-    /// Often enough to get through as soon as the nodes are back, seldom enough not to press them.
-    private func retryInstant(_ lease: HeldLease) -> Instant {
-        context.now.advanced(byNanoseconds: lease.terms.timing.ttlNanoseconds / 20)
-    }
-
     private func renew(_ lease: HeldLease) {
         guard lease.isRenewed else { return }
         guard !lease.isExtending, lease.terms.stallMonitor?.permitsRenewal(of: lease.resource) != false else {
-            return scheduleRenewal(lease, at: retryInstant(lease))
+            return scheduleRenewal(
+                lease,
+                at: context.now.advanced(byNanoseconds: lease.terms.timing.ttlNanoseconds / 20)
+            )
         }
         let start = context.now
         extend(lease, timing: lease.terms.timing) { [self] decision, _ in
             if lease.isRenewed {
                 switch decision {
-                case .extended: scheduleRenewal(lease, at: renewalInstant(lease, from: start))
-                case .inconclusive: scheduleRenewal(lease, at: retryInstant(lease))
+                case .extended:
+                    recovery.renewalSucceeded()
+                    scheduleRenewal(lease, at: renewalInstant(lease, from: start))
+                case .inconclusive:
+                    let retry: Instant = recovery.renewalFailed(
+                        lossDeadline: lease.lossDeadline,
+                        ttlNanoseconds: lease.terms.timing.ttlNanoseconds,
+                        at: context.now
+                    )
+                    scheduleRenewal(lease, at: recovery.missedNode(roundStart: start) ? context.now : retry)
                 case .lost, .tooLate: break
                 }
             }

@@ -160,7 +160,8 @@ extension NodeDiagnoser {
         if facts.mayEvict {
             return .fail(
                 .noEviction,
-                "maxmemory-policy is \(policy); each eviction costs a quarantine, so a full server never votes",
+                "maxmemory-policy is \(policy); each eviction costs a quarantine, so a full server never votes"
+                    + (facts.evictedKeys ?? 0 > 0 ? "; it has evicted keys, and is unfit for locks" : ""),
                 Self.remedy(setting: "maxmemory-policy noeviction")
             )
         }

@@ -62,6 +62,11 @@ protocol ScriptReplyReceiver: ReplyReceiver {
     func commandToResend(to node: Int) -> NodeCommand?
 }
 
+/// A receiver whose round may need a slow reply.
+protocol RoundReceiver: ScriptReplyReceiver {
+    var pendingRound: PendingRound? { get }
+}
+
 /// Collects the answers of one node to several commands that belong together.
 final class ReplyCollector: ReplyReceiver {
     private let replyCount: Int

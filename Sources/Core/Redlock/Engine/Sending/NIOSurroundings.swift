@@ -174,11 +174,11 @@ final class NIOSurroundings: Surroundings {
                         configuration: configuration,
                         eventLoop: eventLoop,
                         delegate: listener,
-                        logger: logger
+                        logger: logger,
+                        sharingTLSWith: links[node]
                     )
                 )
             } catch {
-                // The files of the TLS settings have changed since the client was made.
                 listener.subscriptionLost(node, failure: error)
             }
         }
@@ -192,6 +192,15 @@ final class NIOSurroundings: Surroundings {
 
     func abandonConnection(to node: Int, _ failure: NodeFailure) {
         router(of: node)?.abandonConnection(failure) ?? links[node].abandonConnection(failure)
+    }
+
+    func reconnect(to node: Int, afterNanoseconds interval: Int64) {
+        router(of: node)?.reconnect(after: .nanoseconds(interval))
+            ?? links[node].reconnect(after: .nanoseconds(interval))
+    }
+
+    func replyDelayNanoseconds(of node: Int) -> Int64 {
+        (router(of: node)?.replyDelay ?? links[node].replyDelay).nanoseconds
     }
 
     func usable(of nodes: NodeSet) -> NodeSet {

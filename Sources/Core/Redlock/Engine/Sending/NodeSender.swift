@@ -15,6 +15,8 @@ final class NodeSender: CommandSending {
     private final class Backlog {
         @exclusivity(unchecked) var awaited = Deque<Awaited>()
         @exclusivity(unchecked) var unverified: [Vote] = []
+        /// When the clock was requested again, because a reading was slow.
+        @exclusivity(unchecked) var rereadStart: Instant?
     }
 
     private enum Awaited {
@@ -199,6 +201,20 @@ final class NodeSender: CommandSending {
         surroundings.flush(nodes)
     }
 
+    /// The undecided rounds that wait for the node.
+    func pendingRounds(at node: Int) -> [PendingRound] {
+        let awaiting: [any ReplyReceiver] = backlogs[node].awaited.flatMap { awaited -> [any ReplyReceiver] in
+            switch awaited {
+            case .reply(let receiver, _, _, _): [receiver]
+            case .batch(let receivers, _): receivers
+            case .time, .persistence, .check: []
+            }
+        }
+        return (awaiting + backlogs[node].unverified.map(\.receiver)).compactMap {
+            ($0 as? any RoundReceiver)?.pendingRound
+        }
+    }
+
     /// Calls back when the nodes have answered all that they were sent, or will answer no more.
     func whenAnswered(_ completion: @escaping () -> Void) {
         // Twice: a node that lacks a script is sent its commands again, behind the first question.
@@ -320,6 +336,12 @@ extension NodeSender: ReplyReceiver {
     private func verifyVotes(in backlog: Backlog, by time: RESPValue, sent: Instant, node: Int) {
         guard let serverMicroseconds = time.serverMicroseconds else { return timeIsMissing(in: time, from: node) }
         let sample = ClockSample(sent: sent, received: surroundings.now, serverMicroseconds: serverMicroseconds)
+        if sent.nanoseconds(until: sample.received) > context.nodeTimeoutNanoseconds,
+            rereadsClock(of: node, after: sample)
+        {
+            return
+        }
+        backlog.rereadStart = nil
         guard auditor?.clockRead(sample, at: node) == true else {
             return failUnverifiedVotes(of: node, NodeFailure(.notServing, "its clock jumped"))
         }
@@ -327,6 +349,15 @@ extension NodeSender: ReplyReceiver {
         swap(&backlog.unverified, &votesAtHand)
         for vote in votesAtHand { vote.receiver.received(vote.reply, from: node) }
         votesAtHand.removeAll(keepingCapacity: true)
+    }
+
+    /// A slow reading can hide a jump as large as its delay, so the votes wait for one more; returns whether that is pending.
+    private func rereadsClock(of node: Int, after sample: ClockSample) -> Bool {
+        guard context.configuration.awaitsNeededReplies else { return false }
+        if let start = backlogs[node].rereadStart { return sample.sent < start }
+        backlogs[node].rereadStart = sample.received
+        flushSoon(append(.time, .digest, to: [node], awaiting: .time(sent: sample.received)))
+        return true
     }
 
     private func timeIsMissing(in reply: RESPValue, from node: Int) {
@@ -341,6 +372,7 @@ extension NodeSender: ReplyReceiver {
     }
 
     private func failUnverifiedVotes(of node: Int, _ failure: NodeFailure) {
+        backlogs[node].rereadStart = nil
         for vote in exchange(&backlogs[node].unverified, with: []) { tell(failure, to: vote.receiver, at: node) }
     }
 }

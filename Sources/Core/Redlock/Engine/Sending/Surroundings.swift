@@ -48,6 +48,12 @@ package protocol Surroundings: AnyObject {
     /// Ends the connection to a node, in which something is wrong; another one is made.
     func abandonConnection(to node: Int, _ failure: NodeFailure)
 
+    /// Connects to a node now, regardless of the backoff, if the last try is at least that old.
+    func reconnect(to node: Int, afterNanoseconds interval: Int64)
+
+    /// How long the node's oldest outstanding reply has taken so far.
+    func replyDelayNanoseconds(of node: Int) -> Int64
+
     /// Those of the nodes that can be used now.
     func usable(of nodes: NodeSet) -> NodeSet
 
@@ -82,6 +88,8 @@ package protocol LoopTimer: AnyObject {
 
 extension Surroundings {
     package func endpoint(of node: Int) -> RedisEndpoint? { nil }
+    package func reconnect(to node: Int, afterNanoseconds interval: Int64) {}
+    package func replyDelayNanoseconds(of node: Int) -> Int64 { 0 }
 
     func topology(of node: Int) -> RedisEndpoint.Topology { endpoint(of: node)?.topology ?? .direct }
 }

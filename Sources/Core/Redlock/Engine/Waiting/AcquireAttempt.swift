@@ -6,6 +6,9 @@ import RedisTransport
 
 /// Who is told the decision of an attempt: one of the two, once, unless the attempt is abandoned before.
 protocol AttemptObserver: AnyObject {
+    /// When the waiter gives up; nil if it does not wait.
+    var waitEnd: Instant? { get }
+
     func attemptSucceeded(_ attempt: AcquireAttempt, _ grant: QuorumGrant)
 
     /// The release of what the attempt has set is on its way.
@@ -32,7 +35,7 @@ struct AttemptFindings {
 ///
 /// `AcquireRound` decides. The attempt lives until the last node has answered or failed, long after the decision if need
 /// be, so that every vote that comes too late is taken back.
-final class AcquireAttempt: ScriptReplyReceiver {
+final class AcquireAttempt: RoundReceiver {
     let footprint: Footprint
     @exclusivity(unchecked) private(set) var findings = AttemptFindings()
 
@@ -63,6 +66,8 @@ final class AcquireAttempt: ScriptReplyReceiver {
         footprint = Footprint(lock: lock, ownerToken: command.ownerToken, timing: round.timing, start: round.start)
         if lock.slotCount != nil { slots = SlotChoice(quorum: nodes.context.quorum) }
     }
+
+    var pendingRound: PendingRound? { observer.flatMap { round.pending(waitEnd: $0.waitEnd) } }
 
     /// The nodes that have ended the place of this client in the queue with their grant.
     var nodesWithoutPlace: NodeSet { command.turn == nil ? [] : round.granted }
@@ -316,7 +321,7 @@ final class AcquireAttempt: ScriptReplyReceiver {
 }
 
 /// The request of one attempt to raise counters that stand below its token.
-private final class RaiseExchange: ScriptReplyReceiver {
+private final class RaiseExchange: RoundReceiver {
     private let command: Raise
     private let attempt: AcquireAttempt
 
@@ -324,6 +329,8 @@ private final class RaiseExchange: ScriptReplyReceiver {
         self.command = command
         self.attempt = attempt
     }
+
+    var pendingRound: PendingRound? { attempt.pendingRound }
 
     func commandToResend(to node: Int) -> NodeCommand? { .raise(command) }
 

@@ -160,6 +160,7 @@ extension LineDriver {
         if reason == .contended { context.reporter.contended(lock.resource) }
         for operation in waiters.all.filter({ !keeps($0, at: now) }) { room.giveUp(operation) }
         perform(line.waitersReviewed(in: situation))
+        if reason == .quorumUnavailable, waiters.count > 0 { room.nodes.reconnect() }
     }
 
     private func keeps(_ operation: AcquireOperation, at now: Instant) -> Bool {
@@ -173,7 +174,7 @@ extension LineDriver {
         }
         return line.keepsPatientWaiter(
             joined: operation.begun,
-            toleranceNanoseconds: context.configuration.outageTolerance.nanoseconds,
+            policy: context.configuration.outagePolicy(for: operation.wait),
             outlook: room.nodes.electorate.outlook,
             at: now
         )
@@ -189,6 +190,8 @@ extension LineDriver {
 }
 
 extension LineDriver: AttemptObserver {
+    var waitEnd: Instant? { waiters.first?.waitEnd }
+
     func attemptSucceeded(_ attempt: AcquireAttempt, _ grant: QuorumGrant) {
         self.attempt = nil
         // An attempt is abandoned when the last waiter leaves that wanted it.

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Decides how often a client with leases reconnects, and when it renews them early because a node has returned.
+///
+/// A renewal restores the keys that the node lacks, so the next node can fail soon afterwards.
+package struct LeaseRecovery: Hashable, Sendable {
+    /// The longest interval between connection attempts while a lease or a waiter depends on them.
+    package static let reconnectNanoseconds: Int64 = 250_000_000
+    /// The same for a node that rejects the client, unless a lease is about to be lost.
+    package static let rejectedReconnectNanoseconds: Int64 = 1_000_000_000
+    private static let shortestNanoseconds: Int64 = 20_000_000
+    /// Limits the early renewals that a flapping node causes to 5,000 a second.
+    private static let spacingPerLeaseNanoseconds: Int64 = 200_000
+
+    private var absent: NodeSet = []
+    /// The absent nodes that only missed a reply timeout; they still have their keys.
+    private var slow: NodeSet = []
+    private var hasNodeReturned: Bool = false
+    private var lastEarlyRenewal: Instant = Instant(nanoseconds: .min)
+    /// The nearest loss deadline of the leases whose renewal has failed.
+    private var nearestLoss: Instant = Instant(nanoseconds: .min)
+
+    package init() {}
+
+    package mutating func connectionFailed(to node: Int, isReplyTimeout: Bool) {
+        if isReplyTimeout, !absent.contains(node) { slow.insert(node) } else { slow.remove(node) }
+    }
+
+    /// - Parameter nodes: those whose extensions do not count, although they were tried.
+    package mutating func absentNodesChanged(to nodes: NodeSet, at now: Instant) {
+        let returned: NodeSet = exchange(&absent, with: nodes).subtracting(nodes)
+        if !returned.subtracting(nearestLoss > now ? [] : slow).isEmpty { hasNodeReturned = true }
+        slow = slow.subtracting(returned)
+    }
+
+    package mutating func renewalSucceeded() { nearestLoss = Instant(nanoseconds: .min) }
+
+    /// Returns when to retry: more often as the deadline approaches.
+    package mutating func renewalFailed(lossDeadline: Instant, ttlNanoseconds: Int64, at now: Instant) -> Instant {
+        nearestLoss = nearestLoss > now ? min(nearestLoss, lossDeadline) : lossDeadline
+        let half: Int64 = now.nanoseconds(until: lossDeadline) / 2
+        return now.advanced(byNanoseconds: min(ttlNanoseconds / 20, max(half, Self.shortestNanoseconds)))
+    }
+
+    /// The interval between connection attempts; nil unless a renewal is failing.
+    package func urgentReconnectNanoseconds(at now: Instant) -> Int64? {
+        guard nearestLoss > now else { return nil }
+        return min(max(now.nanoseconds(until: nearestLoss) / 16, Self.shortestNanoseconds), Self.reconnectNanoseconds)
+    }
+
+    /// Returns whether all leases are to be renewed now.
+    package mutating func takeEarlyRenewal(leaseCount: Int, at now: Instant) -> Bool {
+        guard hasNodeReturned,
+            lastEarlyRenewal.advanced(byNanoseconds: Int64(leaseCount) * Self.spacingPerLeaseNanoseconds) <= now
+        else { return false }
+        (hasNodeReturned, lastEarlyRenewal) = (false, now)
+        return true
+    }
+
+    /// Whether a round that began then may have missed a node that has returned.
+    package func missedNode(roundStart: Instant) -> Bool { roundStart < lastEarlyRenewal }
+}

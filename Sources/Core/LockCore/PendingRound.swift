@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// An undecided round, and how long its replies are worth waiting for.
+package struct PendingRound: Hashable, Sendable {
+    package enum Kind: Hashable, Sendable {
+        case renewal
+        case acquire
+        /// An acquire that is not retried.
+        case onlyAttempt
+    }
+
+    /// The longest wait for a reply, which bounds the cost of a connection that has died silently.
+    package static let longestWaitNanoseconds: Int64 = 5_000_000_000
+
+    private let kind: Kind
+    private let failedNodes: NodeSet
+    private let usefulNanoseconds: Int64
+
+    /// - Parameters:
+    ///   - failedNodes: the nodes that can no longer contribute to its quorum.
+    ///   - usefulNanoseconds: the time from its start until a success comes too late.
+    package init(_ kind: Kind, failedNodes: NodeSet, usefulNanoseconds: Int64) {
+        (self.kind, self.failedNodes, self.usefulNanoseconds) = (kind, failedNodes, usefulNanoseconds)
+    }
+
+    /// A slow server cannot be distinguished from a dead connection, so some time is reserved for a retry on a new one.
+    private func waitNanoseconds(nodeTimeout: Int64) -> Int64 {
+        let reserve: Int64 = min(usefulNanoseconds / 2, max(usefulNanoseconds / 4, 4 * nodeTimeout))
+        return min(usefulNanoseconds - (kind == .onlyAttempt ? 0 : reserve), Self.longestWaitNanoseconds)
+    }
+
+    /// How long the replies of a slow node may take in total, in nanoseconds; zero if the quorum does not need it.
+    ///
+    /// - Parameters:
+    ///   - rounds: the rounds that wait for this node.
+    ///   - responsive: the other nodes that vote and are not slow.
+    ///   - idleTimeout: the limit if no round waits.
+    package static func replyTimeout(
+        for rounds: [PendingRound],
+        responsive: NodeSet,
+        quorum: Quorum,
+        nodeTimeout: Int64,
+        idleTimeout: Int64
+    ) -> Int64 {
+        guard !rounds.isEmpty else { return quorum.isReached(by: responsive) ? 0 : idleTimeout }
+        let dependent: [PendingRound] = rounds.filter {
+            !quorum.isReached(by: responsive.subtracting($0.failedNodes)) && !quorum.isBlocked(by: $0.failedNodes)
+        }
+        // The most urgent renewal decides; an acquire with a short wait does not end the connection for the others.
+        return dependent.filter { $0.kind == .renewal }.map { $0.waitNanoseconds(nodeTimeout: nodeTimeout) }.min()
+            ?? dependent.map { $0.waitNanoseconds(nodeTimeout: nodeTimeout) }.max() ?? 0
+    }
+}

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// How long a waiter tolerates a missing quorum.
+package struct OutagePolicy: Hashable, Sendable {
+    /// For a waiter that has its own deadline.
+    package static let untilDeadline: OutagePolicy = OutagePolicy(toleranceNanoseconds: .max, coversStart: true)
+
+    private let toleranceNanoseconds: Int64
+    private let coversStart: Bool
+
+    /// - Parameter coversStart: whether nodes that were never reached count as an outage, not as a wrong address.
+    package init(toleranceNanoseconds: Int64, coversStart: Bool = false) {
+        (self.toleranceNanoseconds, self.coversStart) = (toleranceNanoseconds, coversStart)
+    }
+
+    package func tolerates(_ outlook: WaitingLine.Outlook, afterNanoseconds elapsed: Int64) -> Bool {
+        switch outlook {
+        case .certain: true
+        case .open: elapsed < toleranceNanoseconds
+        case .neverReached: coversStart && elapsed < toleranceNanoseconds
+        case .hopeless: false
+        }
+    }
+}
