@@ -60,14 +60,17 @@
         /// Connects to the server, or to the primary among several; the timeout applies to each host.
         static func connect(
             _ connectionString: String,
-            timeout: Duration
+            timeout: Duration,
+            address: String? = nil
         ) throws(StorageError) -> OpaquePointer {
             let seconds = max(1, (timeout.bounded.milliseconds + 999) / 1_000)
-            let findsPrimary: Bool = try validate(connectionString) && getenv("PGTARGETSESSIONATTRS") == nil
+            let hasSeveralHosts: Bool = try validate(connectionString)
+            let findsPrimary: Bool = hasSeveralHosts && getenv("PGTARGETSESSIONATTRS") == nil
             // The connection string overrides what precedes it. Names are compared as bytes, so the encoding is fixed.
             let settings: KeyValuePairs<String, String?> = [
                 "connect_timeout": getenv("PGCONNECT_TIMEOUT") == nil ? "\(seconds)" : nil,
                 "target_session_attrs": findsPrimary ? (PQlibVersion() >= 140_000 ? "primary" : "read-write") : nil,
+                "hostaddr": address,
                 "dbname": connectionString, "client_encoding": "UTF8", "fallback_application_name": "redlock-guard",
             ]
             let connection = withCStrings(settings.map(\.key)) { keywords in
@@ -81,6 +84,9 @@
             guard PQstatus(connection) == CONNECTION_OK, PQsetnonblocking(connection, 1) == 0 else {
                 defer { PQfinish(connection) }
                 let message: String = failure(of: connection).message
+                if address == nil, let last = LastServerAddresses.fallback(for: connectionString, after: message) {
+                    return try connect(connectionString, timeout: timeout, address: last)
+                }
                 throw StorageError(.unreachable, cause: .init(connectionFailure: message), message)
             }
             do throws(StorageError) {
@@ -89,6 +95,7 @@
                 PQfinish(connection)
                 throw error
             }
+            if !hasSeveralHosts { LastServerAddresses.record(peerOf: PQsocket(connection), for: connectionString) }
             return connection
         }
 
