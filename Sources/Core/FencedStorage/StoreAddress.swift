@@ -26,7 +26,10 @@ public struct StoreAddress: Sendable {
             kind = .postgreSQL
             return
         }
-        switch RedisURLText(text).scheme.lowercased() {
+        let url = RedisURLText(text)
+        // `host:port` could be either kind of server.
+        guard !url.isBareAddress else { return nil }
+        switch url.canonicalScheme {
         case "postgresql", "postgres": kind = .postgreSQL
         case "redis", "rediss", "redis+unix", "redis+sentinel", "rediss+sentinel", "redis+cluster", "rediss+cluster":
             kind = .redis

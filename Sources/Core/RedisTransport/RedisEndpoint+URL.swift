@@ -16,7 +16,7 @@ extension RedisEndpoint {
     package init(url: String, defaultPassword: String?) throws(RedisEndpointError) {
         do throws(Problem) {
             let text = RedisURLText(url)
-            guard !text.scheme.isEmpty else { throw Problem("it is not a URL such as redis://127.0.0.1:6379") }
+            guard !text.canonicalScheme.isEmpty else { throw Problem("it is not a URL such as redis://127.0.0.1:6379") }
             guard !text.isList else {
                 throw Problem(
                     "it names several servers where one URL is expected; only the command's lock servers are a list, separated by commas"
@@ -24,13 +24,13 @@ extension RedisEndpoint {
             }
             let user = try Self.userInformation(of: text)
             let name = try Self.name(of: text)
-            switch text.scheme.lowercased() {
+            switch text.canonicalScheme {
             case "redis", "rediss", "redis+sentinel", "rediss+sentinel", "redis+cluster", "rediss+cluster":
                 self = try Self.host(of: text)
             case "redis+unix": self = try Self.socket(of: text)
             default:
                 throw Problem(
-                    "the scheme must be redis, rediss or redis+unix, or redis or rediss with +sentinel or +cluster"
+                    "the scheme must be redis, rediss or redis+unix, or redis or rediss with +sentinel or +cluster (valkey, valkeys and unix are aliases)"
                 )
             }
             if let query = text.query { try apply(query: query) }
@@ -108,14 +108,16 @@ extension RedisEndpoint {
         } catch {
             throw Problem("in the name after #, \(error.advice)")
         }
-        guard (1...64).contains(name.utf8.count), !name.containsControlCharacters else {
+        // The default name of a node is its address, which can be longer.
+        let limit: Int = name.contains { $0 == ":" || $0 == "/" } ? 272 : 64
+        guard (1...limit).contains(name.utf8.count), !name.containsControlCharacters else {
             throw Problem("the name after # must have 1 to 64 bytes without control characters")
         }
         return name
     }
 
     private static func host(of text: RedisURLText) throws(Problem) -> RedisEndpoint {
-        let scheme: String = text.scheme.lowercased()
+        let scheme: String = text.canonicalScheme
         var endpoint: RedisEndpoint = RedisEndpoint(address: .host("", port: 0))
         endpoint.tls = scheme.hasPrefix("rediss") ? TLSSettings() : nil
         var path: Substring = text.path.dropFirst()

@@ -29,7 +29,7 @@ package struct RedisURLText: Sendable {
         let separator = url.firstRange(of: "://")
         scheme = separator.map { url[..<$0.lowerBound] } ?? ""
         let behindScheme = separator.map { url[$0.upperBound...] } ?? url[...]
-        let isPathOfSocket = behindScheme.first == "/" && scheme.lowercased() == "redis+unix"
+        let isPathOfSocket = behindScheme.first == "/" && Self.canonical(scheme) == "redis+unix"
         let at = isPathOfSocket ? nil : behindScheme.lastIndex(of: "@")
         userInformation = at.map { behindScheme[..<$0] }
         let location = at.map { behindScheme[behindScheme.index(after: $0)...] } ?? behindScheme
@@ -40,6 +40,21 @@ package struct RedisURLText: Sendable {
         let beforeFragment = behindPath.prefix { $0 != "#" }
         query = beforeFragment.isEmpty ? nil : beforeFragment.dropFirst()
         fragment = behindPath.firstIndex(of: "#").map { behindPath[behindPath.index(after: $0)...] }
+    }
+
+    /// The scheme in lowercase, with aliases replaced.
+    package var canonicalScheme: String { isBareAddress ? "redis" : Self.canonical(scheme) }
+
+    private static func canonical(_ scheme: Substring) -> String {
+        let name: String = scheme.lowercased()
+        if name.hasPrefix("valkey") { return "redis" + name.dropFirst("valkey".count) }
+        return name == "unix" ? "redis+unix" : name
+    }
+
+    /// Whether it is `host:port`, without a scheme or credentials.
+    package var isBareAddress: Bool {
+        guard scheme.isEmpty, userInformation == nil, let colon = authority.lastIndex(of: ":") else { return false }
+        return UInt16(authority[colon...].dropFirst()) != nil
     }
 
     /// Whether another server follows, which would otherwise become a part of the path, an option or the name.
@@ -80,7 +95,7 @@ package struct RedisURLText: Sendable {
     package var redacted: String {
         // The last @ may be a part of a password behind the ?, where PostgreSQL takes one.
         if userInformation?.lowercased().firstRange(of: "password=") != nil { return hasScheme ? "\(scheme)://…" : "…" }
-        let isSocket = scheme.lowercased() == "redis+unix"
+        let isSocket = canonicalScheme == "redis+unix"
         let isPlainPath = isSocket || path.dropFirst().allSatisfy { $0.isASCII && $0.isNumber }
         let hidesTheEnd = !isPlainPath || query != nil || fragment != nil
         var text = scheme.isEmpty ? "" : (hasScheme ? "\(scheme)://" : "…://")
@@ -127,9 +142,17 @@ extension RedisURLText {
             self.advice = advice
         }
 
-        private static func percentEncoded(_ byte: UInt8) -> String {
+        fileprivate static func percentEncoded(_ byte: UInt8) -> String {
             (byte < 0x10 ? "%0" : "%") + String(byte, radix: 16, uppercase: true)
         }
+    }
+
+    /// Percent-encodes a node name or a socket path.
+    static func encoded(_ text: String) -> String {
+        text.utf8.map { byte in
+            (0x21..<0x7F).contains(byte) && !"%@#?,;".utf8.contains(byte)
+                ? String(UnicodeScalar(byte)) : WrongCharacter.percentEncoded(byte)
+        }.joined()
     }
 
     /// The text that a percent-encoded part stands for.

@@ -21,11 +21,23 @@ package enum ServerList {
         }
     }
 
+    /// The index of the first entry that lacks a scheme, and is not an unambiguous `host:port`.
+    ///
+    /// Beside a URL with TLS, credentials or a topology, `host:port` may be meant to share them, or be part of a password.
+    package static func firstEntryNeedingScheme(_ urls: [String]) -> Int? {
+        let entries: [RedisURLText] = urls.map(RedisURLText.init)
+        let arePlain: Bool = entries.allSatisfy {
+            $0.userInformation == nil && ["", "redis", "redis+unix"].contains($0.canonicalScheme)
+        }
+        return entries.firstIndex { $0.scheme.isEmpty && !($0.isBareAddress && arePlain) }
+    }
+
     /// The list for a command that must not know the passwords: each URL without user and password.
     ///
     /// Nil if any entry is no URL then: a comma inside a password may have split it, and a part of a password cannot be
     /// told from the rest.
     package static func listWithoutSecrets(_ list: String) -> String? {
+        guard firstEntryNeedingScheme(urls(in: list)) == nil else { return nil }
         let urls = urls(in: list).map { RedisURLText($0).withoutUserInformation }
         return urls.allSatisfy { (try? RedisEndpoint(url: $0)) != nil } ? urls.joined(separator: ",") : nil
     }

@@ -13,6 +13,8 @@ import Redlock
 struct ConfigurationFile: Sendable {
     let settings: PartialSettings
     let warnings: [String]
+    /// The file and line that list the servers.
+    let serversLocation: String?
 
     private static let redis = "redis"
     private static let password = "password"
@@ -24,6 +26,7 @@ struct ConfigurationFile: Sendable {
             "ttl": \.ttl, "wait": \.wait, "kill-after": \.killAfter, "max-hold": \.maximumHold,
             "min-hold": \.minimumHold, "node-timeout": \.nodeTimeout, "max-ttl": \.maximumTTL,
             "connect-timeout": \.connectTimeout, "failover-bound": \.failoverBound,
+            "outage-tolerance": \.outageTolerance,
         ]
     }
     private static var texts: [String: WritableKeyPath<PartialSettings, String?>] {
@@ -49,15 +52,16 @@ struct ConfigurationFile: Sendable {
         guard !path.isEmpty else { throw UsageError("--config is empty; name a file") }
         let data = try contents(path: path)
         keepFromCommand(path)
-        let object = try topLevelObject(data, path: path)
+        let source = JSONSource(path: path, data: data)
+        let object = try topLevelObject(in: source)
         let unknown = object.keys.filter { !keys.contains($0) }.sorted()
         guard unknown.isEmpty else {
             throw UsageError(
-                "\(path): unknown key \"\(unknown[0])\"; valid keys are \(keys.sorted().joined(separator: ", "))"
+                "\(source.location(ofKey: unknown[0])): unknown key \"\(unknown[0])\"; valid keys are \(keys.sorted().joined(separator: ", "))"
             )
         }
         var settings = PartialSettings()
-        let reader = Reader(path: path, values: object)
+        let reader = Reader(source: source, values: object)
         settings.redis = try reader.urls(redis)
         settings.password = try reader.text(password)
         settings.isCompatible = try reader.boolean(compatible)
@@ -72,7 +76,11 @@ struct ConfigurationFile: Sendable {
             settings[keyPath: destination] = try reader.value(key) { try DurationArgument.parse($0) }
         }
         for (key, destination) in texts { settings[keyPath: destination] = try reader.text(key) }
-        return ConfigurationFile(settings: settings, warnings: warnings(path: path, settings: settings))
+        return ConfigurationFile(
+            settings: settings,
+            warnings: warnings(path: path, settings: settings),
+            serversLocation: settings.redis == nil ? nil : source.location(ofKey: redis)
+        )
     }
 
     private static func contents(path: String) throws -> Data {
@@ -97,12 +105,12 @@ struct ConfigurationFile: Sendable {
         }
     }
 
-    private static func topLevelObject(_ data: Data, path: String) throws -> [String: JSONValue] {
-        guard let value = try? JSONDecoder().decode(JSONValue.self, from: data) else {
-            throw UsageError("\(path): the configuration file is not valid JSON")
+    private static func topLevelObject(in source: JSONSource) throws -> [String: JSONValue] {
+        guard let value = try? JSONDecoder().decode(JSONValue.self, from: source.data) else {
+            throw UsageError("\(source.syntaxErrorLocation): the configuration file is not valid JSON")
         }
         guard case .object(let object) = value else {
-            throw UsageError("\(path): the configuration file must hold one JSON object")
+            throw UsageError("\(source.path): the configuration file must hold one JSON object")
         }
         return object
     }
@@ -121,13 +129,13 @@ struct ConfigurationFile: Sendable {
 
 /// Reads values whose presence is known, so that a value of the wrong kind is told apart from an absent one.
 private struct Reader {
-    let path: String
+    let source: JSONSource
     let values: [String: JSONValue]
 
     func text(_ key: String) throws -> String? {
         guard let value = values[key] else { return nil }
         guard let text = value.string else {
-            throw UsageError("\(path): \"\(key)\" must be a string")
+            throw UsageError("\(source.location(ofKey: key)): \"\(key)\" must be a string")
         }
         return text
     }
@@ -135,7 +143,7 @@ private struct Reader {
     func boolean(_ key: String) throws -> Bool? {
         guard let value = values[key] else { return nil }
         guard case .boolean(let isSet) = value else {
-            throw UsageError("\(path): \"\(key)\" must be true or false")
+            throw UsageError("\(source.location(ofKey: key)): \"\(key)\" must be true or false")
         }
         return isSet
     }
@@ -149,11 +157,13 @@ private struct Reader {
             case .number(let number): String(number)
             default: value.string
             }
-        guard let text else { throw UsageError("\(path): \"\(key)\" must be a string or a number") }
+        guard let text else {
+            throw UsageError("\(source.location(ofKey: key)): \"\(key)\" must be a string or a number")
+        }
         do {
             return try parse(text)
         } catch {
-            throw UsageError("\(path): \(key): \(error)")
+            throw UsageError("\(source.location(ofKey: key)): \(key): \(error)")
         }
     }
 
@@ -161,7 +171,9 @@ private struct Reader {
         guard let value = values[key] else { return nil }
         let urls: [String]? = value.strings.map(ServerList.urls(inEach:)) ?? value.string.map(ServerList.urls)
         guard let urls, !urls.isEmpty else {
-            throw UsageError("\(path): \"\(key)\" must be a list of URLs, or one string with commas")
+            throw UsageError(
+                "\(source.location(ofKey: key)): \"\(key)\" must be a list of URLs, or one string with commas"
+            )
         }
         return urls
     }

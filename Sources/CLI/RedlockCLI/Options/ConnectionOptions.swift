@@ -6,6 +6,8 @@ import Redlock
 
 /// Which servers, and how to reach them.
 struct ConnectionOptions: ParsableArguments {
+    static let title: String = "Connection options"
+
     @Option(
         name: .long,
         parsing: .unconditionalSingleValue,
@@ -31,7 +33,7 @@ struct ConnectionOptions: ParsableArguments {
         name: .long,
         parsing: .unconditional,
         help: ArgumentHelp(
-            "The timeout for each reply. (default: 100ms, more for distant nodes)",
+            "The timeout for each reply. (default: 100ms, more for distant nodes and for replies that the quorum needs)",
             valueName: "duration"
         ),
         transform: DurationArgument.option
@@ -48,6 +50,16 @@ struct ConnectionOptions: ParsableArguments {
         transform: DurationArgument.option
     )
     var connectTimeout: Duration?
+
+    @Option(
+        parsing: .unconditional,
+        help: ArgumentHelp(
+            "How long a waiter tolerates unavailable servers. (default: all of --wait; 5s without it)",
+            valueName: "duration"
+        ),
+        transform: DurationArgument.option
+    )
+    var outageTolerance: Duration?
 
     @Option(
         name: .customLong("max-ttl"),
@@ -161,6 +173,7 @@ struct ConnectionOptions: ParsableArguments {
             redis: redis.isEmpty ? nil : ServerList.urls(inEach: redis),
             nodeTimeout: nodeTimeout,
             connectTimeout: connectTimeout,
+            outageTolerance: outageTolerance,
             maximumTTL: maximumTTL,
             authorityFile: authorityFile,
             certificateFile: certificateFile,

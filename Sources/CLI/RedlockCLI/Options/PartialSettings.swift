@@ -20,6 +20,7 @@ struct PartialSettings: Equatable, Sendable {
     var note: String?
     var nodeTimeout: Duration?
     var connectTimeout: Duration?
+    var outageTolerance: Duration?
     var maximumTTL: Duration?
     var authorityFile: String?
     var certificateFile: String?
@@ -60,6 +61,7 @@ struct PartialSettings: Equatable, Sendable {
             note: note ?? weaker.note,
             nodeTimeout: nodeTimeout ?? weaker.nodeTimeout,
             connectTimeout: connectTimeout ?? weaker.connectTimeout,
+            outageTolerance: outageTolerance ?? weaker.outageTolerance,
             maximumTTL: maximumTTL ?? weaker.maximumTTL,
             authorityFile: authorityFile ?? weaker.authorityFile,
             certificateFile: certificateFile ?? weaker.certificateFile,

@@ -54,6 +54,9 @@ extension Settings {
         var configuration = RedlockConfiguration()
         if let nodeTimeout = values.nodeTimeout { configuration.nodeTimeout = nodeTimeout }
         if let connectTimeout = values.connectTimeout { configuration.connectTimeout = connectTimeout }
+        if let tolerance = values.outageTolerance {
+            (configuration.outageTolerance, configuration.toleratesOutageAtStart) = (tolerance, true)
+        }
         configuration.optionNames = ("--node-timeout", "--connect-timeout")
         if let maximumTTL = values.maximumTTL { configuration.maximumTTL = maximumTTL }
         if let drift = values.drift { configuration.drift = drift }

@@ -21,6 +21,8 @@ struct Settings: Sendable {
         configurationPath: String?,
         environment: [String: String]
     ) async throws -> Settings {
+        let configurationPath: String? =
+            configurationPath ?? environment["REDLOCK_CONFIG"].flatMap { $0.isEmpty ? nil : $0 }
         // Reading a file costs more than all the rest of the start: only when there is one.
         let file: ConfigurationFile? =
             if let configurationPath { try await ConfigurationFile.load(path: configurationPath) } else { nil }
@@ -28,7 +30,8 @@ struct Settings: Sendable {
             options: options,
             environment: PartialSettings(environment: environment),
             file: file?.settings ?? PartialSettings(),
-            warnings: file?.warnings ?? []
+            warnings: file?.warnings ?? [],
+            serversInFile: file?.serversLocation
         )
         try await settings.checkPasswordFiles()
         if let configurationPath, let password = file?.settings.password,
@@ -43,7 +46,8 @@ struct Settings: Sendable {
         options: PartialSettings,
         environment: PartialSettings,
         file: PartialSettings,
-        warnings: [String] = []
+        warnings: [String] = [],
+        serversInFile: String? = nil
     ) throws -> Settings {
         if let urls = options.redis { try checkList(urls, origin: "--redis") }
         for url in options.redis ?? [] where RedisURLText(url).hasPassword {
@@ -57,9 +61,11 @@ struct Settings: Sendable {
         if options.redis == nil, let urls = environment.redis { try checkList(urls, origin: "REDLOCK_REDIS") }
         let values = options.or(environment).or(file)
         var warnings = warnings
+        let origin: String =
+            options.redis == nil && environment.redis == nil ? serversInFile.map { "\($0): " } ?? "" : ""
         if options.redis == nil, let urls = file.redis {
             if environment.redis == nil {
-                try checkList(urls, origin: "\"redis\" in the configuration file")
+                try checkList(urls, origin: "\(origin)\"redis\" in the configuration file")
             } else if environment.redis != urls {
                 warnings.append(
                     "REDLOCK_REDIS overrides the servers in the configuration file; unset it to use them"
@@ -82,7 +88,7 @@ struct Settings: Sendable {
         return Settings(
             values: values,
             nodesAreDefault: values.redis == nil,
-            endpoints: try endpoints(urls: urls, values: values),
+            endpoints: try endpoints(urls: urls, values: values, origin: origin),
             warnings: warnings
         )
     }
@@ -92,14 +98,14 @@ struct Settings: Sendable {
         guard !urls.isEmpty else {
             throw UsageError("\(origin) is set and names no server; name some, separated by commas, or unset it")
         }
-        guard urls.count > 1, let index = urls.firstIndex(where: { !$0.contains("://") }) else { return }
+        guard urls.count > 1, let index = ServerList.firstEntryNeedingScheme(urls) else { return }
         throw UsageError(
             "\(origin): entry \(index + 1) of \(urls.count) does not begin with redis:// or another Redis scheme;"
                 + " a comma inside a password must be written %2C"
         )
     }
 
-    private static func endpoints(urls: [String], values: PartialSettings) throws -> [RedisEndpoint] {
+    private static func endpoints(urls: [String], values: PartialSettings, origin: String) throws -> [RedisEndpoint] {
         let hasTLSFiles =
             values.authorityFile != nil || values.certificateFile != nil || values.keyFile != nil
             || values.tlsServerName != nil || values.pinnedCertificateFile != nil
@@ -115,7 +121,7 @@ struct Settings: Sendable {
                     endpoint.credentialsProvider = .passwordFile(file)
                 }
             } catch {
-                throw UsageError(error.description)
+                throw UsageError(origin + error.description)
             }
             if var tls = endpoint.tls {
                 tls.certificateAuthorityFile = tls.certificateAuthorityFile ?? values.authorityFile

@@ -19,6 +19,17 @@ extension RedisEndpoint {
         "redis\(endpoint?.tls == nil ? "" : "s")+\(kind)://\(endpoint?.description ?? "HOST:PORT")"
     }
 
+    /// The URL of a plain server with a node name, without credentials and options; nil for a group or a cluster.
+    package func url(named name: String) -> String? {
+        guard topology == .direct else { return nil }
+        let fragment: String = RedisURLText.encoded(name)
+        switch address {
+        case .host: return "redis\(tls == nil ? "" : "s")://\(self)\(database == 0 ? "" : "/\(database)")#\(fragment)"
+        case .unixSocket(let path):
+            return "redis+unix://\(RedisURLText.encoded(path))\(database == 0 ? "" : "?db=\(database)")#\(fragment)"
+        }
+    }
+
     /// Applies the options after the `?` of a URL.
     mutating func apply(query: Substring) throws(Problem) {
         let isSentinel: Bool = if case .sentinel = topology { true } else { false }
@@ -30,7 +41,7 @@ extension RedisEndpoint {
             }
             switch parts[0] {
             case "addr" where topology != .direct: additionalAddresses.append(try address(in: parts[1]))
-            case "database": database = try Self.database(parts[1])
+            case "database", "db": database = try Self.database(parts[1])
             case "password-file": credentialsProvider = .passwordFile(value)
             case "sentinel-user" where isSentinel: sentinelUser = value
             case "sentinel-password" where isSentinel: sentinelCredentials = RedisCredentials(password: value)

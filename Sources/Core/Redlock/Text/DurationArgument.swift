@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Durations as people write them in a shell: `500ms`, `10s`, `5m`, `1h`, `2d`, fractions (`0.5s`), or a plain number
+/// Durations as people write them in a shell: `500ms`, `10s`, `5m`, `1h`, `2d`, `1h30m`, fractions (`0.5s`), or a plain number
 /// of seconds.
 package enum DurationArgument {
     /// Beyond this a duration is taken for a mistake; it also keeps all arithmetic on durations far from overflow.
@@ -9,16 +9,24 @@ package enum DurationArgument {
     /// - Throws: `UsageError` that says what is wrong with the text.
     package static func parse(_ text: String) throws -> Duration {
         guard text.first != "-" else { throw UsageError("\"\(text)\" is negative; a duration is 0 or more") }
-        let number = text.prefix { $0.isASCII && ($0.isNumber || $0 == ".") }
-        guard let nanosecondsPerUnit = nanosecondsPerUnit(text[number.endIndex...]),
-            let nanoseconds = nanoseconds(number, nanosecondsPerUnit: nanosecondsPerUnit)
-        else {
+        guard let nanoseconds = sumOfTerms(in: text[...]) else {
             throw UsageError("\"\(text)\" is not a duration; write 500ms, 10s, 5m, 1h, or a number of seconds")
         }
         guard nanoseconds <= maximum.nanoseconds else {
             throw UsageError("\"\(text)\" is too long; the longest duration is 365d")
         }
         return .nanoseconds(Int64(nanoseconds))
+    }
+
+    /// Several terms need descending units: `1h30` and `30m1h` are more likely mistakes.
+    private static func sumOfTerms(in text: Substring, below limit: Int128? = nil) -> Int128? {
+        let number: Substring = text.prefix { $0.isASCII && ($0.isNumber || $0 == ".") }
+        let unit: Substring = text[number.endIndex...].prefix(while: \.isLetter)
+        guard !unit.isEmpty || limit == nil, let scale = nanosecondsPerUnit(unit), scale < limit ?? .max,
+            let term = nanoseconds(number, nanosecondsPerUnit: scale)
+        else { return nil }
+        return unit.endIndex == text.endIndex
+            ? term : sumOfTerms(in: text[unit.endIndex...], below: scale).map { $0 + term }
     }
 
     private static func nanosecondsPerUnit(_ unit: Substring) -> Int128? {
@@ -38,7 +46,7 @@ package enum DurationArgument {
         let fraction = parts.count == 2 ? parts[1] : ""
         guard parts[0].count + fraction.count > 0, !fraction.contains(".") else { return nil }
         // Longer than any duration we accept; saturated, so that the caller says "too long".
-        guard parts[0].drop(while: { $0 == "0" }).count <= 12 else { return .max }
+        guard parts[0].drop(while: { $0 == "0" }).count <= 12 else { return Int128(Int64.max) }
         guard let whole = Int128(parts[0].isEmpty ? "0" : parts[0]) else { return nil }
         var nanoseconds = whole * nanosecondsPerUnit
         var scale: Int128 = 1

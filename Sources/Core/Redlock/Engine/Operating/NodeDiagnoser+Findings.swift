@@ -218,7 +218,7 @@ extension NodeDiagnoser {
             case .otherMembership where snapshot.isSetConfirmed:
                 return .fail(.sameConfiguration, snapshot.problem ?? "its record cannot be used", nil)
             case .otherMembership, .maximumTTL, .unreadableRecord, .updateIncomplete, .otherPartitions:
-                let (reason, remedy) = refusal.text(nodeNames: engine.context.nodeNames)
+                let (reason, remedy) = engine.admission.explain(refusal, of: snapshot.node, snapshot.facts)
                 return .fail(.sameConfiguration, reason, remedy)
             default: break
             }
