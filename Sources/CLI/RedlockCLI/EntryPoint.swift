@@ -133,7 +133,8 @@ enum EntryPoint {
             let code = RedlockCommand.exitCode(for: error)
             // Help, version and completion scripts: asked for, and printed to standard output.
             if code == .success, unintendedHelp == nil {
-                printWhatWasAskedFor(HelpLayout.rearranged(RedlockCommand.fullMessage(for: error)))
+                let isBrief: Bool = CommandArguments.words.dropFirst().first != "help"
+                printWhatWasAskedFor(HelpLayout.rearranged(RedlockCommand.fullMessage(for: error), isBrief: isBrief))
             }
             failure =
                 unintendedHelp

@@ -7,7 +7,9 @@ enum HelpLayout {
     private static let width: Int = 79
 
     /// Rearranges the help that the parser generated; returns any other output unchanged.
-    static func rearranged(_ generated: String) -> String {
+    ///
+    /// - Parameter isBrief: whether to use the short page of a command that has one.
+    static func rearranged(_ generated: String, isBrief: Bool) -> String {
         guard generated.hasPrefix("OVERVIEW: "), let start = generated.firstRange(of: "\nUSAGE: ")?.upperBound,
             let end = generated[start...].firstRange(of: "\n\n")
         else { return generated }
@@ -20,8 +22,14 @@ enum HelpLayout {
         let usage: [String] = forms.enumerated().flatMap { index, form in
             wrapped(form.split(separator: " "), prefix: index == 0 ? "USAGE: " : "       ", indent: 9)
         }
-        let options: String = String(generated[end.upperBound...].dropLast(generated.hasSuffix("\n") ? 1 : 0))
-        return [usage.joined(separator: "\n"), page(command.abstract), options, page(command.discussion)]
+        var options = OptionSections(generated[end.upperBound...])
+        options.replaceConnectionOptions()
+        var discussion: String = command.discussion
+        if isBrief, forms[0].hasPrefix("redlock run ") {
+            options.keep(RunCommand.everydayOptions)
+            discussion = RunCommand.briefDiscussion
+        }
+        return [usage.joined(separator: "\n"), page(command.abstract), options.text, page(discussion)]
             .filter { !$0.isEmpty }.joined(separator: "\n\n")
     }
 

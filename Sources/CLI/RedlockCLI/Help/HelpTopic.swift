@@ -3,6 +3,7 @@
 /// A page of `redlock help` that belongs to no subcommand; `man redlock` includes them all.
 enum HelpTopic: String, CaseIterable {
     case configuration
+    case connection
     case environment
     case events
     case exitCodes = "exit-codes"
@@ -21,6 +22,8 @@ enum HelpTopic: String, CaseIterable {
               redis+sentinel://HOST:PORT/SERVICE?addr=HOST2:PORT  a Sentinel group
               redis+cluster://HOST:PORT?addr=HOST2:PORT           a cluster
 
+              HOST:PORT, valkey://, valkeys://, unix:// and ?db=N work too.
+
               Passwords are refused on the command line. Use REDLOCK_REDIS_PASSWORD, or \
             redis://USER:PASSWORD@HOST in the environment or the file. Percent-encode # % / : ? @ [ ] , and \
             spaces there, such as @ as %40.
@@ -34,7 +37,7 @@ enum HelpTopic: String, CaseIterable {
                "tls-key": "client.key", "tls-key-passphrase": "…",
                "node-timeout": "100ms", "max-ttl": "30s", "quorum": 2,
                "drift": "standard", "prefix": "redlock:", "compatible": false,
-               "connect-timeout": "2s", "trust-uptime": false,
+               "connect-timeout": "2s", "trust-uptime": false, "outage-tolerance": "1m",
                "assume-no-eviction": false, "failover-bound": "10s",
                "password-file": "…", "tls-server-name": "…", "tls-pin": "server.pem",
                "ttl": "10s", "wait": "1m", "conflict-exit-code": 1, "label": "…",
@@ -46,14 +49,16 @@ enum HelpTopic: String, CaseIterable {
                "sagas": "postgresql://…"}
 
             DURATIONS
-              500ms, 0.5s, 5m, 1h or 2d. A plain number is seconds.
+              500ms, 0.5s, 5m, 1h30m or 2d. A plain number is seconds.
 
             FILES
               ~/.local/state/redlock/local  the servers of `redlock local`
             """
+        case .connection: OptionSections.connectionOptions
         case .environment:
             """
             ENVIRONMENT
+              REDLOCK_CONFIG              the file of --config
               REDLOCK_REDIS               the servers, comma separated
               REDLOCK_REDIS_PASSWORD      the password for URLs without one
               REDLOCK_REDIS_PASSWORD_FILE  a file with it, read for each connection

@@ -39,7 +39,7 @@ struct BenchCommand: ParsableCommand {
     /// Each of them leaves a counter on every node.
     private static let mostTasks = 1_000
 
-    @OptionGroup var connection: ConnectionOptions
+    @OptionGroup(title: ConnectionOptions.title) var connection: ConnectionOptions
     @OptionGroup var profile: ProfileOptions
     @OptionGroup var output: OutputOptions
 

@@ -46,7 +46,7 @@ struct ElectCommand: ResourceCommand {
             """
     )
 
-    @OptionGroup var connection: ConnectionOptions
+    @OptionGroup(title: ConnectionOptions.title) var connection: ConnectionOptions
     @OptionGroup(visibility: .hidden) var profile: ProfileOptions
     @OptionGroup var child: ChildOptions
     @OptionGroup var background: BackgroundOption

@@ -30,7 +30,7 @@ struct StatusCommand: ResourceCommand {
             """
     )
 
-    @OptionGroup var connection: ConnectionOptions
+    @OptionGroup(title: ConnectionOptions.title) var connection: ConnectionOptions
     @OptionGroup var profile: ProfileOptions
     @OptionGroup var output: OutputOptions
 

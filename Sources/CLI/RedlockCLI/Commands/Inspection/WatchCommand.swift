@@ -41,7 +41,7 @@ struct WatchCommand: ParsableCommand {
             """
     )
 
-    @OptionGroup var connection: ConnectionOptions
+    @OptionGroup(title: ConnectionOptions.title) var connection: ConnectionOptions
     @OptionGroup(visibility: .hidden) var profile: ProfileOptions
     @OptionGroup var output: OutputOptions
 

@@ -31,7 +31,7 @@ struct AcquireCommand: ResourceCommand {
         settings.ttl(usually: .seconds(30))
     }
 
-    @OptionGroup var connection: ConnectionOptions
+    @OptionGroup(title: ConnectionOptions.title) var connection: ConnectionOptions
     @OptionGroup var profile: ProfileOptions
     @OptionGroup var mode: ModeOptions
     @OptionGroup var waiting: WaitingOptions

@@ -18,7 +18,7 @@ struct ExtendCommand: ResourceCommand {
             """
     )
 
-    @OptionGroup var connection: ConnectionOptions
+    @OptionGroup(title: ConnectionOptions.title) var connection: ConnectionOptions
     @OptionGroup var profile: ProfileOptions
     @OptionGroup var mode: ModeOptions
     @OptionGroup var output: OutputOptions

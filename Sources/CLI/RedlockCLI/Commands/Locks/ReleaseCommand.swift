@@ -26,7 +26,7 @@ struct ReleaseCommand: ResourceCommand {
             """
     )
 
-    @OptionGroup var connection: ConnectionOptions
+    @OptionGroup(title: ConnectionOptions.title) var connection: ConnectionOptions
     @OptionGroup var profile: ProfileOptions
     @OptionGroup var mode: ModeOptions
     @OptionGroup var output: OutputOptions

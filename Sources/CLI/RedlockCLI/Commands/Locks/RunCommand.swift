@@ -53,7 +53,25 @@ struct RunCommand: ResourceCommand {
             """
     )
 
-    @OptionGroup var connection: ConnectionOptions
+    /// What `redlock run --help` shows; `redlock help run` shows everything.
+    static let everydayOptions: [String] = [
+        "--command", "--wait", "--no-wait", "--conflict-exit-code", "--ttl", "--max-hold", "--min-hold",
+        "--wait-quarantine", "--shared", "--slots", "--verbose", "--quiet", "--json",
+    ]
+    static let briefDiscussion: String = """
+        Waits for the lock, runs the command, renews the lock, releases it, and exits with the command's code. If the \
+        lock is lost, the command is stopped and the exit code is 75. The command receives REDLOCK_FENCING_TOKEN.
+
+        EXAMPLES
+          redlock run nightly-report -- ./report.sh --all
+          redlock run -n deploy -- make deploy             # fail at once if held
+          redlock run -w 10m deploy -c 'git pull && make'  # wait up to 10 minutes
+          redlock run -w 5s --min-hold 30s hourly -- ./job # cron on several hosts
+
+        `redlock help run` has all options, signals and variables.
+        """
+
+    @OptionGroup(title: ConnectionOptions.title) var connection: ConnectionOptions
     @OptionGroup var profile: ProfileOptions
     @OptionGroup var mode: ModeOptions
     @OptionGroup var waiting: WaitingOptions

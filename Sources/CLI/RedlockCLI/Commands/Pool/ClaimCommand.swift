@@ -42,7 +42,7 @@ struct ClaimCommand: ParsableCommand {
     )
 
     @OptionGroup var pool: PoolOptions
-    @OptionGroup var connection: ConnectionOptions
+    @OptionGroup(title: ConnectionOptions.title) var connection: ConnectionOptions
     @OptionGroup(visibility: .hidden) var profile: ProfileOptions
     @OptionGroup var waiting: WaitingOptions
     @OptionGroup var child: ChildOptions

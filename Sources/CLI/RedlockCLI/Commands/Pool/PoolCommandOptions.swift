@@ -45,7 +45,7 @@ struct PoolOptions: ParsableArguments {
 /// What the commands about a pool have in common.
 struct PoolCommandOptions: ParsableArguments {
     @OptionGroup var pool: PoolOptions
-    @OptionGroup var connection: ConnectionOptions
+    @OptionGroup(title: ConnectionOptions.title) var connection: ConnectionOptions
     @OptionGroup(visibility: .hidden) var profile: ProfileOptions
     @OptionGroup var output: OutputOptions
 

@@ -156,7 +156,7 @@ struct ScheduleRunCommand: ParsableCommand {
 
     @OptionGroup var stop: StopOptions
     @OptionGroup var background: BackgroundOption
-    @OptionGroup var connection: ConnectionOptions
+    @OptionGroup(title: ConnectionOptions.title) var connection: ConnectionOptions
     @OptionGroup var output: OutputOptions
 
     @OptionGroup var files: CrontabFiles

@@ -20,7 +20,7 @@ struct FenceCommand: ResourceCommand {
             """
     )
 
-    @OptionGroup var connection: ConnectionOptions
+    @OptionGroup(title: ConnectionOptions.title) var connection: ConnectionOptions
     @OptionGroup(visibility: .hidden) var profile: ProfileOptions
     @OptionGroup var output: OutputOptions
 

@@ -143,7 +143,7 @@ struct StockCountCommand: ParsableCommand {
     )
 
     @OptionGroup var stock: StockStoreOptions
-    @OptionGroup var connection: ConnectionOptions
+    @OptionGroup(title: ConnectionOptions.title) var connection: ConnectionOptions
     @OptionGroup(visibility: .hidden) var profile: ProfileOptions
     @OptionGroup var output: OutputOptions
 
