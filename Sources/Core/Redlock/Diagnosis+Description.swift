@@ -20,14 +20,18 @@ extension Diagnosis.Node: CustomStringConvertible {
 }
 
 extension Diagnosis: CustomStringConvertible {
+    /// How many votes count and are needed; of a single server, whether it grants locks.
+    package var voteSummary: String {
+        guard nodes.count > 1 else { return hasQuorum ? "the server grants locks" : "the server cannot grant locks" }
+        return "\(nodes.count(where: \.hasVote)) of \(nodes.count { !$0.isStandby }) votes count, \(quorum) are needed"
+    }
+
     /// How many votes count, the nodes whose votes do not, and what does not hold.
     public var description: String {
-        let votes = nodes.count(where: \.hasVote)
-        let summary = "\(votes) of \(nodes.count) votes count, \(quorum) are needed"
         let missing = nodes.filter { !$0.hasVote }.map(\.description)
         let failures = nodes.flatMap { node in
             node.findings.filter { $0.verdict == .fail }.map { "\(node.name): \($0)" }
         }
-        return ([summary] + missing + failures).joined(separator: "; ")
+        return ([voteSummary] + missing + failures).joined(separator: "; ")
     }
 }

@@ -162,10 +162,8 @@ public final class Lease<Fencing: LeaseFencing>: LeaseOfAnyKind {
                     case .extended: continuation.resume()
                     case .lost, .tooLate: continuation.resume(throwing: held.lossError())
                     case .inconclusive:
-                        let message = "too few nodes responded to extend \"\(held.resource)\""
-                        let nodes = held.context.report(problems)
                         continuation.resume(
-                            throwing: RedlockError(.quorumUnavailable, resource: held.resource, message, nodes: nodes)
+                            throwing: RedlockError.noQuorum(held.resource, "extend", held.context.report(problems))
                         )
                     }
                 }

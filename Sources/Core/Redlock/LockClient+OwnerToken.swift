@@ -113,7 +113,7 @@ extension RedlockError {
         RedlockError(
             .quorumUnavailable,
             resource: resource,
-            "too few nodes responded to \(verb) \"\(resource)\"",
+            "\(nodes.count == 1 ? "the server failed" : "too few nodes responded") to \(verb) \"\(resource)\"",
             nodes: nodes
         )
     }

@@ -30,7 +30,26 @@ package struct DiagnosisText {
         }
         lines += ["", "client checks:"]
         for finding in diagnosis.client { lines += assumptionLines([(nil, finding)]) }
-        return lines + ["", summary]
+        return lines + [""] + impactLines + [summary]
+    }
+
+    private var isSingleServer: Bool { diagnosis.nodes.count == 1 }
+
+    /// The failed checks, by what they cost.
+    private var impactLines: [String] {
+        func titles(_ impact: FailureImpact) -> [String] {
+            let failed: [Assumption] = diagnosis.nodes.flatMap { node in
+                node.findings.filter { FailureImpact($0, on: node) == impact }.map(\.assumption)
+            }
+            return Assumption.allCases.filter(failed.contains).map(\.title)
+        }
+        let (unsafeChecks, pauses) = (titles(.safety), titles(.availability))
+        return
+            (unsafeChecks.isEmpty
+            ? []
+            : [style.coloured("UNSAFE", .red) + ", two holders are possible: " + unsafeChecks.joined(separator: ", ")])
+            + (pauses.isEmpty
+                ? [] : ["safe, but these failed checks can pause locking: " + pauses.joined(separator: ", ")])
     }
 
     // MARK: Nodes
@@ -45,9 +64,11 @@ package struct DiagnosisText {
             if serverWidth > 0 { columns.append(servers[index].padded(to: serverWidth)) }
             columns.append(
                 node.hasVote
-                    ? style.coloured("vote counts", .green)
+                    ? style.coloured(isSingleServer ? "grants locks" : "vote counts", .green)
                     : node.isStandby
-                        ? "standby" : style.coloured("VOTE DOES NOT COUNT", .red) + ": " + Self.shortReason(of: node)
+                        ? "standby"
+                        : style.coloured(isSingleServer ? "GRANTS NO LOCKS" : "VOTE DOES NOT COUNT", .red) + ": "
+                            + Self.shortReason(of: node)
             )
             return columns.joined(separator: "  ")
         }
@@ -68,7 +89,8 @@ package struct DiagnosisText {
     /// How many votes count, and how far that is from the quorum.
     package var tally: String {
         let votes = diagnosis.nodes.count(where: \.hasVote)
-        let count = "\(votes) of \(diagnosis.nodes.count { !$0.isStandby }) votes count, \(diagnosis.quorum) are needed"
+        let count: String = diagnosis.voteSummary
+        guard !isSingleServer else { return count }
         guard diagnosis.hasQuorum else {
             return "\(count): no lock is granted without \(nodes(max(1, diagnosis.quorum - votes))) more"
         }
@@ -78,7 +100,7 @@ package struct DiagnosisText {
 
     /// What the quorum does not survive, if the assumptions do not hold.
     package var limitOfSafety: String {
-        "if \(nodes(diagnosis.nodesThatMayForget + 1)) lost data unnoticed, two clients could hold one lock"
+        "if \(isSingleServer ? "it" : nodes(diagnosis.nodesThatMayForget + 1)) lost data unnoticed, two clients could hold one lock"
     }
 
     private func nodes(_ count: Int) -> String { count == 1 ? "1 node" : "\(count) nodes" }
@@ -148,7 +170,7 @@ package struct DiagnosisText {
         let state =
             diagnosis.hasQuorum
             ? "locks are granted, but \(countMissing) of \(count) votes \(countMissing == 1 ? "does" : "do") not count"
-            : "NO LOCK IS GRANTED: \(count - countMissing) of \(count) votes count, \(diagnosis.quorum) are needed"
+            : "NO LOCK IS GRANTED: \(diagnosis.voteSummary)"
         let quarantined = missing.filter { $0.quarantineRemaining != nil }
         var steps = Self.steps(for: missing.filter { $0.quarantineRemaining == nil })
         if let longest = quarantined.compactMap(\.quarantineRemaining).max() {
@@ -198,7 +220,7 @@ extension DiagnosisText {
             ("nodesThatMayFail", .integer(Int64(diagnosis.nodesThatMayFail))),
             ("nodesThatMayForget", .integer(Int64(diagnosis.nodesThatMayForget))),
             ("nodes", .array(diagnosis.nodes.map(Self.json(of:)))),
-            ("client", .array(diagnosis.client.map(Self.json(of:)))),
+            ("client", .array(diagnosis.client.map { Self.json(of: $0, impact: nil) })),
         ])
     }
 
@@ -210,16 +232,17 @@ extension DiagnosisText {
             ("standby", .boolean(node.isStandby)),
             ("reason", .optional(node.reason)),
             ("quarantineMilliseconds", .milliseconds(node.quarantineRemaining)),
-            ("assumptions", .array(node.findings.map(json(of:)))),
+            ("assumptions", .array(node.findings.map { json(of: $0, impact: FailureImpact($0, on: node)) })),
         ])
     }
 
-    private static func json(of finding: Diagnosis.Finding) -> JSONLine {
+    private static func json(of finding: Diagnosis.Finding, impact: FailureImpact?) -> JSONLine {
         .object([
             ("assumption", .string(finding.assumption.rawValue)),
             ("verdict", .string(finding.verdict.rawValue)),
             ("reason", .string(finding.reason)),
             ("remedy", .optional(finding.remedy)),
+            ("impact", .optional(impact?.rawValue)),
         ])
     }
 }

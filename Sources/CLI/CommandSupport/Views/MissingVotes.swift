@@ -7,20 +7,21 @@ import Redlock
 package struct MissingVotes: Sendable {
     package let nodes: [Diagnosis.Node]
     let nodeCount: Int
+    private let counts: String
     package let quorum: Int
 
     package init(_ diagnosis: Diagnosis) {
         nodes = diagnosis.nodes.filter { !$0.hasVote }
         nodeCount = diagnosis.nodes.count
         quorum = diagnosis.quorum
+        counts = diagnosis.voteSummary
     }
 
     package var isQuorumLeft: Bool { nodeCount - nodes.count >= quorum }
 
     /// What is missing, and why, in one line.
     package var text: String {
-        let counts = "\(nodeCount - nodes.count) of \(nodeCount) votes count, \(quorum) are needed"
-        return nodes.isEmpty ? counts : "\(counts) (\(reasons.joined(separator: "; ")))"
+        nodes.isEmpty ? counts : "\(counts) (\(reasons.joined(separator: "; ")))"
     }
 
     /// How to avoid the quarantine next time, after a semicolon; empty if nothing does.

@@ -80,15 +80,22 @@ package struct StatusText {
 
     /// Why it is unknown whether the lock is free.
     package var lackOfQuorum: String {
-        guard status.isQuorumReachable, let votes else { return "no quorum of nodes responded" }
-        return "too few votes count to decide: \(MissingVotes(votes).text)"
+        guard status.isQuorumReachable, let votes else { return unknownReason }
+        return (status.nodes.count == 1 ? "" : "too few votes count to decide: ") + MissingVotes(votes).text
+    }
+
+    private var unknownReason: String {
+        guard status.nodes.count > 1 else {
+            return status.isQuorumReachable ? "the server cannot grant locks" : "the server did not respond"
+        }
+        return status.isQuorumReachable ? "too few votes count" : "no quorum of nodes responded"
     }
 
     private var summary: String {
         switch verdict {
         case .held: status.holder.map { "held by " + HolderText($0, at: time).whole } ?? sharersText
         case .free: status.counterProblem.map { "not held, but cannot be granted: \($0)" } ?? "free"
-        case .unknown: "unknown, " + (status.isQuorumReachable ? "too few votes count" : "no quorum of nodes responded")
+        case .unknown: "unknown, " + unknownReason
         case .taken where status.isNotALock: Self.notALockText(status)
         case .taken:
             "not held by a quorum, but \(Self.takenCount(status)) of \(status.nodes.count) nodes have keys"

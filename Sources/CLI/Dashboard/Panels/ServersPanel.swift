@@ -11,14 +11,16 @@ struct ServersPanel: Panel {
     private var text: DiagnosisText { DiagnosisText(diagnosis: diagnosis, style: .plain, isVerbose: false) }
     private var voteCount: Int { diagnosis.nodes.count(where: \.hasVote) }
 
-    var headline: String { "\(voteCount) of \(diagnosis.nodes.count) votes count" }
+    var headline: String {
+        diagnosis.nodes.count == 1 ? diagnosis.voteSummary : "\(voteCount) of \(diagnosis.nodes.count) votes count"
+    }
 
     var troubles: [Trouble] {
         let outage = Trouble(
             severity: .failure,
             subject: "quorum",
             text:
-                "No lock is granted: \(headline), and \(diagnosis.quorum) are needed; leaders, tasks, claims and sagas are stalled"
+                "No lock is granted: \(headline)\(diagnosis.nodes.count == 1 ? "" : ", and \(diagnosis.quorum) are needed"); leaders, tasks, claims and sagas are stalled"
         )
         return (diagnosis.hasQuorum ? [] : [outage])
             + diagnosis.nodes.filter { !$0.hasVote && !$0.isStandby }.map { node in

@@ -12,12 +12,13 @@ struct DoctorCommand: ParsableCommand {
         abstract: "Diagnose the lock servers or a store.",
         discussion: """
             Shows whether each node votes, then each check as pass, FAIL or unknown, with the cause and the fix. -v \
-            explains passes too. A FAIL does not always cost the vote: a node without persistence votes until it \
-            restarts. Read-only.
+            explains passes too. The summary separates the FAILs that are unsafe from those that only cost a pause, such \
+            as the quarantine after a restart without persistence. Read-only.
 
             With --json prints {"allVotesCount", "hasQuorum", "quorum", "nodesThatMayFail", "nodesThatMayForget", \
             "nodes": [{"node", "server", "voteCounts", "standby", "reason", "quarantineMilliseconds", "assumptions": \
-            [{"assumption", "verdict": "pass" | "fail" | "unknown", "reason", "remedy"}]}], "client": \
+            [{"assumption", "verdict": "pass" | "fail" | "unknown", "reason", "remedy", "impact": "safety" | \
+            "availability"}]}], "client": \
             [assumptions]}, with null for unknown values; a node that cannot be reached has no assumptions.
 
             --store and --stores check the stores instead: reachability, durability, eviction, replication, schema \

@@ -97,7 +97,9 @@ struct SetEnrolment {
         guard problems.isEmpty else {
             throw RedlockError(
                 .quorumUnavailable,
-                "every node must respond to be enrolled, and \(problems.count) of \(engine.context.allNodes.count) do not",
+                engine.context.allNodes.count == 1
+                    ? "the server does not respond"
+                    : "every node must respond to be enrolled, and \(problems.count) of \(engine.context.allNodes.count) do not",
                 nodes: engine.context.report(problems, otherwise: "answers")
             )
         }

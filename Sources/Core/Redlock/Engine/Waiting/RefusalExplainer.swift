@@ -57,7 +57,9 @@ struct RefusalExplainer {
         let message =
             obstacle.reason == .tooSlow
             ? "the nodes granted \"\(lock.resource)\" too slowly: less than half the TTL was left"
-            : "no quorum for \"\(lock.resource)\": \(quorum.votesNeeded) of \(quorum.members.count) nodes are needed"
+            : quorum.nodeCount == 1
+                ? "the server cannot grant \"\(lock.resource)\""
+                : "no quorum for \"\(lock.resource)\": \(quorum.votesNeeded) of \(quorum.members.count) nodes are needed"
         let reports = nodes.context.report(problems, otherwise: voting.isEmpty ? "no response" : "usable")
         let error = RedlockError(.quorumUnavailable, resource: lock.resource, message, nodes: reports)
         guard obstacle.findings.nodesWithForeignData.count > quorum.nodesThatMayFail else { return completion(error) }

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import RedisTransport
+import Redlock
+
+/// What a failed check of a node can cost.
+enum FailureImpact: String {
+    /// Clients cannot always detect the failure, so a lock can have two holders.
+    case safety
+    /// Clients detect it, and the node loses its vote.
+    case availability
+
+    /// Nil unless the check failed.
+    init?(_ finding: Diagnosis.Finding, on node: Diagnosis.Node) {
+        guard finding.verdict == .fail else { return nil }
+        let mayFork: Bool =
+            finding.assumption == .independentMaster && (node.hasVote || node.quarantineRemaining != nil)
+        self = mayFork || finding.remedy == SkippedWrites.remedy ? .safety : .availability
+    }
+}
