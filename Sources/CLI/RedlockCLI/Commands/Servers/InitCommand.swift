@@ -17,6 +17,9 @@ struct InitCommand: ParsableCommand {
             It refuses servers that have a record or locks, or cannot vote, but it cannot detect servers that lost \
             everything.
 
+            --if-needed is for provisioning tools: it can be repeated, and is safe after data loss, because it keeps the \
+            quarantine. It returns when locks can be granted, after about 45 s on new servers.
+
             To change the servers without an outage: run --prepare with the old and new servers, give all clients that \
             list, and run --online. Repeat it if it is interrupted.
 
@@ -27,7 +30,7 @@ struct InitCommand: ParsableCommand {
             that follows. Holders keep their locks only if the list is unchanged; clients with the old list lose \
             their quorum. Replace at most a minority at a time.
 
-            All servers must respond. With --json prints {"nodeCount", "quarantineMilliseconds"}.
+            All servers must respond. With --json prints {"nodeCount", "quarantineMilliseconds", "changed"}.
 
             EXIT CODES
               0   enrolled
@@ -42,6 +45,9 @@ struct InitCommand: ParsableCommand {
               redlock init --update --max-ttl 5m  # longer TTLs, for all clients
             """
     )
+
+    @Flag(help: "Enrol only the servers that need it, and wait for their quarantine.")
+    var ifNeeded: Bool = false
 
     @Flag(name: .long, help: "Re-enrol the servers as this set, with a quarantine.")
     var update = false
@@ -73,6 +79,9 @@ struct InitCommand: ParsableCommand {
     func validate() throws {
         let modeCount: Int = [update, prepare, online].count { $0 }
         guard modeCount <= 1 else { throw ValidationError("--update, --prepare and --online are mutually exclusive") }
+        guard !ifNeeded || modeCount == 0 else {
+            throw ValidationError("--if-needed cannot be combined with --update, --prepare or --online")
+        }
         guard online || remove.isEmpty else { throw ValidationError("--remove requires --online") }
         guard partitions == nil || modeCount == 0 else {
             throw ValidationError("--partitions applies only to a new set; for another number, enrol another --prefix")
@@ -87,22 +96,38 @@ struct InitCommand: ParsableCommand {
             try settings.requireStandardProfile(for: "init")
             for warning in settings.warnings { reporter.report(.warning(warning)) }
             var enrolment = try await enrol(settings, reporter)
-            enrolment.notes = try await Self.failoverNotes(settings, reporter)
+            let client = try RedlockClient(endpoints: settings.endpoints, configuration: settings.configuration)
+            enrolment.notes = try await settings.finishing(client) {
+                let diagnosis: Diagnosis = try await client.diagnose()
+                let notes: [String] = Self.notes(on: diagnosis, reporter)
+                if ifNeeded { try await Self.waitForVotes(of: client, diagnosis, reporter) }
+                return notes
+            }
             try StandardOutput.writeResult(output.json ? enrolment.json.text : enrolment.text)
             return ExitStatus.success
         }
     }
 
-    /// What each replicated node guarantees; a node that guarantees nothing is a warning.
-    private static func failoverNotes(_ settings: Settings, _ reporter: Reporter) async throws -> [String] {
-        let client: RedlockClient = try RedlockClient(
-            endpoints: settings.endpoints,
-            configuration: settings.configuration
-        )
-        let diagnosis: Diagnosis = try await settings.finishing(client) { try await client.diagnose() }
+    private static func waitForVotes(of client: RedlockClient, _ before: Diagnosis, _ reporter: Reporter) async throws {
+        if !before.hasQuorum { reporter.report(.warning("waiting for the quarantine: \(MissingVotes(before).text)")) }
+        try await client.waitForQuarantine()
+        let after: Diagnosis = try await client.diagnose()
+        guard after.hasQuorum else { throw CommandFailure(exitCode: ExitStatus.unavailable, MissingVotes(after).text) }
+    }
+
+    /// Returns what each replicated node guarantees, and warns of nodes that guarantee nothing or evict keys.
+    private static func notes(on diagnosis: Diagnosis, _ reporter: Reporter) -> [String] {
+        func text(_ finding: Diagnosis.Finding, of node: Diagnosis.Node) -> String {
+            "\(node.name): \(finding.reason)" + (finding.remedy.map { "; \($0)" } ?? "")
+        }
+        for node in diagnosis.nodes {
+            for finding in node.findings where finding.assumption == .noEviction && finding.verdict == .fail {
+                reporter.report(.warning(text(finding, of: node)))
+            }
+        }
         return diagnosis.nodes.filter(\.isReplicated).compactMap { node in
             guard let finding = node.findings.first(where: { $0.assumption == .independentMaster }) else { return nil }
-            let note: String = "\(node.name): \(finding.reason)" + (finding.remedy.map { "; \($0)" } ?? "")
+            let note: String = text(finding, of: node)
             guard finding.verdict == .fail else { return note }
             reporter.report(.warning(note))
             return nil
@@ -116,6 +141,17 @@ struct InitCommand: ParsableCommand {
         let count: Int = endpoints.count - Set(remove).count
         let servers: String = count == 1 ? "1 server" : "\(count) servers"
         do {
+            if ifNeeded {
+                let isChanged: Bool = try await RedlockClient.enrolIfNeeded(
+                    endpoints: endpoints,
+                    configuration: configuration
+                )
+                return Enrolment(
+                    nodeCount: count,
+                    summary: isChanged ? "enrolled \(servers)" : "already enrolled: \(servers)",
+                    isChanged: isChanged
+                )
+            }
             if prepare {
                 try await RedlockClient.prepareNodes(endpoints: endpoints, configuration: configuration)
                 return Enrolment(
@@ -170,6 +206,7 @@ struct InitCommand: ParsableCommand {
         let nodeCount: Int
         var quarantine: Duration = .zero
         let summary: String
+        var isChanged: Bool = true
         var notes: [String] = []
 
         var text: String { ([summary] + notes).joined(separator: "\n") }
@@ -178,6 +215,7 @@ struct InitCommand: ParsableCommand {
             .object([
                 ("nodeCount", .integer(Int64(nodeCount))),
                 ("quarantineMilliseconds", .integer(quarantine.milliseconds)),
+                ("changed", .boolean(isChanged)),
             ])
         }
     }

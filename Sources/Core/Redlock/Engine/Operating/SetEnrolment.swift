@@ -150,7 +150,7 @@ struct SetEnrolment {
         return "it has a record already, so locks that it granted may still be held; \(reason)"
     }
 
-    private func judgement(of record: NodeRecord, of candidate: Candidate) -> AdmissionJudgement {
+    func judgement(of record: NodeRecord, of candidate: Candidate) -> AdmissionJudgement {
         AdmissionJudgement.judge(
             candidate.inspection.facts,
             .holds(record),

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import LockCore
+import NIOPosix
+package import RedisTransport
+
+extension RedlockClient {
+    /// Enrols a set that has no records, with a quarantine, because it may have lost its data.
+    ///
+    /// - Returns: false if the set has records, in which case clients enrol the nodes that need it.
+    /// - Throws: `RedlockError` if a node does not respond, cannot vote, or was enrolled with other settings.
+    package static func enrolIfNeeded(endpoints: [RedisEndpoint], configuration: RedlockConfiguration) async throws
+        -> Bool
+    {
+        try await enrol(endpoints, configuration, MultiThreadedEventLoopGroup.singleton, nil) { partitions in
+            var isChanged: Bool = false
+            for partition in partitions where try await partition.enrolIfNeeded() { isChanged = true }
+            return isChanged
+        }
+    }
+}
+
+extension SetEnrolment {
+    fileprivate func enrolIfNeeded() async throws -> Bool {
+        guard let candidates = try await candidatesWithoutRecords() else { return false }
+        let quarantine: Int64 = await engine.onLoop(\.admission.current).quarantineMilliseconds(replacing: [])
+        do {
+            try await write(candidates, quarantineMilliseconds: quarantine)
+        } catch {
+            // Another host may have been first.
+            guard try await candidatesWithoutRecords() == nil else { throw error }
+        }
+        return true
+    }
+
+    /// Nil if any node has a record of this set.
+    private func candidatesWithoutRecords() async throws -> [Candidate]? {
+        let candidates: [Candidate] = try await inspectAll()
+        var problems: [Int: String] = await problems(of: candidates)
+        for candidate in candidates {
+            guard let record = candidate.record, case .refuse(let refusal) = judgement(of: record, of: candidate) else {
+                continue
+            }
+            let (reason, remedy) = engine.admission.explain(refusal, of: candidate.node, candidate.inspection.facts)
+            problems[candidate.node] = "\(reason); \(remedy)"
+        }
+        try refuse(problems, "no node was enrolled")
+        return candidates.allSatisfy { $0.record == nil } ? candidates : nil
+    }
+}
