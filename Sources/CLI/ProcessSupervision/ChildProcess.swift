@@ -86,7 +86,7 @@ enum ChildProcess {
         waitpid(process, nil, WNOHANG)
     }
 
-    private static func withCStrings<Value>(
+    static func withCStrings<Value>(
         _ strings: [[UInt8]],
         _ body: (UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>) -> Value
     ) -> Value {

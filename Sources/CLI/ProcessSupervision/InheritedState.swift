@@ -39,13 +39,16 @@ package final class InheritedState: @unchecked Sendable {
     ) -> Value {
         guard !descriptors.isEmpty else { return withUnsafePointer(to: inheritance, body) }
         for descriptor in descriptors { _ = fcntl(descriptor, F_SETFD, 0) }
-        let own = UnsafeBufferPointer(start: inheritance.descriptors, count: inheritance.descriptor_count)
-        var all = (Array(own) + descriptors).sorted()
+        var all = (self.descriptors + descriptors).sorted()
         return all.withUnsafeMutableBufferPointer { all in
             var inheritance = inheritance
             (inheritance.descriptors, inheritance.descriptor_count) = (all.baseAddress, all.count)
             return withUnsafePointer(to: inheritance, body)
         }
+    }
+
+    var descriptors: [Int32] {
+        Array(UnsafeBufferPointer(start: inheritance.descriptors, count: inheritance.descriptor_count))
     }
 
     /// Whether this process was started with the signal ignored.

@@ -55,6 +55,11 @@ enum OwnerTokenInput {
         replacing(separator, by: separatorPicture, in: token.secretText)
     }
 
+    /// The token as `acquire` prints it.
+    static func output(of token: OwnerToken) -> String {
+        isatty(STDOUT_FILENO) == 1 ? visible(token) : token.secretText
+    }
+
     /// - Throws: `UsageError` that does not show the text, which is secret.
     static func parse(_ text: String) throws -> OwnerToken {
         var trimmed = text.withoutBlankEnds

@@ -11,9 +11,13 @@ struct AcquireCommand: ResourceCommand {
         commandName: "acquire",
         abstract: "Acquire a lock and print its owner token.",
         discussion: """
-            The lock is not renewed: it expires after --ttl unless you run `redlock extend`. The owner token is a \
+            Without --renew, the lock expires after --ttl unless you run `redlock extend`. The owner token is a \
             secret; keep it out of arguments and logs. Prefer `redlock run`, which renews the lock and stops the \
             work if it is lost.
+
+            --renew holds a lock across the steps of a CI job. Its background process ends on `redlock release`, when the \
+            process of --watch-pid exits, or at --max-hold. It does not stop your steps if the lock is lost; `redlock \
+            release` then exits with 1.
 
             With --json prints {"name", "token", "fencingToken", "validityMilliseconds", "owner"}. "token" is the \
             owner token. "fencingToken" is null with --compatible and --shared. Extend and release a shared lock \
@@ -23,6 +27,7 @@ struct AcquireCommand: ResourceCommand {
               TOKEN=$(redlock acquire batch --ttl 30s) || exit
               REDLOCK_TOKEN=$TOKEN redlock extend batch --ttl 30s
               REDLOCK_TOKEN=$TOKEN redlock release batch
+              redlock acquire deploy --renew --max-hold 1h > token
             """
     )
 
@@ -35,6 +40,7 @@ struct AcquireCommand: ResourceCommand {
     @OptionGroup var profile: ProfileOptions
     @OptionGroup var mode: ModeOptions
     @OptionGroup var waiting: WaitingOptions
+    @OptionGroup var renewal: RenewalOptions
     @OptionGroup var output: OutputOptions
 
     @Option(
@@ -51,6 +57,7 @@ struct AcquireCommand: ResourceCommand {
     var names: [String] { [name] }
 
     func run() throws {
+        if renewal.renew, !renewal.asRenewer { return try Renewer.launch(printsJSON: output.json) }
         var options = connection.partialSettings.or(profile.partialSettings).or(waiting.partialSettings)
         options.ttl = ttl
         let (complete, path, name, printsJSON) = (options, connection.config, name, output.json)
@@ -59,6 +66,7 @@ struct AcquireCommand: ResourceCommand {
         )
         try InterruptibleOperation.run {
             let settings = try await Settings.resolve(options: complete, configurationPath: path)
+            let renewer: Renewer? = renewal.renew ? try Renewer(renewal, settings.values) : nil
             let sharing = try mode.sharingClient(settings, for: "acquire", reporter)
             let client = try sharing ?? settings.makeClient(reporter)
             let noticeTask = notice.map { notice in
@@ -66,57 +74,49 @@ struct AcquireCommand: ResourceCommand {
                 Task { await notice.tell(LockWish(names: [name]), client) { reporter.reportWaiting(for: $0) } }
             }
             defer { noticeTask?.cancel() }
-            let options = Self.options(settings)
+            let options = Self.options(settings, maximumHold: renewer?.maximumHold)
+            let kind: Renewal = renewer == nil ? .manual : .automatic
             let wish = try LockWish(names: [name], isShared: sharing != nil)
             try await settings.finishing(client) {
-                try await OuterLocks().guarding(wish, client) { _ in
-                    if let sharing {
-                        try await Self.acquire(reporter, printsJSON: printsJSON) {
-                            try await sharing.acquire(name, mode: .shared, options: options)
-                        }
-                    } else {
-                        try await Self.acquire(name, client, options, reporter, printsJSON: printsJSON)
-                    }
+                let start: ContinuousClock.Instant = .now
+                let lease: any HeldLock = try await OuterLocks().guarding(wish, client) { _ in
+                    guard let sharing else { return try await Self.acquire(name, client, options, kind) }
+                    return try await sharing.acquire(name, mode: .shared, options: options, renewal: kind)
                 }
+                noticeTask?.cancel()
+                try await Self.announce(lease, waited: .now - start, reporter, printsJSON: printsJSON)
+                // Without a renewer, the lock now belongs to the process that reads the token.
+                if let renewer { await renewer.keep(lease) } else { await lease.detach() }
             }
             return ExitStatus.success
         }
     }
 
-    private static func options(_ settings: Settings) -> LockOptions {
+    private static func options(_ settings: Settings, maximumHold: Duration?) -> LockOptions {
         LockOptions(
             ttl: ttl(settings.values),
             wait: WaitPolicy(settings.values.wait),
+            maximumHold: maximumHold,
             label: settings.values.label ?? LockOptions.defaultLabel,
             note: settings.values.note
         )
     }
 
-    private static func acquire(
-        _ name: String,
-        _ client: some LockClient,
-        _ options: LockOptions,
-        _ reporter: Reporter,
-        printsJSON: Bool
-    ) async throws {
-        try await acquire(reporter, printsJSON: printsJSON) {
-            try await client.acquire(name, options: options)
-        }
+    private static func acquire(_ name: String, _ client: some LockClient, _ options: LockOptions, _ renewal: Renewal)
+        async throws -> any HeldLock
+    {
+        try await client.acquire(name, options: options, renewal: renewal)
     }
 
-    private static func acquire<Kind>(
-        _ reporter: Reporter,
-        printsJSON: Bool,
-        _ acquire: () async throws -> Lease<Kind>
-    ) async throws {
-        let start = ContinuousClock.now
-        let lease = try await acquire()
+    private static func announce(_ lease: any HeldLock, waited: Duration, _ reporter: Reporter, printsJSON: Bool)
+        async throws
+    {
         reporter.report(
             .acquired(
                 owner: lease.ownerLabel,
                 fencingToken: lease.token,
                 slot: nil,
-                waited: .now - start,
+                waited: waited,
                 validity: lease.remaining
             )
         )
@@ -126,15 +126,10 @@ struct AcquireCommand: ResourceCommand {
             reporter.reportUnlessConfirmed(lease.releaseOutcome)
             throw CommandFailure(exitCode: ExitStatus.systemError, "the owner token could not be written")
         }
-        // The lock now belongs to the process that reads the token.
-        await lease.detach()
     }
 
-    private static func text(for lease: Lease<some LeaseFencing>, asJSON: Bool) -> String {
-        guard asJSON else {
-            return isatty(STDOUT_FILENO) == 1
-                ? OwnerTokenInput.visible(lease.ownerToken) : lease.ownerToken.secretText
-        }
+    private static func text(for lease: any HeldLock, asJSON: Bool) -> String {
+        guard asJSON else { return OwnerTokenInput.output(of: lease.ownerToken) }
         return JSONLine.object([
             ("name", .string(lease.resource)),
             ("token", .string(lease.ownerToken.secretText)),

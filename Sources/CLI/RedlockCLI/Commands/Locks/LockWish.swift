@@ -84,6 +84,12 @@ protocol HeldLock: Sendable {
     var validUntil: ContinuousClock.Instant { get }
     var isValid: Bool { get }
     var releaseOutcome: ReleaseOutcome? { get }
+    var resource: String { get }
+    var ownerToken: OwnerToken { get }
+    var remaining: Duration { get }
+    func extend(ttl: Duration?) async throws
+    func release() async
+    func detach() async
     func waiveMinimumHold()
     func planRelease(to client: ClientIdentifier?, because reason: String?)
 }

@@ -96,7 +96,8 @@ struct ReleaseCommand: ResourceCommand {
             guard wasHeld else {
                 let message =
                     isForced
-                    ? "\"\(name)\" was not held by a quorum" : "\"\(name)\" was not held with this owner token any more"
+                    ? "\"\(name)\" was not held by a quorum"
+                    : "\"\(name)\" was not held with this owner token any more: it was lost, expired or already released"
                 throw CommandFailure(exitCode: ExitStatus.conflict, message + hint)
             }
             return ExitStatus.success

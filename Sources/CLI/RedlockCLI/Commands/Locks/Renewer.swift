@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import CommandSupport
+import ProcessSupervision
+import Redlock
+
+struct RenewalOptions: ParsableArguments {
+    @Flag(help: "Leave a background process that renews the lock; requires --max-hold.")
+    var renew: Bool = false
+
+    @Option(
+        name: .customLong("max-hold"),
+        parsing: .unconditional,
+        help: ArgumentHelp("With --renew: release the lock after this time.", valueName: "duration"),
+        transform: DurationArgument.option
+    )
+    var maximumHold: Duration?
+
+    @Option(
+        parsing: .unconditional,
+        help: ArgumentHelp("With --renew: release the lock when this process exits.", valueName: "pid")
+    )
+    var watchPid: Int32?
+
+    /// Marks the background process itself.
+    @Flag(help: .private)
+    var asRenewer: Bool = false
+
+    func validate() throws {
+        guard renew || maximumHold == nil && watchPid == nil else {
+            throw ValidationError("--max-hold and --watch-pid require --renew")
+        }
+    }
+}
+
+/// The background process of `acquire --renew`: it acquires the lock, prints the token, and keeps the lease.
+struct Renewer: Sendable {
+    private static let pollInterval: Duration = .seconds(1)
+
+    let maximumHold: Duration
+    private let watched: WatchedProcess?
+
+    /// Starts a renewer with the arguments of this process, and prints its result.
+    static func launch(printsJSON: Bool) throws {
+        let arguments: [String] = ["acquire", "--as-renewer"] + CommandArguments.words.dropFirst(2)
+        let end: ChildEnd? = try BackgroundCopy.run(arguments: arguments.map { Array($0.utf8) }) { line in
+            try StandardOutput.writeResult(printsJSON ? line : OwnerTokenInput.output(of: OwnerTokenInput.parse(line)))
+        }
+        if let end { throw end.signal.flatMap { DeathBySignal($0) } ?? ExitCode(end.exitCode) }
+    }
+
+    init(_ options: RenewalOptions, _ settings: PartialSettings) throws {
+        guard let maximumHold = options.maximumHold ?? settings.maximumHold, maximumHold > .zero else {
+            throw UsageError("--renew requires --max-hold above 0, so that a forgotten lock ends")
+        }
+        self.maximumHold = maximumHold
+        watched = try options.watchPid.map { id in
+            guard let process = WatchedProcess(id: id) else { throw UsageError("--watch-pid \(id): no such process") }
+            return process
+        }
+    }
+
+    /// Returns when the lock is released or lost, the watched process has exited, or the task is cancelled.
+    func keep(_ lease: any HeldLock) async {
+        BackgroundCopy.detach()
+        while lease.isValid, watched?.isRunning != false, !Task.isCancelled {
+            // An extension detects a release by another process sooner than the next renewal does.
+            try? await lease.extend(ttl: nil)
+            try? await Task.sleep(for: min(Self.pollInterval, lease.remaining))
+        }
+        await lease.release()
+    }
+}
