@@ -187,7 +187,7 @@ simulator: requirements-for-simulator
 	$(TEST_BUILD) --product RedlockSimulator
 
 simulate: simulator ## Runs the client in SEEDS simulated worlds, or tells of the world of one SEED; only with some FAULTS
-	@$(SIMULATOR) simulate --seeds $(SEEDS) $(if $(SEED),--seed $(SEED)) $(if $(FAULTS),--faults $(FAULTS)) $(if $(OPERATORS),--operators) $(if $(TOPOLOGIES),--topologies)
+	@$(SIMULATOR) simulate --seeds $(SEEDS) $(if $(SEED),--seed $(SEED)) $(if $(FAULTS),--faults $(FAULTS)) $(if $(OPERATORS),--operators) $(if $(TOPOLOGIES),--topologies) $(if $(MAINTENANCE),--maintenance)
 
 mutated-simulator: requirements-for-simulator
 	.scripts/mutate.py $(MUTATED)

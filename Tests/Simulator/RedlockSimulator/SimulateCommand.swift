@@ -48,6 +48,9 @@ struct SimulateCommand: ParsableCommand {
 
     @Flag(help: "Only worlds with failovers, slot migrations and online changes of the set.")
     var topologies: Bool = false
+    @Flag(help: "Only worlds with ordinary outages, in which every lost lease and failed wait must be necessary.")
+    var maintenance: Bool = false
+
     @Option(help: "Plants this mistake into the client, to see it found.")
     var plant: String?
 
@@ -64,7 +67,7 @@ struct SimulateCommand: ParsableCommand {
         let useCases: [(isWanted: Bool, useCase: Scenario.UseCase)] = [
             (locks, .locks), (tasks, .scheduledTasks), (sessions, .sessions), (stock, .stock), (pool, .pool),
             (sagas, .sagas),
-            (bursts, .bursts), (operators, .operations), (topologies, .topologies),
+            (bursts, .bursts), (operators, .operations), (topologies, .topologies), (maintenance, .maintenance),
         ]
         let useCase = useCases.first(where: \.isWanted)?.useCase
         let makeScenario: @Sendable (UInt64) -> Scenario = {

@@ -19,7 +19,7 @@ final class SimulatedLink {
         case idle
         case connecting(attempt: Int)
         case ready(SimulatedConnection)
-        case waiting
+        case waiting(since: Int64)
         case closed
     }
 
@@ -37,7 +37,9 @@ final class SimulatedLink {
     private(set) var primary: Int = 0
     private var readySince: Int64 = 0
     private var deadlineTimer: SimulatedTimer?
-    private var backoff = Backoff(firstNanoseconds: 50_000_000, longestNanoseconds: 2_000_000_000)
+    private var reconnectPolicy = ReconnectPolicy()
+    /// When the last SYN was sent; nil before the first one, and once a socket is open.
+    private var lastDial: Int64?
 
     init(
         place: Int,
@@ -107,7 +109,20 @@ final class SimulatedLink {
         close()
     }
 
-    /// There and back for the connection, and there and back for the handshake, which the node answers in between.
+    func reconnect(afterNanoseconds interval: Int64) {
+        let now = process.world.now
+        switch state {
+        case .waiting(let since) where now - since >= interval:
+            deadlineTimer?.cancel()
+            connect()
+        case .connecting(let attempt) where now - (lastDial ?? now) >= max(interval, ReconnectPolicy.redialNanoseconds):
+            dial(attempt)
+        default: break
+        }
+    }
+
+    var replyDelay: Int64 { if case .ready(let connection) = state { connection.replyDelay } else { 0 } }
+
     private func connect() {
         attempts += 1
         let attempt = attempts
@@ -115,7 +130,20 @@ final class SimulatedLink {
         deadlineTimer = process.schedule(afterNanoseconds: configuration.connectTimeoutNanoseconds) { [self] in
             attemptFailed(attempt, NodeFailure(.timedOut, "no connection in time"))
         }
-        process.world.schedule(after: route.delay() + route.delay() + route.delay()) { [self] in
+        lastDial = nil
+        guard let name = route.hostName else { return dial(attempt) }
+        name.resolve(in: process) { [self] hasAddress in
+            if hasAddress { dial(attempt) } else { attemptFailed(attempt, NodeFailure(.unreachable, "DNS failed")) }
+        }
+    }
+
+    /// One round trip for TCP, those of TLS, and one for the handshake, which the node answers in between.
+    private func dial(_ attempt: Int) {
+        guard case .connecting(attempt) = state else { return }
+        lastDial = route.isBlackHole ? process.world.now : nil
+        guard !route.isBlackHole else { return }
+        process.world.schedule(after: (0..<3 + 2 * route.tlsRoundTrips).reduce(0) { sum, _ in sum + route.delay() }) {
+            [self] in
             route.pass(.toNode) { [self] in
                 guard node.isUp else {
                     return process.enter { [self] in
@@ -132,7 +160,7 @@ final class SimulatedLink {
         guard case .connecting(attempt) = state else { return }
         primary = node.resolvePrimary()
         let replies = configuration.handshake.map { node.execute($0, from: process.number, primary: primary) }
-        process.world.schedule(after: route.delay()) { [self] in
+        process.world.schedule(at: max(process.world.now, node.syncEnd) + route.delay()) { [self] in
             route.pass(.toProcess) { [self] in
                 process.enter { [self] in handshakeEnded(attempt, life, replies) }
             }
@@ -167,17 +195,17 @@ final class SimulatedLink {
 
     func connectionEnded(_ connection: SimulatedConnection, _ failure: NodeFailure) {
         guard case .ready(let current) = state, current === connection else { return }
-        if process.world.now - readySince > 2_000_000_000 { backoff.reset() }
+        reconnectPolicy.connectionEnded(afterNanoseconds: process.world.now - readySince)
         reconnectLater(after: failure)
     }
 
     private func reconnectLater(after failure: NodeFailure) {
-        let delay =
-            failure.isPermanent
-            ? process.world.number(in: 25_000_000_000...35_000_000_000)
-            : backoff.nextNanoseconds(random: process.world.random.next())
+        let delay = reconnectPolicy.nextNanoseconds(
+            isPermanent: failure.isPermanent,
+            random: process.world.random.next()
+        )
         self.failure = failure
-        state = .waiting
+        state = .waiting(since: process.world.now)
         deadlineTimer = process.schedule(afterNanoseconds: delay) { [self] in
             guard case .waiting = state else { return }
             connect()
@@ -203,6 +231,7 @@ final class SimulatedConnection {
     private let link: SimulatedLink
     private let life: Int
     private let primary: Int
+    private let routeEpoch: Int
     private let replyTimeoutNanoseconds: Int64
     private var awaited = Deque<Awaited>()
     private var outgoing: [SimulatedCommand] = []
@@ -218,6 +247,7 @@ final class SimulatedConnection {
         self.link = link
         self.life = life
         primary = link.primary
+        routeEpoch = link.route.epoch
         self.replyTimeoutNanoseconds = replyTimeoutNanoseconds
     }
 
@@ -243,7 +273,7 @@ final class SimulatedConnection {
         guard !outgoing.isEmpty else { return }
         let commands = outgoing
         outgoing = []
-        guard !isCutOff else { return }
+        guard !isCutOff, routeEpoch == link.route.epoch else { return }
         let cut =
             commands.count > 1 && world.happens(perMille: 50) ? Int(world.number(in: 1...Int64(commands.count - 1))) : 0
         if cut > 0 { send(Array(commands[..<cut])) }
@@ -296,7 +326,7 @@ final class SimulatedConnection {
     }
 
     func arrive(_ work: @escaping () -> Void) {
-        lastArrivalAtProcess = max(lastArrivalAtProcess + 1, world.now + link.route.delay())
+        lastArrivalAtProcess = max(lastArrivalAtProcess + 1, max(world.now, link.node.syncEnd) + link.route.delay())
         world.schedule(at: lastArrivalAtProcess) { [self] in
             if link.route.isOpen(.toProcess) { return process.enter(work) }
             link.route.wait(.toProcess) { [self] in process.enter(work) }
@@ -334,6 +364,8 @@ final class SimulatedConnection {
         }
     }
 
+    var replyDelay: Int64 { awaited.first.map { timerNow - $0.deadline + replyTimeoutNanoseconds } ?? 0 }
+
     private func scheduleDeadlineTimer() {
         guard state == .open, let next = awaited.lazy.map(\.deadline).min() else {
             deadlineTimer = nil
@@ -348,7 +380,12 @@ final class SimulatedConnection {
         let now = timerNow
         if awaited.contains(where: { $0.deadline <= now }) {
             if isPlanted(.connectionKeptAfterTimeout) { return keepOn() }
-            end(NodeFailure(.timedOut, "no answer in time"))
+            guard (link.delegate as? any ReplyTimeoutDelegate)?.awaitsOverdueReplies(from: link.place) == true else {
+                return end(NodeFailure(.timedOut, "no answer in time"))
+            }
+            deadlineTimer = process.schedule(afterNanoseconds: replyTimeoutNanoseconds / 2) { [self] in
+                deadlineTimerFired()
+            }
         } else {
             scheduleDeadlineTimer()
         }

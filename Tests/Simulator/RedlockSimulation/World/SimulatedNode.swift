@@ -72,6 +72,10 @@ package final class SimulatedNode {
     /// Who looks on when the server carries a command out.
     package unowned var observer: (any SimulatedNodeObserver)?
 
+    /// How long an fsync takes; it delays the replies to all clients.
+    package var syncNanoseconds: Int64 = 0
+    private(set) var syncEnd: Int64 = 0
+
     /// Which life of the server it is: connections end with it.
     private(set) var life = 0
     private var waiting: [() -> Void] = []
@@ -149,6 +153,7 @@ package final class SimulatedNode {
         let primary: Int = max(primary, oldestConnected)
         let server: SimulatedServer = primary < primaries.count ? primaries[primary] : server
         let observer = server === self.server ? self.observer : nil
+        if syncNanoseconds > 0, !command.command.isRoutine { syncEnd = world.now + syncNanoseconds }
         let parts = command.command.parts
         let formers = parts.map { observer?.keyBefore($0, on: self) }
         let reply = server.execute(command.command, wholeScript: command.isWhole, recordID: command.recordID)

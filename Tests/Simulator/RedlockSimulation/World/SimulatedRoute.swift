@@ -15,6 +15,13 @@ package final class SimulatedRoute {
     /// In how many of a thousand answers there is one too many, or they break off.
     package var garbledPerMille = 0
 
+    /// Nil if the node is known by its IP address.
+    package var hostName: SimulatedHostName?
+    package var tlsRoundTrips = 0
+    /// While this is set, SYNs are lost; the connections that were open stay dead, without a reset.
+    package var isBlackHole = false { didSet { if isBlackHole { epoch += 1 } } }
+    private(set) var epoch = 0
+
     private var stalledToNode = false
     private var stalledToProcess = false
     private var waitingToNode: [() -> Void] = []

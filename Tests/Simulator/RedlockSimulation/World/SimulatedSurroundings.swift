@@ -117,6 +117,12 @@ package final class SimulatedSurroundings: Surroundings {
         links[node].abandonConnection(failure)
     }
 
+    package func reconnect(to node: Int, afterNanoseconds interval: Int64) {
+        links[node].reconnect(afterNanoseconds: interval)
+    }
+
+    package func replyDelayNanoseconds(of node: Int) -> Int64 { links[node].replyDelay }
+
     func cutOff() {
         for link in links { link.cutOff() }
         for subscription in subscriptions { subscription.cutOff() }

@@ -31,8 +31,10 @@ struct Violation: Error, Sendable, CustomStringConvertible {
         case lateGrant = "granted with too little left"
         /// An extension is said to have succeeded, and no quorum has the key.
         case emptyExtension = "extended without a quorum"
-        /// A lease that is renewed was lost though nothing was wrong.
-        case needlessLoss = "lost though nothing was wrong"
+        /// A lease was lost although a quorum could have renewed it.
+        case needlessLoss = "lost without need"
+        /// A call gave up before its deadline.
+        case earlyTimeout = "gave up before the end of the wait"
         /// A lock was free for seconds, and clients waited for it.
         case slept = "slept while the lock was free"
         /// Faults ended, and a client did not get a lock.

@@ -34,6 +34,7 @@ struct Scenario: Sendable {
         /// Clients take locks while an operator changes the servers and the set.
         case operations
         case topologies
+        case maintenance
     }
 
     let seed: UInt64
@@ -107,6 +108,8 @@ struct Scenario: Sendable {
     var scriptDefect: ScriptDefect?
     /// On how many servers the clocks stand still from a moment on.
     var clocksThatStop = 0
+    /// Replaces the settings that the clients derive from this scenario.
+    var clientConfiguration: RedlockConfiguration?
     /// Steps that replace the random work of the clients; the final checks still follow.
     var steps: (@Sendable (Simulation) -> Void)?
 
@@ -168,6 +171,7 @@ struct Scenario: Sendable {
         let usualCase: UseCase =
             switch seed % 16 {
             case 1: .topologies
+            case 2 where allowed.count == FaultKind.allCases.count: .maintenance
             case 3: .pool
             case 7: .stock
             case 9: .operations
@@ -192,6 +196,7 @@ struct Scenario: Sendable {
             beServers(&random, allowed: allowed)
         case .operations: addOperator(&random, allowed: allowed)
         case .topologies: addTopology(&random, allowed: allowed)
+        case .maintenance: addMaintenance(&random)
         case .bursts:
             hasBursts = true
             setNodes(3, quorum: 2)

@@ -131,8 +131,11 @@ final class Simulation: @unchecked Sendable {
     }
 
     func configuration(ofMember number: Int?) -> RedlockConfiguration {
+        if let configuration = scenario.clientConfiguration { return configuration }
         var configuration = RedlockConfiguration()
         configuration.nodeTimeout = .nanoseconds(scenario.nodeTimeout)
+        // As with the default node timeout.
+        configuration.awaitsNeededReplies = scenario.seed % 3 == 0
         configuration.connectTimeout = .nanoseconds(scenario.nodeTimeout * 10)
         configuration.maximumTTL = .nanoseconds(longestTTL(ofMember: number))
         configuration.quorum = scenario.hasOperator ? nil : scenario.quorum
