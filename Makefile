@@ -70,7 +70,7 @@ export SWIFT_DETERMINISTIC_HASHING = 1
 
 .NOTPARALLEL:
 .PHONY: help build release install uninstall deb test test-only test-full lint check format docs examples demo shop report
-.PHONY: benchmarks bench trials trial simulator simulate mutated-simulator mutants mutant-controls quickstart necessity model soak sanitize clean
+.PHONY: benchmarks bench trials trial simulator simulate mutated-simulator mutants mutant-controls quickstart necessity model soak sanitize maintenance clean
 .PHONY: requirements python-packages requirements-for-simulator requirements-for-tests
 
 help: ## Lists these targets (the default)
@@ -178,6 +178,9 @@ trial: requirements-for-tests ## Runs the chaos test NAME on real servers (a qua
 	$(if $(word 2,$(entry)),swift build $(BENCHMARK_FLAGS) --product $(word 2,$(entry)))
 	$(if $(word 2,$(entry)),REDLOCK_TRIAL_PROGRAMS="$$(swift build $(BENCHMARK_FLAGS) --show-bin-path)") REDLOCK_TEST_BUILD=1 \
 		REDLOCK_$(shell echo $(NAME) | tr a-z A-Z)_TRIAL=full swift test $(TEST_FLAGS) --filter '$(firstword $(entry))'
+
+maintenance: release ## Runs jobs through restarts, rotations, DNS outages and packet loss (four minutes; Linux)
+	Tests/Trials/maintenance.py $(COMMAND)
 
 # The former names. A pattern rule with two targets would run only one of `make pool-bench pool-trial`.
 $(foreach kind,bench trial,$(eval %-$(kind): ; @$$(MAKE) --no-print-directory $(kind) NAME=$$*))

@@ -32,6 +32,53 @@ struct FirstDayTests {
     }
 
     @Test
+    func anotherAddressOfTheServerGetsAWorkingURL() async throws {
+        try await withEnrolledRedis(nodes: 1) { redis in
+            let (job, port) = (["run", "-n", "a", "-c", "true"], redis[0].port)
+            let url = "redis://localhost:\(port)#127.0.0.1:\(port)"
+            #expect(try await Executable.run(job, redis: ["localhost:\(port)"]).errors.contains("use \(url) "))
+            for working in [
+                url, "127.0.0.1:\(port)", "valkey://127.0.0.1:\(port)?db=0",
+                redis[0].socketURL.dropFirst(6) + "#127.0.0.1:\(port)",
+            ] {
+                #expect(try await Executable.run(job, redis: [working]).exitCode == 0, "\(working)")
+            }
+            let doctor = try await Executable.run(["doctor"], redis: redis.urls).output
+            #expect(
+                doctor.contains("can pause locking: keys survive a restart") && !doctor.contains("UNSAFE")
+                    && !doctor.contains("of 1")
+            )
+        }
+    }
+
+    @Test(arguments: [
+        #""tll": 1"#, #""ttl": "1h30""#, #""ttl" 1"#, #""redis": "http://a""#, #""redis": "rediss://a,b:1""#,
+    ])
+    func aBadFileNamesItsLine(entry: String) async throws {
+        let result = try await Executable.run(
+            ["status", "a"],
+            environment: ["REDLOCK_CONFIG": "/dev/stdin"],
+            input: "{\n\"note\": \"ttl\",\n\(entry)\n}"
+        )
+        #expect(result.exitCode == 64 && result.errors.contains("/dev/stdin, line 3: "), "\(result.errors)")
+    }
+
+    @Test
+    func repeatableInitKeepsTheQuarantine() async throws {
+        try await withLocalRedis(nodes: 1) { redis in
+            let command = ["init", "--if-needed", "--json", "--max-ttl"]
+            let first = try Executable.Running(command + ["1s"], redis: redis.urls)
+            try await first.waitFor("in quarantine")
+            #expect(
+                try await Executable.run(["acquire", "-n", "--max-ttl", "1s", "a"], redis: redis.urls).exitCode == 69
+            )
+            #expect(try await first.result().object()["changed"] as? Bool == true)
+            #expect(try await Executable.run(command + ["1s"], redis: redis.urls).object()["changed"] as? Bool == false)
+            #expect(try await Executable.run(command + ["2s"], redis: redis.urls).exitCode == 1)
+        }
+    }
+
+    @Test
     func longTTLIsAnsweredWithRenewal() async throws {
         try await withEnrolledRedis(nodes: 1) { redis in
             for options in [["--ttl", "10m"], ["--ttl", "10m", "--max-ttl", "10m"]] {

@@ -22,12 +22,13 @@ struct HelpTests {
             let lines = try await Executable.run(path + ["--help"]).output.components(separatedBy: "\n")
             #expect(lines[0].hasPrefix((["USAGE: redlock"] + path).joined(separator: " ")))
             #expect(lines.filter { $0.count > 80 } == [])
-            #expect(!path.isEmpty || lines.count <= 50)
+            #expect(![[], ["run"]].contains(path) || lines.count <= 50)
         }
     }
 
     @Test(arguments: [
-        ("configuration", "max-ttl"), ("environment", "NO_COLOR"), ("events", "overrun"), ("exit-codes", "75"),
+        ("configuration", "max-ttl"), ("connection", "--tls-ca"), ("environment", "NO_COLOR"), ("events", "overrun"),
+        ("exit-codes", "75"),
     ])
     func topics(topic: String, word: String) async throws {
         let output = try await Executable.run(["help", topic]).output

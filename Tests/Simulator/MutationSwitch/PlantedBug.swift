@@ -17,6 +17,13 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     /// A node that says that it does not have the key counts as if it had it.
     case missingKeyCountsAsExtended
 
+    // MARK: Liveness
+
+    /// A node that has returned is repaired only at the next renewal.
+    case repairAtNextRenewal
+    /// Reconnection ignores the deadlines of leases and waiters.
+    case fixedReconnectBackoff
+
     // MARK: Fencing
 
     /// A grant does not wait until its token is confirmed by a quorum.

@@ -84,6 +84,11 @@ extension Mutant {
     /// comparison with a real server.
     static let all: [Mutant] =
         clients + scripts + elections + schedules + sessions + stock + pool + sagas + bursts + operations + topologies
+        + maintenance
+
+    private static let maintenance: [Mutant] = [
+        mistake(of: .maintenance, .repairAtNextRenewal), mistake(of: .maintenance, .fixedReconnectBackoff),
+    ]
 
     private static let topologies: [Mutant] = [
         mistake(of: .topologies, .forkNotAwaited, [.failover]),

@@ -62,7 +62,7 @@ extension Refusal {
             return ("an update of the set is running or was interrupted", "run `redlock init --update` again")
         case .otherMembership(let node, let members):
             if members.count == 1, nodeNames.count == 1, let url = endpoint?.url(named: node) {
-                return ("it was enrolled under another name", "use \(url), with the same credentials")
+                return ("it was enrolled under another name", "use \(url) with the same credentials and options")
             }
             // The same for all nodes as far as possible, so that it is told once.
             let isOtherList = members != nodeNames.sorted()

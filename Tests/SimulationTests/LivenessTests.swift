@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Redlock
+import Testing
+
+@testable import RedlockSimulator
+
+@Suite
+struct LivenessTests {
+    private func violations(with configuration: RedlockConfiguration) -> [Violation] {
+        Campaign(seeds: 0..<40) { seed in
+            var scenario = Scenario(seed: seed, useCase: .maintenance)
+            scenario.clientConfiguration = configuration
+            return scenario
+        }.run().violations.map(\.violation)
+    }
+
+    @Test
+    func defaultsSurviveOrdinaryOutages() {
+        #expect(violations(with: RedlockConfiguration()).map(\.description) == [])
+    }
+
+    @Test
+    func exactLimitsFailTheSameWorlds() {
+        #expect(
+            violations(with: RedlockConfiguration(nodeTimeout: .milliseconds(100))).contains {
+                $0.rule != .earlyTimeout
+            }
+        )
+        #expect(
+            violations(with: RedlockConfiguration(outageTolerance: .seconds(5))).contains { $0.rule == .earlyTimeout }
+        )
+    }
+}
