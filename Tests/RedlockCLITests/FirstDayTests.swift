@@ -39,7 +39,7 @@ struct FirstDayTests {
             #expect(try await Executable.run(job, redis: ["localhost:\(port)"]).errors.contains("use \(url) "))
             for working in [
                 url, "127.0.0.1:\(port)", "valkey://127.0.0.1:\(port)?db=0",
-                redis[0].socketURL.dropFirst(6) + "#127.0.0.1:\(port)",
+                redis[0].unixSocketURL.dropFirst(6) + "#127.0.0.1:\(port)",
             ] {
                 #expect(try await Executable.run(job, redis: [working]).exitCode == 0, "\(working)")
             }

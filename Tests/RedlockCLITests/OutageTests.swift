@@ -8,7 +8,7 @@ import Testing
 
 @Suite(.timeLimit(.minutes(3)))
 struct OutageTests {
-    private let durable = LocalRedisOptions(persistence: .always)
+    private let durable = LocalRedisOptions(persistence: .appendOnlyAlways)
 
     @Test
     func anExplicitWaitMayBeginDuringAnOutage() async throws {

@@ -21,7 +21,9 @@ JOBS = 16
 
 
 def shell(line):
-    return subprocess.run(line, shell=True, check=True, capture_output=True, text=True).stdout
+    return subprocess.run(
+        line, shell=True, check=True, capture_output=True, text=True
+    ).stdout
 
 
 def wait_until(condition):
@@ -33,26 +35,42 @@ def wait_until(condition):
 
 
 def serve_names():
-    with socket.socket(type=socket.SOCK_DGRAM) as server, socket.socket(type=socket.SOCK_DGRAM) as dead:
+    with (
+        socket.socket(type=socket.SOCK_DGRAM) as server,
+        socket.socket(type=socket.SOCK_DGRAM) as dead,
+    ):
         dead.bind((DEAD_NAME_SERVER, 53))
         server.bind((NAME_SERVER, 53))
         while True:
             query, client = server.recvfrom(512)
             question = query[12 : query.index(0, 12) + 5]
             address = ADDRESSES.get(chr(question[1])) if question[-3] == 1 else None
-            header = query[:2] + bytes.fromhex(f"8180 0001 {bool(address):04x} 0000 0000")
-            answer = bytes.fromhex("c00c 0001 0001 00000001 0004") + socket.inet_aton(address) if address else b""
+            header = query[:2] + bytes.fromhex(
+                f"8180 0001 {bool(address):04x} 0000 0000"
+            )
+            answer = (
+                bytes.fromhex("c00c 0001 0001 00000001 0004")
+                + socket.inet_aton(address)
+                if address
+                else b""
+            )
             server.sendto(header + question + answer, client)
 
 
 def use_name_servers(*addresses):
-    Path("resolv.conf").write_text("".join(f"nameserver {address}\n" for address in addresses) + "search .\n")
+    Path("resolv.conf").write_text(
+        "".join(f"nameserver {address}\n" for address in addresses) + "search .\n"
+    )
 
 
 def issue_certificates():
     """Replaces the authority and the certificates, in place."""
-    request = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 1"
-    shell(f"{request} -subj /CN=ca{time.time_ns()} -keyout ca.key -out ca.pem && cat ca.pem >>trusted.pem")
+    request = (
+        "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 1"
+    )
+    shell(
+        f"{request} -subj /CN=ca{time.time_ns()} -keyout ca.key -out ca.pem && cat ca.pem >>trusted.pem"
+    )
     names = ",".join(f"DNS:{name}.test" for name in ADDRESSES)
     for role in ("server", "client"):
         shell(
@@ -68,7 +86,9 @@ class Servers:
         Path("password").write_text(self.password)
 
     def send(self, name, command):
-        return shell(f"REDISCLI_AUTH={self.password} redis-cli -s {name}.sock {command} || true").strip()
+        return shell(
+            f"REDISCLI_AUTH={self.password} redis-cli -s {name}.sock {command} || true"
+        ).strip()
 
     def start(self, *names):
         for name in names:
@@ -92,7 +112,13 @@ class Servers:
         password = os.urandom(8).hex()
         for name in ADDRESSES:
             shutil.copy("ca.pem", f"{password}.pem")
-            assert self.send(name, f"CONFIG SET tls-ca-cert-file {password}.pem requirepass {password}") == "OK"
+            assert (
+                self.send(
+                    name,
+                    f"CONFIG SET tls-ca-cert-file {password}.pem requirepass {password}",
+                )
+                == "OK"
+            )
         self.password = password
         Path("password").write_text(password)
         for name in ADDRESSES:
@@ -100,7 +126,9 @@ class Servers:
 
 
 def maintain(servers, number):
-    use_name_servers(*[(DEAD_NAME_SERVER, NAME_SERVER), (DEAD_NAME_SERVER,)][number % 2])
+    use_name_servers(
+        *[(DEAD_NAME_SERVER, NAME_SERVER), (DEAD_NAME_SERVER,)][number % 2]
+    )
     for name in ADDRESSES:
         servers.stop(name)
         time.sleep(1)
@@ -123,30 +151,61 @@ def trial(redlock, rounds):
     issue_certificates()
     servers = Servers()
     servers.start(*ADDRESSES)
-    options = ["--redis", ",".join(f"rediss://{name}.test" for name in ADDRESSES), "--password-file", "password"]
-    options += ["--tls-ca", "trusted.pem", "--tls-certificate", "client.pem", "--tls-key", "client.key"]
+    options = [
+        "--redis",
+        ",".join(f"rediss://{name}.test" for name in ADDRESSES),
+        "--password-file",
+        "password",
+    ]
+    options += [
+        "--tls-ca",
+        "trusted.pem",
+        "--tls-certificate",
+        "client.pem",
+        "--tls-key",
+        "client.key",
+    ]
     subprocess.run([redlock, "init", *options], check=True)
 
     def job(number, work, *wait):
         line = f"exec 9>guard{number}; flock -n 9 || touch overlap{number}; {work}"
-        return subprocess.Popen([redlock, "run", "-q", *options, *wait, f"job{number}", "-c", line])
+        return subprocess.Popen(
+            [redlock, "run", "-q", *options, *wait, f"job{number}", "-c", line]
+        )
 
-    holders = [job(n, f"touch held{n}; until [ -e end ]; do sleep 1; done") for n in range(JOBS)]
+    holders = [
+        job(n, f"touch held{n}; until [ -e end ]; do sleep 1; done")
+        for n in range(JOBS)
+    ]
     wait_until(lambda: len(list(Path().glob("held*"))) == JOBS)
-    waiters = [job(n, "true", *(["--wait", "1h"] if n % 2 else [])) for n in range(JOBS)]
-    wait_until(lambda: all(servers.send(name, "CLIENT LIST TYPE pubsub").count("sub=1") == JOBS for name in ADDRESSES))
+    waiters = [
+        job(n, "true", *(["--wait", "1h"] if n % 2 else [])) for n in range(JOBS)
+    ]
+    wait_until(
+        lambda: all(
+            servers.send(name, "CLIENT LIST TYPE pubsub").count("sub=1") == JOBS
+            for name in ADDRESSES
+        )
+    )
     shell(
         "nft 'add table ip trial; add chain ip trial loss { type filter hook input priority 0; };"
         " add rule ip trial loss numgen random mod 100 < 2 counter drop'"
     )
     for number in range(rounds):
         maintain(servers, number)
-        print(f"round {number + 1}: {sum(p.poll() is None for p in holders + waiters)} clients are running", flush=True)
+        print(
+            f"round {number + 1}: {sum(p.poll() is None for p in holders + waiters)} clients are running",
+            flush=True,
+        )
     Path("end").touch()
-    stopped, failed = (sum(process.wait(120) != 0 for process in group) for group in (holders, waiters))
+    stopped, failed = (
+        sum(process.wait(120) != 0 for process in group) for group in (holders, waiters)
+    )
     overlaps = len(list(Path().glob("overlap*")))
     dropped = shell("nft list table ip trial").split("packets ")[1].split()[0]
-    print(f"{stopped} jobs stopped, {failed} waiters failed, {overlaps} overlaps; {dropped} packets dropped")
+    print(
+        f"{stopped} jobs stopped, {failed} waiters failed, {overlaps} overlaps; {dropped} packets dropped"
+    )
     return stopped + failed + overlaps > 0
 
 
@@ -154,7 +213,17 @@ if __name__ == "__main__":
     # All processes of the namespace end with its first one.
     if not os.environ.get("IS_IN_NAMESPACE"):
         os.environ["IS_IN_NAMESPACE"] = "1"
-        os.execvp("unshare", ["unshare", "-rnmp", "--kill-child", "--mount-proc", sys.executable, *sys.argv])
+        os.execvp(
+            "unshare",
+            [
+                "unshare",
+                "-rnmp",
+                "--kill-child",
+                "--mount-proc",
+                sys.executable,
+                *sys.argv,
+            ],
+        )
     os.environ["PATH"] += ":/usr/sbin"
     program = os.path.abspath(sys.argv[1])
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:

@@ -109,15 +109,18 @@ package final class SubscriptionLink {
         )
         linkConfiguration.hashSlot = configuration.hashSlot
         let link =
-            try sibling?.sibling(node: node, endpoint: endpoint, configuration: linkConfiguration, delegate: self)
-            ?? NodeLink(
-                node: node,
-                endpoint: endpoint,
-                configuration: linkConfiguration,
-                eventLoop: eventLoop,
-                delegate: self,
-                logger: logger
-            )
+            if let sibling {
+                sibling.sibling(node: node, endpoint: endpoint, configuration: linkConfiguration, delegate: self)
+            } else {
+                try NodeLink(
+                    node: node,
+                    endpoint: endpoint,
+                    configuration: linkConfiguration,
+                    eventLoop: eventLoop,
+                    delegate: self,
+                    logger: logger
+                )
+            }
         link.messageReceiver = self
         self.link = link
     }
