@@ -20,6 +20,9 @@ package struct LeaseRecovery: Hashable, Sendable {
     /// The nearest loss deadline of the leases whose renewal has failed.
     private var nearestLoss: Instant = Instant(nanoseconds: .min)
 
+    /// Until then, the keys on slow nodes may be about to expire, because a renewal has failed.
+    private var recoveryEnd: Instant = Instant(nanoseconds: .min)
+
     package init() {}
 
     package mutating func connectionFailed(to node: Int, isReplyTimeout: Bool) {
@@ -29,15 +32,19 @@ package struct LeaseRecovery: Hashable, Sendable {
     /// - Parameter nodes: those whose extensions do not count, although they were tried.
     package mutating func absentNodesChanged(to nodes: NodeSet, at now: Instant) {
         let returned: NodeSet = exchange(&absent, with: nodes).subtracting(nodes)
-        if !returned.subtracting(nearestLoss > now ? [] : slow).isEmpty { hasNodeReturned = true }
+        if !returned.subtracting(recoveryEnd > now ? [] : slow).isEmpty { hasNodeReturned = true }
         slow = slow.subtracting(returned)
     }
 
-    package mutating func renewalSucceeded() { nearestLoss = Instant(nanoseconds: .min) }
+    /// - Parameter formerDeadline: the loss deadline of the lease before this renewal.
+    package mutating func renewalSucceeded(formerDeadline: Instant) {
+        if formerDeadline == nearestLoss { nearestLoss = Instant(nanoseconds: .min) }
+    }
 
     /// Returns when to retry: more often as the deadline approaches.
     package mutating func renewalFailed(lossDeadline: Instant, ttlNanoseconds: Int64, at now: Instant) -> Instant {
         nearestLoss = nearestLoss > now ? min(nearestLoss, lossDeadline) : lossDeadline
+        recoveryEnd = max(recoveryEnd, lossDeadline)
         let half: Int64 = now.nanoseconds(until: lossDeadline) / 2
         return now.advanced(byNanoseconds: min(ttlNanoseconds / 20, max(half, Self.shortestNanoseconds)))
     }

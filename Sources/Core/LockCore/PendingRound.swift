@@ -42,9 +42,13 @@ package struct PendingRound: Hashable, Sendable {
         nodeTimeout: Int64,
         idleTimeout: Int64
     ) -> Int64 {
-        guard !rounds.isEmpty else { return quorum.isReached(by: responsive) ? 0 : idleTimeout }
+        let isNeeded: Bool = !quorum.isReached(by: responsive)
+        guard !rounds.isEmpty else { return isNeeded ? idleTimeout : 0 }
+        // Even for a round that cannot succeed: slow nodes that return in turn would otherwise never be connected together.
         let dependent: [PendingRound] = rounds.filter {
-            !quorum.isReached(by: responsive.subtracting($0.failedNodes)) && !quorum.isBlocked(by: $0.failedNodes)
+            isNeeded
+                || !quorum.isReached(by: responsive.subtracting($0.failedNodes))
+                    && !quorum.isBlocked(by: $0.failedNodes)
         }
         // The most urgent renewal decides; an acquire with a short wait does not end the connection for the others.
         return dependent.filter { $0.kind == .renewal }.map { $0.waitNanoseconds(nodeTimeout: nodeTimeout) }.min()

@@ -50,10 +50,11 @@ final class ConnectionAttempt {
 
     private func resolve() {
         guard let host = link.target.hostName else { return dial() }
-        isResolving = true
+        isResolving = addresses == nil
         let cancel = HostAddresses.reloader(for: host).request(on: link.eventLoop) { [self] found, failure in
+            guard connection == nil else { return }
             (addresses, isResolving) = (found, false)
-            if let failure {
+            if let failure, !reloadFailures.contains(failure) {
                 guard found != nil, failure.kind != .unreachable || link.configuration.keepsAddressOfRemovedName else {
                     return link.attemptFailed(number, NodeFailure(.unreachable, failure.message))
                 }
@@ -69,7 +70,9 @@ final class ConnectionAttempt {
         guard connection == nil, let lastDial,
             .now() - lastDial >= max(interval, .nanoseconds(ReconnectPolicy.redialNanoseconds))
         else { return }
-        dial()
+        self.lastDial = .now()
+        // The server may have moved.
+        resolve()
     }
 
     private func dial() {

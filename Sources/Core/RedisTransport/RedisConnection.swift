@@ -181,13 +181,11 @@ final class RedisConnection: ChannelInboundHandler {
 
     private func replyIsOverdue(_ late: Awaited) {
         guard link?.awaitsOverdueReplies == true else {
-            let waited: TimeAmount = wasPostponed ? max(replyDelay, late.timeout) : late.timeout
-            return end(
-                NodeFailure(
-                    .timedOut,
-                    "no response within \(waited.nanoseconds / 1_000_000) ms\(link?.configuration.replyTimeoutHint ?? "")"
-                )
-            )
+            // Setting the timeout would not prolong a postponed one.
+            let (waited, hint) =
+                wasPostponed
+                ? (max(replyDelay, late.timeout), nil) : (late.timeout, link?.configuration.replyTimeoutHint)
+            return end(NodeFailure(.timedOut, "no response within \(waited.nanoseconds / 1_000_000) ms\(hint ?? "")"))
         }
         wasPostponed = true
         deadlineTimer = context?.eventLoop.assumeIsolated().scheduleTask(in: .nanoseconds(late.timeout.nanoseconds / 2))

@@ -150,12 +150,12 @@ final class LeaseKeeper: LeaseKeeping {
                 at: context.now.advanced(byNanoseconds: lease.terms.timing.ttlNanoseconds / 20)
             )
         }
-        let start = context.now
+        let (start, deadline) = (context.now, lease.lossDeadline)
         extend(lease, timing: lease.terms.timing) { [self] decision, _ in
             if lease.isRenewed {
                 switch decision {
                 case .extended:
-                    recovery.renewalSucceeded()
+                    recovery.renewalSucceeded(formerDeadline: deadline)
                     scheduleRenewal(lease, at: renewalInstant(lease, from: start))
                 case .inconclusive:
                     let retry: Instant = recovery.renewalFailed(
