@@ -45,7 +45,7 @@ struct FirstDayTests {
             }
             let doctor = try await Executable.run(["doctor"], redis: redis.urls).output
             #expect(
-                doctor.contains("can pause locking: keys survive a restart") && !doctor.contains("UNSAFE")
+                doctor.contains("only cost a pause: keys survive a restart") && !doctor.contains("UNSAFE")
                     && !doctor.contains("of 1")
             )
         }

@@ -41,6 +41,20 @@ struct OutageTests {
     }
 
     @Test
+    func aQuarantineThatBeginsDuringTheWaitIsAwaited() async throws {
+        try await withLocalRedis(nodes: 1) { redis in
+            await redis[0].kill()
+            let run = try Executable.Running(
+                ["run", "-v", "-w", "6s", "--wait-quarantine", "--max-ttl", "7s", "a", "-c", "echo ran"],
+                redis: redis.urls
+            )
+            try await run.waitFor(": the server cannot grant locks")
+            try await redis[0].start()
+            #expect(try await run.result().output == "ran\n")
+        }
+    }
+
+    @Test
     func aWaitForAFullCacheEndsWithItsCause() async throws {
         var options = LocalRedisOptions()
         options.extraConfiguration = ["maxmemory 3mb", "maxmemory-policy volatile-lru"]

@@ -41,6 +41,44 @@ struct RenewerTests {
         }
     }
 
+    @Test
+    func theWaitEndsWithTheWatchedProcess() async throws {
+        try await withEnrolledRedis(nodes: 1) { redis in
+            let watched = try Executable.Running(program: "/bin/sleep", ["100"], redis: [])
+            _ = try await Executable.run(["acquire", "a"], redis: redis.urls)
+            let waiter = try Executable.Running(
+                ["acquire", "-v", "a", "--renew", "--max-hold", "1m", "--watch-pid", "\(watched.processID)"],
+                redis: redis.urls
+            )
+            try await waiter.waitFor("waiting")
+            watched.send(SIGKILL)
+            #expect(try await waiter.result().exitCode == 1 && waiter.output.isEmpty)
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func releaseWaitsForARestartAndDistrustsASnapshot(isDurable: Bool) async throws {
+        try await withEnrolledRedis(
+            nodes: 1,
+            options: LocalRedisOptions(persistence: isDurable ? .appendOnlyAlways : .off)
+        ) { redis in
+            let token = try await Executable.run(["acquire", "a"], redis: redis.urls).output
+            try await redis[0].send("SAVE")
+            await redis[0].kill()
+            let release = try Executable.Running(
+                ["release", "--outage-tolerance", "1m", "a"],
+                environment: Executable.environment(redis.urls),
+                input: token
+            )
+            #expect(
+                try await Executable.run(["release", "--outage-tolerance", "0", "a"], redis: redis.urls, input: token)
+                    .exitCode == 69
+            )
+            try await redis[0].start()
+            #expect(try await release.result().exitCode == (isDurable ? 0 : 1))
+        }
+    }
+
     @Test(arguments: [["--renew"], ["--max-hold", "1m"], ["--renew", "--max-hold", "1m", "--watch-pid", "0"]])
     func incompleteOptionsAreRefused(options: [String]) async throws {
         #expect(

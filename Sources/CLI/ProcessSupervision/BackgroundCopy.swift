@@ -3,6 +3,7 @@
 import CSpawn
 import CommandSupport
 import Foundation
+import RedisTransport
 
 /// A copy of this program that prints a result, and then outlives its caller in a session of its own.
 package enum BackgroundCopy {
@@ -10,13 +11,15 @@ package enum BackgroundCopy {
     ///
     /// - Returns: how the copy ended if it printed nothing; otherwise nil.
     package static func run(arguments: [[UInt8]], deliver: (String) throws -> Void) throws -> ChildEnd? {
-        let pipe = Pipe()
-        let process: pid_t = try start(arguments, output: pipe.fileHandleForWriting.fileDescriptor)
+        var ends: [Int32] = [-1, -1]
+        guard pipe(&ends) == 0 else { throw CommandFailure(systemError: errno, "no pipe can be opened") }
+        let process: pid_t = try start(arguments, output: ends[1])
+        close(ends[1])
         var status: Int32 = 0
         do {
-            try pipe.fileHandleForWriting.close()
             try SignalWatcher.start(SignalWatcher.ending) { kill(process, $0) }
-            if let output = try pipe.fileHandleForReading.readToEnd(), !output.isEmpty {
+            let output: [UInt8] = try SettingsFile.contents(descriptor: ends[0])
+            if !output.isEmpty {
                 try deliver(String(decoding: output.dropLast(), as: UTF8.self))
                 return nil
             }
@@ -33,8 +36,11 @@ package enum BackgroundCopy {
 
     private static func start(_ arguments: [[UInt8]], output: Int32) throws -> pid_t {
         let inherited: InheritedState = .ofThisProcess
+        let program: String? = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
         var process: pid_t = 0
-        let error: Int32 = ChildProcess.withCStrings([Array((Bundle.main.executablePath ?? "").utf8)] + arguments) {
+        let error: Int32 = ChildProcess.withCStrings(
+            [program.map { Array($0.utf8) } ?? arguments[0]] + arguments.dropFirst()
+        ) {
             arguments in
             ChildProcess.withCStrings(inherited.environment) { environment in
                 inherited.withInheritance(and: []) { inheritance in

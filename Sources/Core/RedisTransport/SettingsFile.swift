@@ -23,6 +23,13 @@ package enum SettingsFile {
         let descriptor = open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { throw failure(errno) }
         defer { close(descriptor) }
+        let contents: [UInt8] = try contents(descriptor: descriptor, mebibytes: mebibytes)
+        guard mayBeEmpty || !contents.isEmpty else { throw Failure(description: "it is empty") }
+        return contents
+    }
+
+    /// Reads an open file to its end.
+    package static func contents(descriptor: CInt, mebibytes: Int = 1) throws(Failure) -> [UInt8] {
         var contents: [UInt8] = []
         var buffer = [UInt8](repeating: 0, count: 16_384)
         while true {
@@ -35,7 +42,6 @@ package enum SettingsFile {
                 throw Failure(description: "it is larger than \(mebibytes) MiB")
             }
         }
-        guard mayBeEmpty || !contents.isEmpty else { throw Failure(description: "it is empty") }
         return contents
     }
 

@@ -74,7 +74,11 @@ extension LockClient {
                     engine.waitingRoom.released(lock, under: ownerToken)
                     switch result.decision {
                     case .released(let wasHeld):
-                        continuation.resume(returning: wasHeld)
+                        // A key on a server that has just lost writes may come from a snapshot older than another holder.
+                        continuation.resume(
+                            returning: wasHeld
+                                && !engine.context.quorum.isBlocked(by: engine.admission.machine.unenrolledNodes)
+                        )
                     case .incomplete:
                         let nodes = engine.context.report(result.outcomes)
                         continuation.resume(throwing: RedlockError.noQuorum(resource, "release", nodes))

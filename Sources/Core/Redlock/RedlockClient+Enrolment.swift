@@ -183,7 +183,8 @@ extension RedlockClient {
         }
         guard await !engine.quorum.isBlocked(by: NodeSet(problems.keys)), let highest = counters.max() else {
             let report = engine.context.report(problems, otherwise: "raised")
-            let message = "too few nodes raised the fence of \"\(lock.resource)\""
+            let message =
+                "\(engine.context.allNodes.count == 1 ? "the server did not raise" : "too few nodes raised") the fence of \"\(lock.resource)\""
             throw RedlockError(.quorumUnavailable, resource: lock.resource, message, nodes: report)
         }
         // They do not count, but were enrolled before this fence existed.

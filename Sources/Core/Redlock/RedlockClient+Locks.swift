@@ -85,7 +85,9 @@ extension RedlockClient {
             }
         }
         guard await !engine.quorum.settled.isBlocked(by: NodeSet(problems.keys)) else {
-            let message = "too few nodes listed their locks"
+            let message =
+                engine.context.allNodes.count == 1
+                ? "the server did not list its locks" : "too few nodes listed their locks"
             throw RedlockError(.quorumUnavailable, message, nodes: engine.context.report(problems, otherwise: "listed"))
         }
         return names

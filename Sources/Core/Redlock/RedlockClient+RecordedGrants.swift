@@ -73,7 +73,8 @@ extension RedlockClient {
             }
         }
         guard await !engine.quorum.settled.isBlocked(by: NodeSet(problems.keys)) else {
-            let message = "too few nodes returned the history of \"\(resource)\""
+            let message =
+                "\(engine.context.allNodes.count == 1 ? "the server did not return" : "too few nodes returned") the history of \"\(resource)\""
             throw RedlockError(
                 .quorumUnavailable,
                 resource: resource,

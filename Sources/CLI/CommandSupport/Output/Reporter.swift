@@ -150,7 +150,7 @@ package struct Reporter: Sendable {
         if let units = obstacle.units { return ": \(units)" }
         if obstacle.isKeptForWriter { return ", held by readers; a waiting writer comes first" }
         if let notALock = obstacle.notALock { return ": \(notALock)" }
-        return obstacle.missingVotes.map { ": only \($0.text)\($0.prevention)" } ?? ""
+        return obstacle.missingVotes.map { ": \($0.nodeCount == 1 ? "" : "only ")\($0.text)\($0.prevention)" } ?? ""
     }
 
     /// Lines below the first, for people.

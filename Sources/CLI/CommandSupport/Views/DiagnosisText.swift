@@ -49,7 +49,7 @@ package struct DiagnosisText {
             ? []
             : [style.coloured("UNSAFE", .red) + ", two holders are possible: " + unsafeChecks.joined(separator: ", ")])
             + (pauses.isEmpty
-                ? [] : ["safe, but these failed checks can pause locking: " + pauses.joined(separator: ", ")])
+                ? [] : ["these failed checks only cost a pause: " + pauses.joined(separator: ", ")])
     }
 
     // MARK: Nodes

@@ -29,7 +29,7 @@ package struct MissingVotes: Sendable {
         if nodes.count == nodeCount, nodes.allSatisfy({ $0.quarantineCause == .noRecord }) {
             return "; on new servers, `redlock init` before the first lock avoids this wait"
         }
-        return nodes.contains { $0.quarantineCause == .restarted }
+        return nodes.contains { $0.quarantineCause == .restarted && !$0.isReplicated }
             ? "; `appendonly yes` with `appendfsync always` avoids this wait, and --trust-uptime shortens it" : ""
     }
 

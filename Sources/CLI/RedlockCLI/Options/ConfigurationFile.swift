@@ -50,6 +50,10 @@ struct ConfigurationFile: Sendable {
     /// - Throws: `UsageError` that names the file, and the key where there is one; never a value, which may be secret.
     static func load(path: String) async throws -> ConfigurationFile {
         guard !path.isEmpty else { throw UsageError("--config is empty; name a file") }
+        // Such a value may contain a password, so it must not appear in the error.
+        guard access(path, F_OK) == 0 || !path.contains("\"" as Character) && path.firstRange(of: "://") == nil else {
+            throw UsageError("--config and REDLOCK_CONFIG take the path of a file, not JSON or a URL")
+        }
         let data = try contents(path: path)
         keepFromCommand(path)
         let source = JSONSource(path: path, data: data)
@@ -180,7 +184,7 @@ private struct Reader {
 }
 
 /// Any JSON.
-private enum JSONValue: Decodable {
+enum JSONValue: Decodable {
     case null
     case boolean(Bool)
     case integer(Int)

@@ -4,38 +4,69 @@ import Foundation
 
 /// Finds positions in a JSON file for error messages, which `JSONDecoder` does not report.
 struct JSONSource {
+    private static let punctuation: [UInt8] = Array("{}[]:,".utf8)
+    private static let quote: UInt8 = UInt8(ascii: "\"")
+    private static let newline: UInt8 = UInt8(ascii: "\n")
+
     let path: String
     let data: Data
 
     /// The path and the line of a key.
     func location(ofKey key: String) -> String {
-        var start: Int = 0
-        while let match = data.range(of: Data("\"\(key)\"".utf8), in: start..<data.count) {
-            if data[match.upperBound...].first(where: { $0 > 0x20 }) == UInt8(ascii: ":") {
-                return location(ofByte: match.lowerBound)
-            }
-            start = match.upperBound
-        }
-        return path
+        let (all, quoted) = (tokens, Array("\"\(key)\"".utf8))
+        return location(
+            of: zip(all, all.dropFirst()).first { $0.elementsEqual(quoted) && $1.first == UInt8(ascii: ":") }?.0
+        )
     }
 
-    /// The path and the line of the first syntax error; the parser's own message may quote a password.
+    /// The path and the line of the first token that the grammar does not allow, or of the end.
     var syntaxErrorLocation: String {
-        do {
-            _ = try JSONSerialization.jsonObject(with: data, options: .fragmentsAllowed)
-            return path
-        } catch {
-            let details: [String: Any] = (error as NSError).userInfo
-            let message: String = details[NSDebugDescriptionErrorKey] as? String ?? ""
-            if message.contains("end of file") { return location(ofByte: data.lastIndex { $0 > 0x20 } ?? 0) }
-            let offset: Int? =
-                details["NSJSONSerializationErrorIndex"] as? Int
-                ?? message.firstMatch(of: #/(?:character|position) (\d+)/#).flatMap { Int($0.1) }
-            return offset.map(location(ofByte:)) ?? path
+        let all: [Data] = tokens
+        // Besides punctuation, `k` stands for a key and `v` for a scalar.
+        var expected: String = "{[v"
+        var closers: [Character] = []
+        for token in all {
+            let first: UInt8 = token[token.startIndex]
+            let kind: Character =
+                Self.punctuation.contains(first)
+                ? Character(UnicodeScalar(first)) : first == Self.quote && expected.first == "k" ? "k" : "v"
+            guard expected.contains(kind),
+                !kind.isLetter || (try? JSONDecoder().decode(JSONValue.self, from: Data(token))) != nil
+            else { return location(of: token) }
+            if kind == "{" || kind == "[" {
+                closers.append(kind == "{" ? "}" : "]")
+            } else if kind == closers.last {
+                closers.removeLast()
+            }
+            switch kind {
+            case "{", "[", ",": expected = closers.last == "}" ? "k}" : "{[v]"
+            case "k": expected = ":"
+            case ":": expected = "{[v"
+            default: expected = closers.last.map { ",\($0)" } ?? ""
+            }
         }
+        return location(of: all.last)
     }
 
-    private func location(ofByte offset: Int) -> String {
-        "\(path), line \(data.prefix(offset).count { $0 == UInt8(ascii: "\n") } + 1)"
+    private var tokens: [Data] {
+        var tokens: [Data] = []
+        var end: Int = 0
+        while let start = data[end...].firstIndex(where: { $0 > 0x20 }) {
+            end = start + 1
+            if data[start] == Self.quote {
+                while end < data.count, data[end] != Self.quote, data[end] != Self.newline {
+                    end += data[end] == UInt8(ascii: "\\") ? 2 : 1
+                }
+                end = min(end + 1, data.count)
+            } else if !Self.punctuation.contains(data[start]) {
+                end = data[end...].firstIndex { $0 <= 0x20 || Self.punctuation.contains($0) } ?? data.count
+            }
+            tokens.append(data[start..<end])
+        }
+        return tokens
+    }
+
+    private func location(of token: Data?) -> String {
+        token.map { "\(path), line \(data[..<$0.startIndex].count { $0 == Self.newline } + 1)" } ?? path
     }
 }

@@ -10,7 +10,7 @@ package enum DurationArgument {
     package static func parse(_ text: String) throws -> Duration {
         guard text.first != "-" else { throw UsageError("\"\(text)\" is negative; a duration is 0 or more") }
         guard let nanoseconds = sumOfTerms(in: text[...]) else {
-            throw UsageError("\"\(text)\" is not a duration; write 500ms, 10s, 5m, 1h, or a number of seconds")
+            throw UsageError("\"\(text)\" is not a duration; write 500ms, 10s, 5m, 1h30m, or a number of seconds")
         }
         guard nanoseconds <= maximum.nanoseconds else {
             throw UsageError("\"\(text)\" is too long; the longest duration is 365d")

@@ -80,7 +80,10 @@ struct ChangeText {
         case .quorumLost(let nodes):
             (
                 "no quorum",
-                ("too few nodes respond", " (\(nodes.map(\.description).joined(separator: "; "))); still watching"),
+                (
+                    nodes.count == 1 ? "the server does not respond" : "too few nodes respond",
+                    " (\(nodes.map(\.description).joined(separator: "; "))); still watching"
+                ),
                 .red
             )
         default: ("quorum", ("enough nodes respond again", ""), .green)

@@ -16,7 +16,8 @@ struct AcquireCommand: ResourceCommand {
             work if it is lost.
 
             --renew holds a lock across the steps of a CI job. Its background process ends on `redlock release`, when the \
-            process of --watch-pid exits, or at --max-hold. It does not stop your steps if the lock is lost; `redlock \
+            process of --watch-pid exits, or at --max-hold, which `redlock extend` does not postpone. \
+            It does not stop your steps if the lock is lost; `redlock \
             release` then exits with 1.
 
             With --json prints {"name", "token", "fencingToken", "validityMilliseconds", "owner"}. "token" is the \
@@ -79,10 +80,14 @@ struct AcquireCommand: ResourceCommand {
             let wish = try LockWish(names: [name], isShared: sharing != nil)
             try await settings.finishing(client) {
                 let start: ContinuousClock.Instant = .now
-                let lease: any HeldLock = try await OuterLocks().guarding(wish, client) { _ in
-                    guard let sharing else { return try await Self.acquire(name, client, options, kind) }
-                    return try await sharing.acquire(name, mode: .shared, options: options, renewal: kind)
+                let acquire: @Sendable () async throws -> any HeldLock = {
+                    try await OuterLocks().guarding(wish, client) { _ in
+                        guard let sharing else { return try await Self.acquire(name, client, options, kind) }
+                        return try await sharing.acquire(name, mode: .shared, options: options, renewal: kind)
+                    }
                 }
+                let lease: any HeldLock =
+                    if let renewer { try await renewer.whileWanted(acquire) } else { try await acquire() }
                 noticeTask?.cancel()
                 try await Self.announce(lease, waited: .now - start, reporter, printsJSON: printsJSON)
                 // Without a renewer, the lock now belongs to the process that reads the token.

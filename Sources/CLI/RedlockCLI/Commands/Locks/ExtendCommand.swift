@@ -48,12 +48,14 @@ struct ExtendCommand: ResourceCommand {
             let validity: Duration
             if let client = try mode.sharingClient(settings, for: "extend", reporter) {
                 validity = try await settings.finishing(client) {
-                    try await client.extend(name, mode: .shared, ownerToken: token, ttl: ttl)
+                    try await client.waitForConnections()
+                    return try await client.extend(name, mode: .shared, ownerToken: token, ttl: ttl)
                 }
             } else {
                 let client = try settings.makeClient(reporter)
                 validity = try await settings.finishing(client) {
-                    try await client.extend(name, ownerToken: token, ttl: ttl)
+                    try await client.waitForConnections()
+                    return try await client.extend(name, ownerToken: token, ttl: ttl)
                 }
             }
             if printsJSON {

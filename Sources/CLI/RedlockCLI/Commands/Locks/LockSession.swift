@@ -33,6 +33,30 @@ struct LockSession: Sendable {
         }
     }
 
+    /// Runs the body, and with `--wait-quarantine` again if its wait has ended in a quarantine that began meanwhile.
+    private func acquiring(
+        _ body: @escaping @Sendable (_ acquired: @escaping @Sendable () -> Void) async throws -> Void
+    ) async throws {
+        guard waitsForQuarantine, let client = client as? RedlockClient else {
+            return try await OuterLocks().guarding(wish, client, body)
+        }
+        let wasAcquired = AtomicFlag()
+        while true {
+            // The acquire waits through an outage, or reports it.
+            do { try await client.waitForQuarantine() } catch RedlockError.quorumUnavailable {}
+            do {
+                return try await OuterLocks().guarding(wish, client) { acquired in
+                    try await body {
+                        wasAcquired.set()
+                        acquired()
+                    }
+                }
+            } catch let error as RedlockError where error.code == .quorumUnavailable && !wasAcquired.isSet {
+                guard await client.isQuarantined else { throw error }
+            }
+        }
+    }
+
     /// - Returns: why it could not be had or kept.
     private func hold(_ client: some LockClient) async -> (any Error)? {
         let start = ContinuousClock.now
@@ -47,8 +71,7 @@ struct LockSession: Sendable {
             Task { [events = client.events.subscribe()] in await tellOfMissingRecords(events) }
         }
         do {
-            if waitsForQuarantine { try await (client as? RedlockClient)?.waitForQuarantine() }
-            try await OuterLocks().guarding(wish, client) { acquired in
+            try await acquiring { acquired in
                 try await wish.hold(client, options) { lease in
                     acquired()
                     noticeTask?.cancel()

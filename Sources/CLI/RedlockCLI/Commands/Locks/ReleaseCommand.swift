@@ -12,7 +12,7 @@ struct ReleaseCommand: ResourceCommand {
         abstract: "Release a lock by its owner token, or by force.",
         discussion: """
             Reads the owner token from REDLOCK_TOKEN or standard input. Exits with 1 if that token no longer holds \
-            the lock. With --json prints {"name", "released"}.
+            the lock. After exit code 69, repeat it: the lock may still be held. With --json prints {"name", "released"}.
 
             --force needs no token, and asks for confirmation on a terminal. Use it for a hung holder; the lock of \
             a dead holder expires within its TTL. The holder is not stopped: it detects the loss at its next \
@@ -61,12 +61,14 @@ struct ReleaseCommand: ResourceCommand {
             var hint = mode.hint
             if let token, let client = try mode.sharingClient(settings, for: "release", reporter) {
                 wasHeld = try await settings.finishing(client) {
-                    try await client.release(name, mode: .shared, ownerToken: token)
+                    try await client.waitForConnections()
+                    return try await client.release(name, mode: .shared, ownerToken: token)
                 }
             } else if let token {
                 let client = try settings.makeClient(reporter)
                 wasHeld = try await settings.finishing(client) {
-                    try await client.release(name, ownerToken: token)
+                    try await client.waitForConnections()
+                    return try await client.release(name, ownerToken: token)
                 }
             } else {
                 let client = try settings.makeStandardClient(for: "release --force", reporter)

@@ -43,7 +43,8 @@ struct Renewer: Sendable {
 
     /// Starts a renewer with the arguments of this process, and prints its result.
     static func launch(printsJSON: Bool) throws {
-        let arguments: [String] = ["acquire", "--as-renewer"] + CommandArguments.words.dropFirst(2)
+        let arguments: [String] =
+            CommandArguments.words.prefix(2) + ["--as-renewer"] + CommandArguments.words.dropFirst(2)
         let end: ChildEnd? = try BackgroundCopy.run(arguments: arguments.map { Array($0.utf8) }) { line in
             try StandardOutput.writeResult(printsJSON ? line : OwnerTokenInput.output(of: OwnerTokenInput.parse(line)))
         }
@@ -59,6 +60,28 @@ struct Renewer: Sendable {
             guard let process = WatchedProcess(id: id) else { throw UsageError("--watch-pid \(id): no such process") }
             return process
         }
+    }
+
+    /// Acquires the lock, unless the caller or the watched process exits first; the client's shutdown releases a late grant.
+    func whileWanted(_ acquire: @escaping @Sendable () async throws -> any HeldLock) async throws -> any HeldLock {
+        let lease: (any HeldLock)? = try await withThrowingTaskGroup(of: (any HeldLock)?.self) { group in
+            group.addTask { try await acquire() }
+            group.addTask {
+                while watched?.isRunning != false, !StandardOutput.hasNoReader {
+                    try await Task.sleep(for: Self.pollInterval)
+                }
+                return nil
+            }
+            defer { group.cancelAll() }
+            return try await group.next() ?? nil
+        }
+        guard let lease, watched?.isRunning != false else {
+            throw CommandFailure(
+                exitCode: ExitStatus.conflict,
+                "not acquired: the watched process or the caller has exited"
+            )
+        }
+        return lease
     }
 
     /// Returns when the lock is released or lost, the watched process has exited, or the task is cancelled.

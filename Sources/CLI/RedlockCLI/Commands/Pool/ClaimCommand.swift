@@ -77,7 +77,7 @@ struct ClaimCommand: ParsableCommand {
         name: .long,
         parsing: .unconditional,
         help: ArgumentHelp(
-            "Each point counts as a minute of waiting; -100 to 100. (default: 0)",
+            "Each point counts as a minute of waiting; -100 to 100.",
             valueName: "number"
         )
     )

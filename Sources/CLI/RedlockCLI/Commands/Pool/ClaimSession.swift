@@ -80,6 +80,12 @@ struct ClaimSession: Sendable {
     private func tell(_ notice: WaitingNotice, _ pool: OpenPool) async {
         do {
             try await Task.sleep(for: notice.delay)
+            let missing = MissingVotes(try await client.diagnose())
+            guard missing.isQuorumLeft || Task.isCancelled else {
+                var obstacle = Obstacle()
+                obstacle.missingVotes = missing
+                return mailbox.post(.waiting(obstacle))
+            }
             let wait = try await pool.use { try await $0.explainWait(of: name) }
             try Task.checkCancellation()
             mailbox.post(.waiting(Obstacle(units: wait.text(at: Date()))))

@@ -18,7 +18,7 @@ struct InitCommand: ParsableCommand {
             everything.
 
             --if-needed is for provisioning tools: it can be repeated, and is safe after data loss, because it keeps the \
-            quarantine. It returns when locks can be granted, after about 45 s on new servers.
+            quarantine, given the --max-ttl of the clients. It returns when locks can be granted, after about 45 s on new servers.
 
             To change the servers without an outage: run --prepare with the old and new servers, give all clients that \
             list, and run --online. Repeat it if it is interrupted.
