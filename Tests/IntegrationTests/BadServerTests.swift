@@ -165,7 +165,11 @@ struct BadServerTests {
     func replyInPiecesHasOneDeadline() async throws {
         try await withScriptedServer(.lockNode()) { server in
             try await withFaultProxy(target: .init(port: server.port)) { proxy in
-                let client = try CompatibleRedlockClient(nodes: ["redis://127.0.0.1:\(proxy.port)"], logger: .tracing)
+                let client = try CompatibleRedlockClient(
+                    nodes: ["redis://127.0.0.1:\(proxy.port)"],
+                    configuration: RedlockConfiguration(nodeTimeout: .milliseconds(100)),
+                    logger: .tracing
+                )
                 await (try await client.acquire("a")).release()
                 await proxy.set(.trickle(bytes: 1, interval: .milliseconds(60)), direction: .toClient)
                 // Five bytes take 240 ms and more; each of them comes within the 100 ms of a deadline per read.

@@ -25,12 +25,13 @@ struct OutageDecisionTests {
         #expect(timeout([], responsive: [0, 1]) == 0)
         #expect(timeout([], responsive: [0]) == 2_000)
         #expect(timeout([round(.acquire, 4_000)], responsive: [0, 1]) == 0)
-        #expect(timeout([round(.renewal, 4_000, failed: [1])], responsive: [0, 1]) == 3_000)
-        #expect(timeout([round(.renewal, 4_000, failed: [0, 1])], responsive: [0, 1]) == 0)
-        #expect(timeout([round(.renewal, 4_000, failed: [0, 1])], responsive: []) == 3_000)
+        #expect(timeout([round(.renewal, 4_500, failed: [1])], responsive: [0, 1]) == 3_000)
+        #expect(timeout([round(.renewal, 4_500, failed: [0, 1])], responsive: [0, 1]) == 0)
+        #expect(timeout([round(.renewal, 4_500, failed: [0, 1])], responsive: []) == 3_000)
         #expect(timeout([round(.onlyAttempt, 4_000), round(.acquire, 200)], responsive: []) == 4_000)
         #expect(timeout([round(.onlyAttempt, 4_000), round(.renewal, 600)], responsive: []) == 300)
         #expect(timeout([round(.renewal, 20_000)], responsive: []) == 5_000)
+        #expect(timeout([round(.repeatedRenewal, 600)], responsive: []) == 600)
     }
 
     @Test(arguments: [false, true])

@@ -81,16 +81,16 @@ struct RedisEndpointTests {
     }
 
     @Test(arguments: [
-        "", " ", "a", "127.0.0.1:6379", "://a", "redis:", "redis:a", "redis:///", "redis://", "redis://:6379",
+        "", " ", "a", ":secret@127.0.0.1:6379", "://a", "redis:", "redis:a", "redis:///", "redis://", "redis://:6379",
         "redis://@",
-        "http://a", "redis+tls://a", "unix:///tmp/r", "redis://a:0", "redis://a:65536", "redis://a:-1", "redis://a:x",
+        "http://a", "redis+tls://a", "unix://tmp/r", "redis://a:0", "redis://a:65536", "redis://a:-1", "redis://a:x",
         "redis://a:99999999999999999999", "redis://::1", "redis://[::1", "redis://a/x", "redis://a/-1", "redis://a/+1",
-        "redis://a/1/2", "redis://a/99999999999999999999", "redis://a/%31%00", "redis://a?db=1", "redis://a#",
+        "redis://a/1/2", "redis://a/99999999999999999999", "redis://a/%31%00", "redis://a?db=x", "redis://a#",
         "redis://a/1#", "redis://me@a", "redis://a b", "redis://a\n", "redis://a\u{0}", "redis://a%00b",
         "redis://a%0Ab",
         " redis://a", "redis://a ", "redis://a%20b", "redis://a,b", "redis://a;b", "redis://a%2Fb", "redis://a/٣",
         "redis+unix://host/tmp/r", "redis+unix://tmp/r", "redis+unix:///", "redis+unix://", "redis+unix:///tmp/r#",
-        "redis+unix:///tmp/r?db=1", "redis+unix:///tmp/r?database=x", "redis+unix:///tmp/r?database=",
+        "redis+unix:///tmp/r?db=x", "redis+unix:///tmp/r?database=x", "redis+unix:///tmp/r?database=",
         "redis+unix:///tmp/r?database", "redis+unix:///tmp/r%00x", "redis+unix:///tmp/a%0Ab", "redis+unix://me@/tmp/r",
         "redis+unix:///tmp/r?database=1&password=x",
     ])
@@ -260,7 +260,7 @@ struct PasswordTests {
                     "redis://user:\(form)@", "redis://user:\(form)@a:99999", "redis://user:\(form)@a/x",
                     "user:\(form)@a",
                     "http://user:\(form)@a", "redis://user:\(form)@a#x", "redis://user:\(form)@a b", "//:\(form)@a",
-                    "redis+unix://user:\(form)@host/tmp/r", "redis+unix://user:\(form)@/tmp/r?db=1", "redis:\(form)@a",
+                    "redis+unix://user:\(form)@host/tmp/r", "redis+unix://user:\(form)@/tmp/r?db=x", "redis:\(form)@a",
                     "redis+unix:///tmp/r?password=\(form)",
                     "redis://a?password=\(form)",
                 ]

@@ -161,7 +161,7 @@ struct DoctorTests {
             let names = (findings + client).compactMap { $0["assumption"] as? String }
             #expect(names == Assumption.allCases.map(\.rawValue))
             for finding in findings + client {
-                #expect(Set(finding.keys) == ["assumption", "verdict", "reason", "remedy"])
+                #expect(Set(finding.keys) == ["assumption", "verdict", "reason", "remedy", "impact"])
             }
             #expect(findings[1]["verdict"] as? String == "fail" && findings[1]["remedy"] is String)
         }

@@ -57,10 +57,14 @@ package struct ExtendRound: Hashable, Sendable {
     }
 
     /// The round until it is decided.
-    package func pending(lossDeadline: Instant?) -> PendingRound? {
+    package func pending(lossDeadline: Instant?, isRetry: Bool) -> PendingRound? {
         guard decision == nil else { return nil }
         let end: Instant = lossDeadline ?? timing.validUntil(start: start)
-        return PendingRound(.renewal, failedNodes: tally.votesAgainst, usefulNanoseconds: start.nanoseconds(until: end))
+        return PendingRound(
+            isRetry ? .repeatedRenewal : .renewal,
+            failedNodes: tally.votesAgainst,
+            usefulNanoseconds: start.nanoseconds(until: end)
+        )
     }
 
     /// Takes one node's answer; returns the decision if this answer made it.

@@ -4,6 +4,8 @@
 package struct PendingRound: Hashable, Sendable {
     package enum Kind: Hashable, Sendable {
         case renewal
+        /// A renewal after a failed one, which has replaced the dead connections.
+        case repeatedRenewal
         case acquire
         /// An acquire that is not retried.
         case onlyAttempt
@@ -25,8 +27,9 @@ package struct PendingRound: Hashable, Sendable {
 
     /// A slow server cannot be distinguished from a dead connection, so some time is reserved for a retry on a new one.
     private func waitNanoseconds(nodeTimeout: Int64) -> Int64 {
-        let reserve: Int64 = min(usefulNanoseconds / 2, max(usefulNanoseconds / 4, 4 * nodeTimeout))
-        return min(usefulNanoseconds - (kind == .onlyAttempt ? 0 : reserve), Self.longestWaitNanoseconds)
+        let reserve: Int64 = min(usefulNanoseconds / 2, max(usefulNanoseconds / 3, 4 * nodeTimeout))
+        let isLastTry: Bool = kind == .onlyAttempt || kind == .repeatedRenewal && usefulNanoseconds < 20 * nodeTimeout
+        return min(usefulNanoseconds - (isLastTry ? 0 : reserve), Self.longestWaitNanoseconds)
     }
 
     /// How long the replies of a slow node may take in total, in nanoseconds; zero if the quorum does not need it.
@@ -51,7 +54,9 @@ package struct PendingRound: Hashable, Sendable {
                     && !quorum.isBlocked(by: $0.failedNodes)
         }
         // The most urgent renewal decides; an acquire with a short wait does not end the connection for the others.
-        return dependent.filter { $0.kind == .renewal }.map { $0.waitNanoseconds(nodeTimeout: nodeTimeout) }.min()
+        return dependent.filter { $0.kind == .renewal || $0.kind == .repeatedRenewal }.map {
+            $0.waitNanoseconds(nodeTimeout: nodeTimeout)
+        }.min()
             ?? dependent.map { $0.waitNanoseconds(nodeTimeout: nodeTimeout) }.max() ?? 0
     }
 }

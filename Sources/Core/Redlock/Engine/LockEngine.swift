@@ -34,6 +34,8 @@ final class LockEngine: @unchecked Sendable {
     /// Set when the engine has ended; its loop may be gone from then on.
     let isDisconnected = Atomic(false)
     private var connectionWaiters: [ConnectionWaiter] = []
+    /// When each open connection last had an overdue reply.
+    private var lastOverdue: [Int: Instant] = [:]
 
     /// The parts refer to their observers until `disconnect`.
     init(context: EngineContext) {
@@ -110,8 +112,13 @@ extension LockEngine: ReplyTimeoutDelegate {
     func awaitsOverdueReplies(from node: Int) -> Bool {
         guard context.configuration.awaitsNeededReplies else { return false }
         let delay: (Int) -> Int64 = context.surroundings.replyDelayNanoseconds
+        lastOverdue[node] = context.now
+        // A node that was slow moments ago is no substitute for this one, although it is idle now.
+        let recently: Instant = context.now.advanced(byNanoseconds: -PendingRound.longestWaitNanoseconds)
         let responsive = NodeSet(
-            admission.votingNodes.filter { $0 != node && delay($0) < context.nodeTimeoutNanoseconds / 2 }
+            admission.votingNodes.filter {
+                lastOverdue[$0] ?? recently <= recently && delay($0) < context.nodeTimeoutNanoseconds / 2
+            }
         )
         return delay(node)
             < PendingRound.replyTimeout(
@@ -141,6 +148,7 @@ extension LockEngine: ReplyTimeoutDelegate {
     }
 
     func linkWentDown(_ node: Int, failure: NodeFailure) {
+        lastOverdue[node] = nil
         let isReplyTimeout: Bool = failure.kind == .timedOut && sender.connectedNodes.contains(node)
         if isReplyTimeout { context.throttle.nodeTimedOut() }
         keeper.recovery.connectionFailed(to: node, isReplyTimeout: isReplyTimeout)

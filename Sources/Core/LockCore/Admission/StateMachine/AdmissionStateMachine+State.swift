@@ -98,7 +98,7 @@ extension AdmissionStateMachine {
     /// Whether a few round trips may change the votes; a short-lived client must not exit before it has enrolled its nodes.
     package var isQuorumNear: Bool {
         quorum.isReached(by: votes.granting.union(untriedNodes)) || isRefreshing
-            || !untriedNodes.isEmpty && agreement.dissenter != nil
+            || !untriedNodes.isEmpty && (agreement.dissenter != nil || nodes.contains(where: \.state.isTemporary))
             || nodes.contains { if case .enrolling = $0.state { true } else { false } }
     }
 

@@ -3,6 +3,7 @@
 import Hiredis
 import LockCore
 import RedisTransport
+import Synchronization
 
 /// One round of extending a lease, on its way to the nodes.
 final class ExtendExchange: RoundReceiver {
@@ -25,7 +26,12 @@ final class ExtendExchange: RoundReceiver {
     private var context: EngineContext { nodes.context }
     private var tokens: NodeTokens { lease?.footprint.tokens ?? guessedTokens }
 
-    var pendingRound: PendingRound? { round.pending(lossDeadline: lease?.lossDeadline) }
+    var pendingRound: PendingRound? {
+        round.pending(
+            lossDeadline: lease?.lossDeadline,
+            isRetry: lease?.state.withLock { !$0.problems.isEmpty } == true
+        )
+    }
 
     /// The extension of a lock by its owner token.
     init(
