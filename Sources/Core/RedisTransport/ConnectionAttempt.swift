@@ -13,6 +13,7 @@ final class ConnectionAttempt {
     private var tls: TLSContext?
     private var addresses: HostAddresses?
     private var isResolving: Bool = false
+    private var isServerLoading: Bool = false
     private var lastDial: NIODeadline?
     /// Why an earlier address or earlier TLS files are in use.
     private var reloadFailures: [NodeFailure] = []
@@ -116,7 +117,17 @@ final class ConnectionAttempt {
         )
     }
 
+    /// Polls a loading server on the open connection, because the TLS handshakes of many clients would slow its start.
+    func repeatHandshake() {
+        isServerLoading = true
+        let timer: Scheduled<Void> = link.eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(50)) { [self] in
+            if cancellations != nil { link.sendHandshake(of: self) }
+        }
+        cancellations?.append(timer.cancel)
+    }
+
     private var timeout: NodeFailure {
+        if isServerLoading { return .loading }
         let limit: String =
             "within \(link.configuration.connectTimeout.nanoseconds / 1_000_000) ms\(link.configuration.connectTimeoutHint)"
         if isResolving { return NodeFailure(.timedOut, "DNS did not resolve the host name \(limit)") }

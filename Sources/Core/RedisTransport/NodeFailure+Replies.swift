@@ -3,6 +3,8 @@
 internal import Hiredis
 
 extension NodeFailure {
+    static let loading: NodeFailure = NodeFailure(.notServing, "the server is still loading its data")
+
     /// What an error reply means that makes a connection useless, whatever was asked; nil for every other error.
     init?(errorReply text: String) {
         let code = text.prefix { $0 != " " }
@@ -10,7 +12,7 @@ extension NodeFailure {
         case "NOAUTH": self.init(.authentication, "the server requires a password, and none is configured")
         case "WRONGPASS": self.init(.authentication, "the server refused the user or the password")
         case "DENIED": self.init(.permission, "the server is in protected mode and refuses this client")
-        case "LOADING": self.init(.notServing, "the server is still loading its data")
+        case "LOADING": self = .loading
         case "BUSY": self.init(.notServing, "the server is busy with a script")
         case "MASTERDOWN": self.init(.notServing, "the server is a replica that is disconnected from its primary")
         default:

@@ -240,6 +240,11 @@ public final class NodeLink {
         }
         setLatencyAllowance(.zero)
         attempt.connection = connection
+        sendHandshake(of: attempt)
+    }
+
+    func sendHandshake(of attempt: ConnectionAttempt) {
+        guard let connection = attempt.connection else { return }
         var encoder = CommandEncoder()
         let receiver = HandshakeReceiver(replyCount: handshake.commands.count) { [self] replies, failure in
             handshakeEnded(attempt.number, replies, failure)
@@ -285,6 +290,7 @@ public final class NodeLink {
             startUpkeep()
             delegate.linkBecameReady(node, handshakeReplies: furtherReplies)
         } catch {
+            if wasConnected, failure == nil, error == .loading { return attempt.repeatHandshake() }
             attemptFailed(number, error)
         }
     }
