@@ -42,6 +42,15 @@ struct RenewerTests {
     }
 
     @Test
+    func extendAsTheFirstClientReportsALoss() async throws {
+        try await withEnrolledRedis(nodes: 1) { redis in
+            let token = try await Executable.run(["acquire", "a"], redis: redis.urls).output
+            try await redis[0].restart(.emptied)
+            #expect(try await Executable.run(["extend", "a"], redis: redis.urls, input: token).exitCode == 1)
+        }
+    }
+
+    @Test
     func theWaitEndsWithTheWatchedProcess() async throws {
         try await withEnrolledRedis(nodes: 1) { redis in
             let watched = try Executable.Running(program: "/bin/sleep", ["100"], redis: [])
@@ -57,7 +66,7 @@ struct RenewerTests {
     }
 
     @Test(arguments: [false, true])
-    func releaseWaitsForARestartAndDistrustsASnapshot(isDurable: Bool) async throws {
+    func releaseWaitsForARestartAndWarnsOfASnapshot(isDurable: Bool) async throws {
         try await withEnrolledRedis(
             nodes: 1,
             options: LocalRedisOptions(persistence: isDurable ? .appendOnlyAlways : .off)
@@ -75,7 +84,8 @@ struct RenewerTests {
                     .exitCode == 69
             )
             try await redis[0].start()
-            #expect(try await release.result().exitCode == (isDurable ? 0 : 1))
+            #expect(try await release.result().exitCode == 0)
+            #expect(release.errors.contains("cannot confirm") != isDurable)
         }
     }
 

@@ -18,6 +18,7 @@ extension LockClient {
         let timing = try LeaseTerms.timing(ttl: ttl, configuration: engine.context.configuration)
         engine.submit { $0.admission.votesAreWanted() }
         try await engine.waitUntilConnected()
+        try await waitForEnrolments(of: engine)
         return try await withCheckedThrowingContinuation { continuation in
             engine.submit { engine in
                 engine.context.throttle.renew(by: engine.context.now) {
@@ -74,11 +75,7 @@ extension LockClient {
                     engine.waitingRoom.released(lock, under: ownerToken)
                     switch result.decision {
                     case .released(let wasHeld):
-                        // A key on a server that has just lost writes may come from a snapshot older than another holder.
-                        continuation.resume(
-                            returning: wasHeld
-                                && !engine.context.quorum.isBlocked(by: engine.admission.machine.unenrolledNodes)
-                        )
+                        continuation.resume(returning: wasHeld)
                     case .incomplete:
                         let nodes = engine.context.report(result.outcomes)
                         continuation.resume(throwing: RedlockError.noQuorum(resource, "release", nodes))

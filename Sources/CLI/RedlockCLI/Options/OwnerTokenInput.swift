@@ -16,6 +16,15 @@ enum OwnerTokenInput {
         return try parse(String(decoding: line, as: UTF8.self))
     }
 
+    /// Waits out a restart before a token is used, and warns if a snapshot may have restored a lock that had ended.
+    static func prepare(_ client: some LockClient, _ reporter: Reporter) async throws {
+        try await client.waitForConnections()
+        guard await client.mayHaveLostWrites else { return }
+        reporter.report(
+            .warning("Redis may have lost writes, and cannot confirm that the lock was held without interruption")
+        )
+    }
+
     /// Reads up to the end of the first line that is not blank; a pipe may stay open for long after.
     ///
     /// Says so if there is nothing to read for a while.

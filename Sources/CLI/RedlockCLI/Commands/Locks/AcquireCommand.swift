@@ -91,7 +91,7 @@ struct AcquireCommand: ResourceCommand {
                 noticeTask?.cancel()
                 try await Self.announce(lease, waited: .now - start, reporter, printsJSON: printsJSON)
                 // Without a renewer, the lock now belongs to the process that reads the token.
-                if let renewer { await renewer.keep(lease) } else { await lease.detach() }
+                if let renewer { await renewer.keep(lease, of: client) } else { await lease.detach() }
             }
             return ExitStatus.success
         }

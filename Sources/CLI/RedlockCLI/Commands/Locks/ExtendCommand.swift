@@ -48,13 +48,13 @@ struct ExtendCommand: ResourceCommand {
             let validity: Duration
             if let client = try mode.sharingClient(settings, for: "extend", reporter) {
                 validity = try await settings.finishing(client) {
-                    try await client.waitForConnections()
+                    try await OwnerTokenInput.prepare(client, reporter)
                     return try await client.extend(name, mode: .shared, ownerToken: token, ttl: ttl)
                 }
             } else {
                 let client = try settings.makeClient(reporter)
                 validity = try await settings.finishing(client) {
-                    try await client.waitForConnections()
+                    try await OwnerTokenInput.prepare(client, reporter)
                     return try await client.extend(name, ownerToken: token, ttl: ttl)
                 }
             }

@@ -61,13 +61,13 @@ struct ReleaseCommand: ResourceCommand {
             var hint = mode.hint
             if let token, let client = try mode.sharingClient(settings, for: "release", reporter) {
                 wasHeld = try await settings.finishing(client) {
-                    try await client.waitForConnections()
+                    try await OwnerTokenInput.prepare(client, reporter)
                     return try await client.release(name, mode: .shared, ownerToken: token)
                 }
             } else if let token {
                 let client = try settings.makeClient(reporter)
                 wasHeld = try await settings.finishing(client) {
-                    try await client.waitForConnections()
+                    try await OwnerTokenInput.prepare(client, reporter)
                     return try await client.release(name, ownerToken: token)
                 }
             } else {

@@ -85,13 +85,14 @@ struct Renewer: Sendable {
     }
 
     /// Returns when the lock is released or lost, the watched process has exited, or the task is cancelled.
-    func keep(_ lease: any HeldLock) async {
+    func keep(_ lease: any HeldLock, of client: some LockClient) async {
         BackgroundCopy.detach()
         while lease.isValid, watched?.isRunning != false, !Task.isCancelled {
             // An extension detects a release by another process sooner than the next renewal does.
             try? await lease.extend(ttl: nil)
             try? await Task.sleep(for: min(Self.pollInterval, lease.remaining))
         }
+        try? await client.waitForConnections()
         await lease.release()
     }
 }

@@ -86,11 +86,6 @@ extension AdmissionStateMachine {
         return nodes.indices.first { $0 != node && nodes[$0].isConnected && nodes[$0].report?.facts.runID == runID }
     }
 
-    /// The nodes that may have lost writes since a client last used them.
-    package var unenrolledNodes: NodeSet {
-        NodeSet(nodes.indices.filter { if case .enrol = nodes[$0].judgement { true } else { false } })
-    }
-
     package var hasRecords: Bool { nodes.contains { $0.writtenRecord != nil } }
 
     package var isRefreshing: Bool { nodes.contains { $0.state == .refreshing } }
