@@ -151,12 +151,10 @@ def trial(redlock, rounds):
     issue_certificates()
     servers = Servers()
     servers.start(*ADDRESSES)
-    options = [
-        "--redis",
-        ",".join(f"rediss://{name}.test" for name in ADDRESSES),
-        "--password-file",
-        "password",
-    ]
+    os.environ["REDLOCK_REDIS"] = ",".join(
+        f"rediss://{name}.test" for name in ADDRESSES
+    )
+    options = ["--password-file", "password"]
     options += [
         "--tls-ca",
         "trusted.pem",
