@@ -162,7 +162,8 @@ final class ExtendExchange: RoundReceiver {
 
     /// How far the node's clock went astray if the key lives shorter than it must, or longer than it ever was to.
     private func deviation(at node: Int, remainingMilliseconds: Int64) -> ClockDeviation? {
-        guard context.profile.isStandard, remainingMilliseconds >= 0,
+        // A lease that has ended may have ended because of this client's own clock.
+        guard context.profile.isStandard, remainingMilliseconds >= 0, lease?.isKept == true,
             let bounds = lease?.expectedLife(at: node, now: context.now)
         else { return nil }
         // Another program may have given the key any life; longer than a day is as wrong as a day.
