@@ -27,7 +27,7 @@ package struct PendingRound: Hashable, Sendable {
 
     /// A slow server cannot be distinguished from a dead connection, so some time is reserved for a retry on a new one.
     private func waitNanoseconds(nodeTimeout: Int64) -> Int64 {
-        let reserve: Int64 = min(usefulNanoseconds / 2, max(usefulNanoseconds / 3, 4 * nodeTimeout))
+        let reserve: Int64 = min(usefulNanoseconds / 2, max(usefulNanoseconds / 5 * 2, 4 * nodeTimeout))
         let isLastTry: Bool = kind == .onlyAttempt || kind == .repeatedRenewal && usefulNanoseconds < 20 * nodeTimeout
         return min(usefulNanoseconds - (isLastTry ? 0 : reserve), Self.longestWaitNanoseconds)
     }

@@ -22,6 +22,7 @@ final class WaitingRoom {
     @exclusivity(unchecked) private var turnsOfOthers: [LockKind: Instant] = [:]
     /// Lines whose next attempt waits for the first connections.
     private var postponed: [LineDriver] = []
+    private var isRedialScheduled: Bool = false
     /// The number of lines whose next attempt is queued in the throttle.
     @exclusivity(unchecked) var throttledCount: Int = 0
     /// Attempts that are to ask nodes which are not connected yet; emptied when every node was tried.
@@ -157,6 +158,19 @@ final class WaitingRoom {
 
     func postponeAttempt(of line: LineDriver) {
         postponed.append(line)
+        scheduleRedial()
+    }
+
+    /// Replaces lost SYNs while attempts wait for the first connections.
+    private func scheduleRedial() {
+        guard !isRedialScheduled else { return }
+        isRedialScheduled = true
+        _ = context.schedule(inNanoseconds: LeaseRecovery.reconnectNanoseconds) { [weak self] in
+            self?.isRedialScheduled = false
+            guard let self, !postponed.isEmpty else { return }
+            nodes.reconnect()
+            scheduleRedial()
+        }
     }
 
     func resumePostponedAttempts() {
