@@ -76,7 +76,11 @@ class Site:
         tasks = "#: name=backup\n0 0 29 2 * true\n#: name=report\n0 0 29 2 * echo no paper; false\n"
         (self.folder / "crontab").write_text("CRON_TZ=UTC\n" + tasks)
         with self.background("schedule run crontab") as worker:
-            assert any("ready for" in line for line in worker.stderr)
+            log = ""
+            while "ready for" not in log:
+                line = worker.stderr.readline()
+                assert line, (worker.wait(), log)
+                log += line
             self.run("schedule trigger", "backup --wait")
             self.run("schedule trigger", "report --wait", status=1)
             self.run("schedule pause", "report --note broken")
