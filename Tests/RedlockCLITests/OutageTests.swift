@@ -40,6 +40,31 @@ struct OutageTests {
         }
     }
 
+    /// Either the first socket is dead and the second works, or the first is slow and the second is rejected.
+    @Test(arguments: [true, false])
+    func aStalledHandshakeDoesNotStopAHolder(isDead: Bool) async throws {
+        try await withEnrolledRedis(nodes: 1) { redis in
+            try await withFaultProxy(target: .init(port: redis[0].port)) { proxy in
+                let urls = ["redis://127.0.0.1:\(proxy.port)"]
+                _ = try await Executable.run(["init", "--prefix", "p:"], redis: urls)
+                let run = try Executable.Running(
+                    ["run", "--prefix", "p:", "--connect-timeout", "30s", "a", "-c", "echo started >&2; sleep 9"],
+                    redis: urls
+                )
+                try await run.waitFor("started")
+                await proxy.set(isDead ? .blackHole : .stall, direction: .toClient)
+                await proxy.closeConnections()
+                try await proxy.wait { (isDead ? $0.toClient.discarded : $0.toClient.held) > 0 }
+                if !isDead {
+                    try await proxy.setNewConnections(.closedAtOnce)
+                    try await Task.sleep(for: .seconds(2))
+                }
+                await proxy.set(.pass)
+                #expect(try await run.result().exitCode == 0, "\(run.errors)")
+            }
+        }
+    }
+
     @Test
     func aQuarantineThatBeginsDuringTheWaitIsAwaited() async throws {
         try await withLocalRedis(nodes: 1) { redis in

@@ -6,10 +6,11 @@ internal import NIOPosix
 /// One attempt of a link to connect: it obtains credentials, TLS files and addresses, and then opens sockets.
 final class ConnectionAttempt {
     let number: Int
-    /// The first socket that opened.
-    var connection: RedisConnection?
 
     private let link: NodeLink
+    /// The open sockets; the first whose handshake succeeds is kept.
+    private var connections: [RedisConnection] = []
+    private var needsConnection: Bool = true
     private var tls: TLSContext?
     private var addresses: HostAddresses?
     private var isResolving: Bool = false
@@ -39,6 +40,30 @@ final class ConnectionAttempt {
         for cancel in cancellations.take() ?? [] { cancel() }
     }
 
+    func owns(_ connection: RedisConnection) -> Bool { connections.contains { $0 === connection } }
+
+    /// Returns false if another socket has opened first.
+    func adopt(_ connection: RedisConnection) -> Bool {
+        guard connection.attempt == number, exchange(&needsConnection, with: false) else { return false }
+        connections.append(connection)
+        lastDial = .now()
+        return true
+    }
+
+    /// The attempt fails only with its last socket, because a connection limit may reject the additional ones.
+    func failed(_ connection: RedisConnection, _ failure: NodeFailure) {
+        guard connections.count > 1 else { return link.attemptFailed(number, failure) }
+        connections.removeAll { $0 === connection }
+        connection.end(failure)
+    }
+
+    func closeConnections(_ failure: NodeFailure, except kept: RedisConnection? = nil) {
+        needsConnection = false
+        for connection in exchange(&connections, with: kept.map { [$0] } ?? []) where connection !== kept {
+            connection.end(failure)
+        }
+    }
+
     private func reloadTLS() {
         guard let reloader = link.tlsReloader else { return resolve() }
         let cancel = reloader.request(on: link.eventLoop) { [self] context, failure in
@@ -53,7 +78,7 @@ final class ConnectionAttempt {
         guard let host = link.target.hostName else { return dial() }
         isResolving = addresses == nil
         let cancel = HostAddresses.reloader(for: host).request(on: link.eventLoop) { [self] found, failure in
-            guard connection == nil else { return }
+            guard needsConnection else { return }
             (addresses, isResolving) = (found, false)
             if let failure, !reloadFailures.contains(failure) {
                 guard found != nil, failure.kind != .unreachable || link.configuration.keepsAddressOfRemovedName else {
@@ -66,12 +91,16 @@ final class ConnectionAttempt {
         cancellations?.append(cancel)
     }
 
-    /// Opens another socket if none has connected, because the system retransmits a lost SYN only after a second.
+    /// Opens another socket if none has responded.
+    ///
+    /// The system retransmits a lost SYN only after a second, and a proxy may accept a connection that it never serves.
     func redial(after interval: TimeAmount) {
-        guard connection == nil, let lastDial,
-            .now() - lastDial >= max(interval, .nanoseconds(ReconnectPolicy.redialNanoseconds))
-        else { return }
-        self.lastDial = .now()
+        let delay: Int64 = ReconnectPolicy.redialDelay(
+            interval: interval.nanoseconds,
+            hasOpenSocket: !connections.isEmpty
+        )
+        guard !isServerLoading, let lastDial, .now() - lastDial >= .nanoseconds(delay) else { return }
+        (self.lastDial, needsConnection) = (.now(), true)
         // The server may have moved.
         resolve()
     }
@@ -94,7 +123,7 @@ final class ConnectionAttempt {
                     ?? bootstrap.connect(host: host, port: port)
             }
         channel.assumeIsolated().whenFailure { [self] error in
-            if connection == nil { link.attemptFailed(number, NodeFailure(channelError: error)) }
+            if connections.isEmpty { link.attemptFailed(number, NodeFailure(channelError: error)) }
         }
     }
 
@@ -118,10 +147,11 @@ final class ConnectionAttempt {
     }
 
     /// Polls a loading server on the open connection, because the TLS handshakes of many clients would slow its start.
-    func repeatHandshake() {
+    func repeatHandshake(on connection: RedisConnection) {
         isServerLoading = true
+        closeConnections(NodeLink.superseded, except: connection)
         let timer: Scheduled<Void> = link.eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(50)) { [self] in
-            if cancellations != nil { link.sendHandshake(of: self) }
+            if cancellations != nil { link.sendHandshake(on: connection) }
         }
         cancellations?.append(timer.cancel)
     }
@@ -131,7 +161,7 @@ final class ConnectionAttempt {
         let limit: String =
             "within \(link.configuration.connectTimeout.nanoseconds / 1_000_000) ms\(link.configuration.connectTimeoutHint)"
         if isResolving { return NodeFailure(.timedOut, "DNS did not resolve the host name \(limit)") }
-        guard connection != nil else { return NodeFailure(.timedOut, "no connection \(limit)") }
+        guard !connections.isEmpty else { return NodeFailure(.timedOut, "no connection \(limit)") }
         let hint: String = tls == nil ? "" : "; if it does not speak TLS on this port, write redis:// for rediss://"
         return NodeFailure(.timedOut, "connected, but no response \(limit)\(hint)")
     }

@@ -18,6 +18,11 @@ public final class NodeLink {
         case closed
     }
 
+    static let superseded: NodeFailure = NodeFailure(
+        .closed,
+        "another connection to the same server was quicker"
+    )
+
     /// Why the link cannot be used now; nil when it can.
     @exclusivity(unchecked) public private(set) var failure: NodeFailure?
 
@@ -166,7 +171,7 @@ public final class NodeLink {
         switch before {
         case .connecting(let attempt):
             attempt.end()
-            attempt.connection?.end(end)
+            attempt.closeConnections(end)
         case .ready(let connection, _): connection.end(end)
         case .waiting(let timer, _): timer.cancel()
         case .idle, .locating, .closed: break
@@ -221,7 +226,7 @@ public final class NodeLink {
             "its primary \(target): \(failure.message)"
         )
         reconnectLater(after: endpoint.topology == .direct ? failure : ofPrimary)
-        attempt.connection?.end(failure)
+        attempt.closeConnections(failure)
     }
 
     // MARK: What the connection tells
@@ -233,21 +238,17 @@ public final class NodeLink {
     }
 
     func connectionOpened(_ connection: RedisConnection) {
-        guard case .connecting(let attempt) = state, attempt.number == connection.attempt, attempt.connection == nil
-        else {
-            connection.end(NodeFailure(.closed, "another connection to the same server was quicker"))
-            return
+        guard case .connecting(let attempt) = state, attempt.adopt(connection) else {
+            return connection.end(Self.superseded)
         }
         setLatencyAllowance(.zero)
-        attempt.connection = connection
-        sendHandshake(of: attempt)
+        sendHandshake(on: connection)
     }
 
-    func sendHandshake(of attempt: ConnectionAttempt) {
-        guard let connection = attempt.connection else { return }
+    func sendHandshake(on connection: RedisConnection) {
         var encoder = CommandEncoder()
         let receiver = HandshakeReceiver(replyCount: handshake.commands.count) { [self] replies, failure in
-            handshakeEnded(attempt.number, replies, failure)
+            handshakeEnded(on: connection, replies, failure)
         }
         for command in handshake.commands {
             encoder.begin()
@@ -259,7 +260,7 @@ public final class NodeLink {
                 }
             } catch {
                 attemptFailed(
-                    attempt.number,
+                    connection.attempt,
                     NodeFailure(.protocolViolation, "the handshake cannot be encoded: \(error)")
                 )
                 return
@@ -268,8 +269,8 @@ public final class NodeLink {
         connection.flush()
     }
 
-    private func handshakeEnded(_ number: Int, _ replies: [RESPValue], _ failure: NodeFailure?) {
-        guard case .connecting(let attempt) = state, attempt.number == number else { return }
+    private func handshakeEnded(on connection: RedisConnection, _ replies: [RESPValue], _ failure: NodeFailure?) {
+        guard case .connecting(let attempt) = state, attempt.owns(connection) else { return }
         do throws(NodeFailure) {
             // A server that refuses a client altogether says so once and closes: its answer tells more than the end.
             let furtherReplies = try handshake.judge(replies)
@@ -281,7 +282,7 @@ public final class NodeLink {
             {
                 throw NodeFailure(.notServing, error.printable())
             }
-            guard let connection = attempt.connection else { return }
+            attempt.closeConnections(Self.superseded, except: connection)
             attempt.end()
             state = .ready(connection, since: .now())
             self.failure = nil
@@ -290,8 +291,8 @@ public final class NodeLink {
             startUpkeep()
             delegate.linkBecameReady(node, handshakeReplies: furtherReplies)
         } catch {
-            if wasConnected, failure == nil, error == .loading { return attempt.repeatHandshake() }
-            attemptFailed(number, error)
+            if wasConnected, failure == nil, error == .loading { return attempt.repeatHandshake(on: connection) }
+            attempt.failed(connection, error)
         }
     }
 
@@ -302,8 +303,8 @@ public final class NodeLink {
 
     func connectionEnded(_ connection: RedisConnection, _ failure: NodeFailure) {
         switch state {
-        case .connecting(let attempt) where attempt.connection === connection:
-            attemptFailed(attempt.number, failure)
+        case .connecting(let attempt) where attempt.owns(connection):
+            attempt.failed(connection, failure)
         case .ready(let current, let since) where current === connection:
             reconnectPolicy.connectionEnded(afterNanoseconds: (.now() - since).nanoseconds)
             reconnectLater(after: failure)

@@ -9,6 +9,11 @@ package struct ReconnectPolicy: Sendable {
 
     package init() {}
 
+    /// The time until a connection attempt opens another socket; longer if one is open, because its server may only be busy.
+    static func redialDelay(interval: Int64, hasOpenSocket: Bool) -> Int64 {
+        hasOpenSocket ? max(4 * interval, 250_000_000) : max(interval, redialNanoseconds)
+    }
+
     /// A server that closes every connection soon after accepting it gets growing delays too.
     package mutating func connectionEnded(afterNanoseconds age: Int64) {
         if age > 2_000_000_000 { backoff.reset() }
