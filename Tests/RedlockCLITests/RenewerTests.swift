@@ -89,6 +89,43 @@ struct RenewerTests {
         }
     }
 
+    /// The lock is on two of three servers, and one of those is down.
+    @Test(arguments: ["extend", "release"])
+    func aTokenOutlastsARollingRestart(command: String) async throws {
+        try await withEnrolledRedis(nodes: 3, options: LocalRedisOptions(persistence: .appendOnlyAlways)) { redis in
+            await redis[0].kill()
+            let token = try await Executable.run(["acquire", "a"], redis: redis.urls).output
+            let control = try await Executable.run(["acquire", "b"], redis: redis.urls).output
+            try await redis[0].start()
+            await redis[1].kill()
+            let request = try Executable.Running(
+                [command, "--outage-tolerance", "1m", "a"],
+                environment: Executable.environment(redis.urls),
+                input: token
+            )
+            #expect(
+                try await Executable.run([command, "--outage-tolerance", "1s", "b"], redis: redis.urls, input: control)
+                    .exitCode == 69
+            )
+            try await redis[1].start()
+            #expect(try await request.result().exitCode == 0, "\(request.errors)")
+        }
+    }
+
+    @Test
+    func releaseAwaitsAReplyBeyondTheConnectTimeout() async throws {
+        try await withEnrolledRedis(nodes: 1) { redis in
+            let token = try await Executable.run(["acquire", "a"], redis: redis.urls).output
+            try await redis[0].send("CLIENT", "PAUSE", "2500", "WRITE")
+            let release = try await Executable.run(
+                ["release", "--outage-tolerance", "0", "--connect-timeout", "1s", "a"],
+                redis: redis.urls,
+                input: token
+            )
+            #expect(release.exitCode == 0, "\(release.errors)")
+        }
+    }
+
     @Test(arguments: [["--renew"], ["--max-hold", "1m"], ["--renew", "--max-hold", "1m", "--watch-pid", "0"]])
     func incompleteOptionsAreRefused(options: [String]) async throws {
         #expect(

@@ -1,12 +1,58 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import LockCore
+import Synchronization
 
 extension LockClient {
-    /// Waits up to the outage tolerance for connections to a quorum, before a request that is not retried.
-    package func waitForConnections() async throws {
-        let engine: LockEngine = core.engine
-        let end: ContinuousClock.Instant = core.runtime.now() + engine.context.configuration.outageTolerance
+    /// Extends a lock by its owner token, and retries for up to the outage tolerance.
+    package func extendThroughOutage(_ resource: String, isShared: Bool, ownerToken: OwnerToken, ttl: Duration)
+        async throws -> Duration
+    {
+        let lock: LockKind = try isShared ? .shared(named: resource) : .exclusive(named: resource)
+        return try await retrying { try await extend(lock, ownerToken: ownerToken, ttl: ttl) }
+    }
+
+    /// Releases a lock by its owner token, and waits up to the outage tolerance for the nodes that decide whether it was held.
+    package func releaseThroughOutage(_ resource: String, isShared: Bool, ownerToken: OwnerToken) async throws -> Bool {
+        let lock: LockKind = try isShared ? .shared(named: resource) : .exclusive(named: resource)
+        _ = try await retrying { try await core.engine(for: lock) }
+        let end: ContinuousClock.Instant = toleranceEnd
+        let isCancelled = Atomic<Bool>(false)
+        return try await withTaskCancellationHandler {
+            try await release(lock, ownerToken: ownerToken) { [core] in
+                !isCancelled.load(ordering: .relaxed) && core.runtime.now() < end
+            }
+        } onCancel: {
+            isCancelled.store(true, ordering: .relaxed)
+        }
+    }
+
+    private var toleranceEnd: ContinuousClock.Instant {
+        core.runtime.now() + core.engine.context.configuration.outageTolerance
+    }
+
+    /// The tolerance starts with the first failure, which takes seconds on a silent connection.
+    private func retrying<Value>(_ request: () async throws -> Value) async throws -> Value {
+        var deadline: ContinuousClock.Instant?
+        while true {
+            do {
+                return try await request()
+            } catch let error as RedlockError where error.code == .quorumUnavailable {
+                let end: ContinuousClock.Instant = deadline ?? toleranceEnd
+                deadline = end
+                guard core.runtime.now() < end, await core.engine.onLoop(\.admission.outlook) != .hopeless else {
+                    throw error
+                }
+            }
+            for engine in (try? await core.engines()) ?? [core.engine] { engine.submit { $0.nodes.reconnect() } }
+            try await core.runtime.sleep(for: .milliseconds(100))
+        }
+    }
+
+    /// Waits up to the outage tolerance for connections to the quorum of a lock, before a request that is not retried.
+    package func waitForConnections(for resource: String) async throws {
+        let engine: LockEngine = try await core.engine(for: .exclusive(named: resource))
+        let end: ContinuousClock.Instant = toleranceEnd
         try await engine.waitUntilConnected()
         while core.runtime.now() < end {
             let isOver: Bool = await engine.onLoop { engine in
@@ -32,18 +78,16 @@ extension LockClient {
     }
 
     /// Whether so many servers may have lost writes that an owner token on them proves nothing.
-    package var mayHaveLostWrites: Bool {
-        get async {
-            await core.engine.onLoop { engine in
-                let nodes: [Int] = engine.context.allNodes.filter { node in
-                    switch engine.admission.machine.nodes[node].state {
-                    case .notEnrolled(let reason), .enrolling(let reason), .quarantined(let reason):
-                        reason != .requested
-                    default: false
-                    }
+    package func mayHaveLostWrites(of resource: String) async throws -> Bool {
+        try await core.engine(for: .exclusive(named: resource)).onLoop { engine in
+            let nodes: [Int] = engine.context.allNodes.filter { node in
+                switch engine.admission.machine.nodes[node].state {
+                case .notEnrolled(let reason), .enrolling(let reason), .quarantined(let reason):
+                    reason != .requested
+                default: false
                 }
-                return engine.context.quorum.isBlocked(by: NodeSet(nodes))
             }
+            return engine.context.quorum.isBlocked(by: NodeSet(nodes))
         }
     }
 

@@ -58,7 +58,9 @@ extension LockClient {
         try await release(.exclusive(named: resource), ownerToken: ownerToken)
     }
 
-    func release(_ lock: LockKind, ownerToken: OwnerToken) async throws -> Bool {
+    func release(_ lock: LockKind, ownerToken: OwnerToken, retryingWhile isWanted: (@Sendable () -> Bool)? = nil)
+        async throws -> Bool
+    {
         let resource = lock.resource
         let engine: LockEngine = try await core.engine(for: lock)
         // The TTL that the lock was acquired with is unknown; no key outlives the longest one.
@@ -71,16 +73,27 @@ extension LockClient {
             engine.submit(.release) { engine in
                 var order = ReleaseOrder(lock: lock, tokens: NodeTokens(ownerToken), timing: timing)
                 order.looksForSpareToken = engine.context.profile.isStandard
-                engine.releaser.release(order, from: engine.context.allNodes) { result in
+                let round = ReleaseRound(quorum: engine.context.quorum, asked: engine.context.allNodes)
+                let exchange = ReleaseExchange(order, round: round, releaser: engine.releaser) { result in
                     engine.waitingRoom.released(lock, under: ownerToken)
                     switch result.decision {
                     case .released(let wasHeld):
                         continuation.resume(returning: wasHeld)
                     case .incomplete:
                         let nodes = engine.context.report(result.outcomes)
-                        continuation.resume(throwing: RedlockError.noQuorum(resource, "release", nodes))
+                        continuation.resume(
+                            throwing: RedlockError.noQuorum(
+                                resource,
+                                isWanted == nil ? "release" : "confirm the release of",
+                                nodes
+                            )
+                        )
                     }
                 }
+                exchange.retry = isWanted.map { isWanted in
+                    ReleaseRetry { isWanted() && engine.admission.outlook != .hopeless }
+                }
+                exchange.send()
             }
         }
     }

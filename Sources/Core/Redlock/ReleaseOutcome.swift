@@ -33,11 +33,12 @@ public struct UnconfirmedRelease: Hashable, Sendable {
     /// What happened, without the nodes' reasons.
     public var message: String {
         let most = "it may be held for another \(longestRemaining.briefText) at most"
+        let subject: String = nodes.count == 1 ? "the server did not confirm" : "no quorum confirmed"
         guard let rest = restOfMinimumHold else {
-            return "no quorum confirmed the release of \"\(resource)\": \(most)"
+            return "\(subject) the release of \"\(resource)\": \(most)"
         }
         return
-            "no quorum confirmed that it keeps \"\(resource)\" for the last \(rest.milliseconds) ms of the "
+            "\(subject) that it keeps \"\(resource)\" for the last \(rest.milliseconds) ms of the "
             + "minimum hold: it may end before, and \(most)"
     }
 }

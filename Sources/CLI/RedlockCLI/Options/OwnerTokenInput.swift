@@ -16,10 +16,9 @@ enum OwnerTokenInput {
         return try parse(String(decoding: line, as: UTF8.self))
     }
 
-    /// Waits out a restart before a token is used, and warns if a snapshot may have restored a lock that had ended.
-    static func prepare(_ client: some LockClient, _ reporter: Reporter) async throws {
-        try await client.waitForConnections()
-        guard await client.mayHaveLostWrites else { return }
+    /// Warns if a snapshot may have restored a lock that had ended.
+    static func warnOfLostWrites(_ name: String, _ client: some LockClient, _ reporter: Reporter) async {
+        guard (try? await client.mayHaveLostWrites(of: name)) == true else { return }
         reporter.report(
             .warning("Redis may have lost writes, and cannot confirm that the lock was held without interruption")
         )

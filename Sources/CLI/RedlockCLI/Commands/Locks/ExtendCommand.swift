@@ -45,18 +45,17 @@ struct ExtendCommand: ResourceCommand {
             let token = try OwnerTokenInput.read(reporter)
             let settings = try await Settings.resolve(options: complete, configurationPath: path)
             let ttl = AcquireCommand.ttl(settings.values)
-            let validity: Duration
-            if let client = try mode.sharingClient(settings, for: "extend", reporter) {
-                validity = try await settings.finishing(client) {
-                    try await OwnerTokenInput.prepare(client, reporter)
-                    return try await client.extend(name, mode: .shared, ownerToken: token, ttl: ttl)
-                }
-            } else {
-                let client = try settings.makeClient(reporter)
-                validity = try await settings.finishing(client) {
-                    try await OwnerTokenInput.prepare(client, reporter)
-                    return try await client.extend(name, ownerToken: token, ttl: ttl)
-                }
+            let client: any LockClient =
+                try mode.sharingClient(settings, for: "extend", reporter) ?? settings.makeClient(reporter)
+            let validity: Duration = try await settings.finishing(client) {
+                let validity: Duration = try await client.extendThroughOutage(
+                    name,
+                    isShared: mode.shared,
+                    ownerToken: token,
+                    ttl: ttl
+                )
+                await OwnerTokenInput.warnOfLostWrites(name, client, reporter)
+                return validity
             }
             if printsJSON {
                 let line = JSONLine.object([

@@ -59,16 +59,15 @@ struct ReleaseCommand: ResourceCommand {
             let settings = try await Settings.resolve(options: options, configurationPath: path)
             let wasHeld: Bool
             var hint = mode.hint
-            if let token, let client = try mode.sharingClient(settings, for: "release", reporter) {
+            if let token {
+                let client: any LockClient =
+                    try mode.sharingClient(settings, for: "release", reporter) ?? settings.makeClient(reporter)
                 wasHeld = try await settings.finishing(client) {
-                    try await OwnerTokenInput.prepare(client, reporter)
-                    return try await client.release(name, mode: .shared, ownerToken: token)
-                }
-            } else if let token {
-                let client = try settings.makeClient(reporter)
-                wasHeld = try await settings.finishing(client) {
-                    try await OwnerTokenInput.prepare(client, reporter)
-                    return try await client.release(name, ownerToken: token)
+                    guard try await client.releaseThroughOutage(name, isShared: mode.shared, ownerToken: token) else {
+                        return false
+                    }
+                    await OwnerTokenInput.warnOfLostWrites(name, client, reporter)
+                    return true
                 }
             } else {
                 let client = try settings.makeStandardClient(for: "release --force", reporter)

@@ -92,7 +92,7 @@ struct Renewer: Sendable {
             try? await lease.extend(ttl: nil)
             try? await Task.sleep(for: min(Self.pollInterval, lease.remaining))
         }
-        try? await client.waitForConnections()
+        try? await client.waitForConnections(for: lease.resource)
         await lease.release()
     }
 }

@@ -5,13 +5,14 @@ import LockCore
 import RedisTransport
 
 /// One release on its way to the nodes; or, as long as the minimum hold is not over, what has them keep the lock for the rest.
-final class ReleaseExchange: ScriptReplyReceiver {
+final class ReleaseExchange: ScriptReplyReceiver, RoundReceiver {
     @exclusivity(unchecked) private var order: ReleaseOrder
     private let releaser: Releaser
     @exclusivity(unchecked) private var round: ReleaseRound
     @exclusivity(unchecked) private var problems: [Int: String] = [:]
     @exclusivity(unchecked) private var wokeWaiter = false
     private var hasTransientFailure: Bool = false
+    @exclusivity(unchecked) var retry: ReleaseRetry?
     /// The nodes that were sent a native command, which their ACL or a proxy may refuse.
     @exclusivity(unchecked) private var nativeNodes: NodeSet = []
     @exclusivity(unchecked) private var completion: Releasing.Completion?
@@ -24,16 +25,17 @@ final class ReleaseExchange: ScriptReplyReceiver {
     }
 
     /// Asks the nodes, and counts those that cannot be asked: what they may hold is released when they are back.
-    func send() {
+    func send() { send(to: round.open) }
+
+    private func send(to targets: NodeSet) {
         let nodes = releaser.nodes
-        if nodes.context.nativeDelete != nil { nativeNodes = round.open }
-        let absent = round.open.subtracting(nodes.sender.connectedNodes)
-        order.tokens.split(round.open.subtracting(absent)) { ownerToken, asked in
+        if nodes.context.nativeDelete != nil { nativeNodes = nativeNodes.union(targets) }
+        let absent = targets.subtracting(nodes.sender.connectedNodes)
+        order.tokens.split(targets.subtracting(absent)) { ownerToken, asked in
             nodes.send(command(under: ownerToken), to: asked, receiver: self)
         }
         for node in absent {
-            if nodes.context.surroundings.failure(of: node)?.isTransient == true { hasTransientFailure = true }
-            doubt(node, nodes.electorate.problem(of: node))
+            connectionFailed(nodes.context.surroundings.failure(of: node), at: node, nodes.electorate.problem(of: node))
         }
     }
 
@@ -57,9 +59,16 @@ final class ReleaseExchange: ScriptReplyReceiver {
         )
     }
 
+    var pendingRound: PendingRound? { completion == nil ? nil : retry?.pendingRound }
+
     func commandToResend(to node: Int) -> NodeCommand? { command(under: order.tokens[node]) }
 
     func received(_ reply: RESPValue, from node: Int) {
+        if reply.error != nil,
+            reply.showsFailover(inCluster: releaser.nodes.context.surroundings.topology(of: node) == .cluster)
+        {
+            return connectionFailed(NodeFailure(.notServing, reply.problem), at: node, reply.problem)
+        }
         if nativeNodes.contains(node), reply.error != nil {
             nativeNodes.remove(node)
             releaser.nodes.context.noteNativeDelete(nil, at: node)
@@ -75,11 +84,23 @@ final class ReleaseExchange: ScriptReplyReceiver {
     }
 
     func failed(_ failure: NodeFailure, at node: Int) {
-        if failure.isTransient { hasTransientFailure = true }
-        doubt(node, failure.message)
+        retry?.uncertain.insert(node)
+        connectionFailed(failure, at: node, failure.message)
+    }
+
+    private func connectionFailed(_ failure: NodeFailure?, at node: Int, _ problem: String) {
+        if failure?.isTransient == true { hasTransientFailure = true }
+        guard completion != nil, failure?.isPermanent != true, retry?.isWanted() == true else {
+            return doubt(node, problem)
+        }
+        _ = releaser.nodes.context.schedule(inNanoseconds: ReleaseRetry.intervalNanoseconds) { [self] in
+            releaser.nodes.reconnect()
+            send(to: [node])
+        }
     }
 
     private func doubt(_ node: Int, _ problem: String) {
+        retry?.uncertain.insert(node)
         problems[node] = problem
         releaser.notConfirmed(order, by: node)
         count(.unknown, by: node)
@@ -87,7 +108,10 @@ final class ReleaseExchange: ScriptReplyReceiver {
 
     private func count(_ answer: ReleaseRound.Answer, by node: Int) {
         _ = round.answered(answer, by: node)
-        guard let decision = round.decision, completion != nil else { return }
+        guard completion != nil,
+            let decision = retry.map({ $0.decision(of: round, quorum: releaser.nodes.context.quorum) })
+                ?? round.decision
+        else { return }
         var result = ReleaseResult(decision: decision, wokeWaiter: wokeWaiter)
         if decision != .released(wasHeld: true) {
             guard let wasLost = round.provesLoss(voting: releaser.nodes.electorate.votingNodes) else { return }
@@ -104,6 +128,8 @@ final class ReleaseExchange: ScriptReplyReceiver {
                 outcomes[node] = "did not respond yet"
             } else if round.deleted.contains(node) {
                 outcomes[node] = order.keptUntil == nil ? "released it" : "keeps it"
+            } else if retry?.uncertain.contains(node) == true {
+                outcomes[node] = "no longer has it, but the reply to the release was lost"
             } else {
                 outcomes[node] = "does not have it"
             }
