@@ -43,7 +43,7 @@ extension LeaderElector {
         } catch let error as RedlockError where error.code == .lost || error.code.isOutage {
             throw ElectionError(
                 .outOfTouch,
-                "too few nodes responded to ask for a handover of \"\(name)\": \(error.message)",
+                "a handover of \"\(name)\" could not be requested: \(error.message)",
                 nodes: error.nodes
             )
         }

@@ -15,7 +15,7 @@ extension LeaderElector {
         guard status.isQuorumReachable else {
             throw ElectionError(
                 .outOfTouch,
-                "too few nodes responded to determine the leader of \"\(name)\"",
+                "\(status.nodes.count == 1 ? "the server did not respond" : "too few nodes responded") to determine the leader of \"\(name)\"",
                 nodes: status.reports
             )
         }

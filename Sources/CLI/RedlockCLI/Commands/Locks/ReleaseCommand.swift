@@ -97,7 +97,7 @@ struct ReleaseCommand: ResourceCommand {
             guard wasHeld else {
                 let message =
                     isForced
-                    ? "\"\(name)\" was not held by a quorum"
+                    ? "\"\(name)\" was not held\(settings.endpoints.count == 1 ? "" : " by a quorum")"
                     : "\"\(name)\" was not held with this owner token any more: it was lost, expired or already released"
                 throw CommandFailure(exitCode: ExitStatus.conflict, message + hint)
             }

@@ -286,7 +286,10 @@ extension HeldLease {
 
     func lossError() -> RedlockError {
         let (loss, problems) = state.withLock { ($0.loss, $0.problems) }
-        return RedlockError(lostLeaseOf: resource, because: loss?.text ?? "it has expired", nodes: problems)
+        let isSingleServer: Bool = loss == .takenAway && context.nodeNames.count == 1
+        let reason: String? =
+            isSingleServer ? "the server no longer has it: an operator released it, or the server lost it" : loss?.text
+        return RedlockError(lostLeaseOf: resource, because: reason ?? "it has expired", nodes: problems)
     }
 
     /// Whether the holder can no longer count on the lease, by the clock even if the keeper has not noticed yet.
