@@ -53,6 +53,7 @@ struct FirstDayTests {
 
     @Test(arguments: [
         #""tll": 1"#, #""ttl": "1h30""#, #""ttl" 1"#, #""redis": "http://a""#, #""redis": "rediss://a,b:1""#,
+        #""node-timeout": "2m""#, #""quorum": 4"#,
     ])
     func aBadFileNamesItsLine(entry: String) async throws {
         let result = try await Executable.run(

@@ -23,6 +23,8 @@ struct NodeSenderTests {
         var checkedNodes: NodeSet { [] }
         var enrolsNodes: Bool { true }
         func voteChecks(of node: Int) -> [VoteCheck] { [] }
+        var acknowledgedNodes: NodeSet { [] }
+        func acknowledgement(of node: Int) -> AcknowledgementCheck? { nil }
         func voteCheckFailed(at node: Int) {}
         func persistenceRead(_ reply: RESPValue, at node: Int) {}
         func clockRead(_ sample: ClockSample, at node: Int) -> Bool { true }

@@ -10,6 +10,7 @@ struct Handshake {
     private let signsIn: Bool
     private let toleratesRefusedCredentials: Bool
     private let selectsDatabase: Bool
+    private let checksRole: Bool
     private let ownCount: Int
 
     /// The handshake with an endpoint: sign in, choose the database, give the connection a name, and then whatever
@@ -27,6 +28,8 @@ struct Handshake {
         }
         if endpoint.database != 0 { commands.append(["SELECT", String(endpoint.database)]) }
         commands.append(["CLIENT", "SETNAME", connectionName])
+        if case .sentinel = endpoint.topology { checksRole = true } else { checksRole = false }
+        if checksRole { commands.append(["INFO", "replication"]) }
         signsIn = endpoint.password != nil
         selectsDatabase = endpoint.database != 0
         ownCount = commands.count
@@ -46,6 +49,9 @@ struct Handshake {
         // Whether the name could be set does not matter; whether the server wants a password, or is not ready, does.
         for case .error(let text) in replies.dropFirst(skipsAuthentication ? 1 : 0) {
             if let failure = NodeFailure(errorReply: text) { throw failure }
+        }
+        if checksRole, own.dropFirst().first?.string?.utf8.firstRange(of: "role:slave".utf8) != nil {
+            throw NodeFailure(.notServing, "it is a replica, which the Sentinels still name during a failover")
         }
         return Array(replies.dropFirst(ownCount))
     }

@@ -7,12 +7,36 @@ import NIOCore
 /// Keeps the address and the credentials of a link current.
 extension NodeLink {
     private static let pollInterval: TimeAmount = .seconds(5)
+    /// The same while the primary does not respond.
+    private static let urgentPollInterval: TimeAmount = .milliseconds(400)
     private static let mostLearnedSeeds: Int = 4
 
-    func locatePrimary(_ completion: @escaping (Result<PrimaryLocation, NodeFailure>) -> Void) {
+    /// Where the primary was found, and after how many milliseconds its Sentinels consider it down.
+    package var primary: (address: String, detectionMilliseconds: Int64?)? {
+        location.map { ($0.address.text, $0.detectionMilliseconds) }
+    }
+
+    var primaryObserver: (any PrimaryObserver)? {
+        if configuration.confirmsPrimary, case .sentinel = endpoint.topology {
+            delegate as? any PrimaryObserver
+        } else {
+            nil
+        }
+    }
+
+    func locatePrimary(
+        awaitingMajority: Bool = false,
+        _ completion: @escaping (Result<PrimaryLocation, NodeFailure>) -> Void
+    ) {
         let learned: [RedisEndpoint.Address] = (location?.peers ?? []).filter { !endpoint.seeds.contains($0) }
             .shuffled()
-        lookup = PrimaryLookup(for: self, seeds: endpoint.seeds + learned.prefix(Self.mostLearnedSeeds)) {
+        lookup?.cancel()
+        lookupStart = .now()
+        lookup = PrimaryLookup(
+            for: self,
+            seeds: endpoint.seeds + learned.prefix(Self.mostLearnedSeeds),
+            awaitsMajority: awaitingMajority
+        ) {
             [self] result in
             lookup = nil
             completion(result)
@@ -45,6 +69,12 @@ extension NodeLink {
         if endpoint.topology != .direct, isSubscriber || endpoint.topology != .cluster {
             repeatEvery(Self.pollInterval) { $0.checkPrimary() }
         }
+        if let primaryObserver {
+            // The lookup did not wait for slow Sentinels.
+            let isConfirmed: Bool = location?.isConfirmed == true
+            primaryObserver.primaryChecked(node, isConfirmed ? .confirmed(age: .now() - locatingStart) : .pending)
+            if !isConfirmed { checkPrimary() }
+        }
         // A subscribed connection cannot authenticate again; it reconnects when the server closes it.
         if !isSubscriber, let interval = endpoint.credentialsProvider?.refreshInterval {
             repeatEvery(TimeAmount(interval)) { $0.reauthenticate() }
@@ -65,11 +95,29 @@ extension NodeLink {
         )
     }
 
-    private func checkPrimary() {
-        guard lookup == nil else { return }
-        locatePrimary { [self] result in
-            guard case .success(let found) = result, found.address != target.address else { return }
+    /// A frozen or isolated primary closes no connection, so only the seeds can report its successor.
+    func checkUnresponsivePrimary() {
+        guard endpoint.topology != .direct, .now() - lookupStart >= Self.urgentPollInterval,
+            lookup?.awaitsMajority != false
+        else { return }
+        checkPrimary(isUrgent: true)
+    }
+
+    private func checkPrimary(isUrgent: Bool = false) {
+        guard lookup == nil || isUrgent else { return }
+        locatePrimary(awaitingMajority: !isUrgent && primaryObserver != nil) { [self] result in
+            let found: PrimaryLocation? = try? result.get()
+            guard let found, found.address != target.address else {
+                guard isUsable else { return }
+                let isConfirmed: Bool = found?.isConfirmed == true
+                primaryObserver?.primaryChecked(
+                    node,
+                    isConfirmed ? .confirmed(age: .now() - lookupStart) : .unconfirmed
+                )
+                return
+            }
             abandonConnection(NodeFailure(.notServing, "the primary has moved to \(found.address.text)"))
+            reconnect(after: .zero)
         }
     }
 
@@ -80,13 +128,9 @@ extension NodeLink {
         }
         refreshCredentials { [self] failure in
             if let failure { return warn(failure.message) }
-            var encoder: CommandEncoder = CommandEncoder()
-            for case let word? in ["AUTH", target.username, target.password] { encoder.append(word) }
-            let receiver: HandshakeReceiver = HandshakeReceiver(replyCount: 1) { replies, _ in
-                if replies.first?.error != nil { warn("the server refused them") }
+            send([["AUTH", target.username, target.password].compactMap(\.self)]) { result in
+                if (try? result.get())?.first?.error != nil { warn("the server refused them") }
             }
-            try? encoder.withEncoded { append(UnsafeRawBufferPointer($0), receiver: receiver) }
-            flush()
         }
     }
 }

@@ -41,11 +41,14 @@ public final class NodeLink {
     let configuration: Configuration
     @exclusivity(unchecked) private var latencyAllowance: TimeAmount = .zero
     let eventLoop: any EventLoop
-    private unowned let delegate: any NodeLinkDelegate
+    unowned let delegate: any NodeLinkDelegate
     /// The endpoint with the current address and credentials.
     var target: RedisEndpoint
     var location: PrimaryLocation?
     var lookup: PrimaryLookup?
+    var lookupStart: NIODeadline = .now()
+    /// The start of the lookup that led to the current connection.
+    private(set) var locatingStart: NIODeadline = .now()
     /// The periodic work of the open connection.
     var upkeep: [RepeatedTask] = []
     let tlsReloader: Reloader<TLSContext>?
@@ -138,10 +141,33 @@ public final class NodeLink {
         ready?.flush()
     }
 
+    /// Writes commands at once, and completes with all replies or a failure.
+    func send(_ commands: [[String]], completion: @escaping (Result<[RESPValue], NodeFailure>) -> Void) {
+        let receiver = HandshakeReceiver(replyCount: commands.count) { replies, failure in
+            completion(failure.map { .failure($0) } ?? .success(replies))
+        }
+        var encoder = CommandEncoder()
+        for command in commands {
+            encoder.begin()
+            for word in command { encoder.append(word) }
+            do {
+                try encoder.withEncoded { append(UnsafeRawBufferPointer($0), receiver: receiver) }
+            } catch {
+                receiver.failed(NodeFailure(.protocolViolation, "a command cannot be encoded: \(error)"), at: node)
+            }
+        }
+        flush()
+    }
+
     /// How long the oldest outstanding reply has taken so far.
     package var replyDelay: TimeAmount { ready?.replyDelay ?? .zero }
 
-    var awaitsOverdueReplies: Bool { (delegate as? any ReplyTimeoutDelegate)?.awaitsOverdueReplies(from: node) == true }
+    /// Returns whether the connection stays open.
+    func replyIsOverdue() -> Bool {
+        guard (delegate as? any ReplyTimeoutDelegate)?.awaitsOverdueReplies(from: node) == true else { return false }
+        checkUnresponsivePrimary()
+        return true
+    }
 
     // MARK: Connecting
 
@@ -157,7 +183,9 @@ public final class NodeLink {
         case .waiting(let timer, let since) where .now() - since >= interval:
             timer.cancel()
             connect()
-        case .connecting(let attempt): attempt.redial(after: interval)
+        case .connecting(let attempt):
+            checkUnresponsivePrimary()
+            attempt.redial(after: interval)
         case .idle, .locating, .ready, .waiting, .closed: break
         }
     }
@@ -198,7 +226,7 @@ public final class NodeLink {
 
     private func connect() {
         guard endpoint.topology != .direct else { return beginAttempt() }
-        state = .locating
+        (state, locatingStart) = (.locating, .now())
         locatePrimary { [self] result in
             switch result {
             case .failure(let failure): reconnectLater(after: failure)

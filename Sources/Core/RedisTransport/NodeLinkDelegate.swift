@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import Hiredis
+package import NIOCore
 
 /// Who sent a command and is told its reply, on the event loop of the link.
 public protocol ReplyReceiver: AnyObject {
@@ -36,4 +37,16 @@ extension NodeLinkDelegate {
 package protocol ReplyTimeoutDelegate: NodeLinkDelegate {
     /// Returns whether the connection stays open; it is called again while a reply remains overdue.
     func awaitsOverdueReplies(from node: Int) -> Bool
+}
+
+/// Whether a majority of the Sentinels names the server that a link is connected to.
+package enum PrimaryCheck: Sendable {
+    case pending, unconfirmed
+    /// The age is that of the query.
+    case confirmed(age: TimeAmount)
+}
+
+package protocol PrimaryObserver: NodeLinkDelegate {
+    /// Called before the link becomes ready, and after each poll of the Sentinels.
+    func primaryChecked(_ node: Int, _ check: PrimaryCheck)
 }

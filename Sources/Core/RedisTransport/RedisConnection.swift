@@ -180,7 +180,7 @@ final class RedisConnection: ChannelInboundHandler {
     }
 
     private func replyIsOverdue(_ late: Awaited) {
-        guard link?.awaitsOverdueReplies == true else {
+        guard link?.replyIsOverdue() == true else {
             // Setting the timeout would not prolong a postponed one.
             let (waited, hint) =
                 wasPostponed

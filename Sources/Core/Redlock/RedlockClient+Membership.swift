@@ -8,7 +8,7 @@ public import RedisTransport
 extension RedlockClient {
     /// Enrols the listed nodes that are not members as standbys, so that clients can list them.
     ///
-    /// This is `redlock init --prepare`, the first step of an online change. It affects no lock.
+    /// This is `redlock init --prepare`, the first step of an online change. It affects no lock, and a minority of the members may be down.
     ///
     /// - Throws: ``RedlockError`` `enrolmentRefused` or `quorumUnavailable`.
     public static func prepareNodes(
@@ -17,7 +17,7 @@ extension RedlockClient {
         logger: Logger? = nil
     ) async throws {
         try await enrol(endpoints, configuration, MultiThreadedEventLoopGroup.singleton, logger) { partitions in
-            try await change(partitions) { try await $0.prepare($0.engine.context.allNodes) }
+            try await change(partitions) { try await $0.prepare() }
         }
     }
 
@@ -60,7 +60,7 @@ extension RedlockClient {
     package static func changeSet(_ core: LockClientCore, members: [Int]?) async throws {
         try await enrol(core) { _ in
             let change: SetChange = SetChange(engine: core.engine, runtime: core.runtime)
-            guard let members else { return try await change.prepare(core.engine.context.allNodes) }
+            guard let members else { return try await change.prepare() }
             try await change.change(to: NodeSet(members)) { _ in }
         }
     }

@@ -107,8 +107,15 @@ public struct RedlockConfiguration: Sendable {
 
     /// How long a replaced primary can stay writable after a failover; nil uses the bound in the node records.
     ///
-    /// Enrolment records it for all clients. After a failover, the node has no vote for this time plus the quarantine.
+    /// Enrolment records it for all clients. After a failover that is not proved lossless, the node has no vote for this time
+    /// plus the quarantine.
     public var failoverBound: Duration?
+
+    /// Whether a grant or extension on a Sentinel group or cluster counts only when a replica has it; nil follows the node records.
+    ///
+    /// Enrolment records it for all clients, and needs two replicas. An isolated or frozen primary then grants nothing, and
+    /// leases can survive its crash. A client that sets it to true refuses nodes that were enrolled without it.
+    public var acknowledgesVotes: Bool?
 
     /// Over how many hash slots of a Redis Cluster a new set spreads its lock names, from 1 to 16.
     ///
@@ -233,6 +240,10 @@ extension RedlockConfiguration {
         try require(
             (1...NodeRecord.mostPartitions).contains(partitions),
             "the number of partitions must be 1 to \(NodeRecord.mostPartitions)"
+        )
+        try require(
+            acknowledgesVotes != true || endpoints.contains { $0.topology != .direct },
+            "acknowledged votes need a redis+sentinel:// or redis+cluster:// node"
         )
         let isPartitioned: Bool = Partitions.apply(to: endpoints, keyPrefix: keyPrefix)
         try require(

@@ -181,6 +181,15 @@ package struct DiagnosisText {
         return ([state] + steps).joined(separator: "; ")
     }
 
+    /// The first failed check that allows two holders, with its remedy.
+    package var hazard: String? {
+        diagnosis.nodes.lazy.compactMap { node in
+            node.findings.first { FailureImpact($0, on: node) == .safety }.map {
+                Reporter.inOneLine("UNSAFE: \(node.name): \($0.remedy ?? $0.reason)")
+            }
+        }.first
+    }
+
     /// What to do about nodes: once for all that have the same trouble.
     private static func steps(for nodes: [Diagnosis.Node]) -> [String] {
         var troubles: [(text: String, nodes: [String])] = []

@@ -29,7 +29,10 @@ package struct MissingVotes: Sendable {
         if nodes.count == nodeCount, nodes.allSatisfy({ $0.quarantineCause == .noRecord }) {
             return "; on new servers, `redlock init` before the first lock avoids this wait"
         }
-        return nodes.contains { $0.quarantineCause == .restarted && !$0.isReplicated }
+        return nodes.contains { node in
+            node.quarantineCause == .restarted
+                && node.findings.contains { $0.assumption == .fsyncBeforeReply && $0.verdict == .fail }
+        }
             ? "; `appendonly yes` with `appendfsync always` avoids this wait, and --trust-uptime shortens it" : ""
     }
 

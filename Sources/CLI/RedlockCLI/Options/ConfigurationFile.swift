@@ -13,8 +13,7 @@ import Redlock
 struct ConfigurationFile: Sendable {
     let settings: PartialSettings
     let warnings: [String]
-    /// The file and line that list the servers.
-    let serversLocation: String?
+    private let source: JSONSource
 
     private static let redis = "redis"
     private static let password = "password"
@@ -43,7 +42,7 @@ struct ConfigurationFile: Sendable {
     static let keys =
         [
             redis, password, compatible, "quorum", "drift", conflictExitCode, "signal", "record", "trust-uptime",
-            "assume-no-eviction",
+            "assume-no-eviction", "acknowledged-votes",
         ] + durations.keys.sorted()
         + texts.keys.sorted()
 
@@ -71,6 +70,8 @@ struct ConfigurationFile: Sendable {
         settings.isCompatible = try reader.boolean(compatible)
         settings.trustsUptime = try reader.boolean("trust-uptime")
         settings.assumesNoEviction = try reader.boolean("assume-no-eviction")
+        // False would make every update switch them off.
+        if try reader.boolean("acknowledged-votes") == true { settings.acknowledgesVotes = true }
         settings.quorum = try reader.value("quorum") { try quorumOption($0) }
         settings.drift = try reader.value("drift") { try DriftArgument.parse($0) }
         settings.conflictExitCode = try reader.value(conflictExitCode) { try exitCodeOption($0) }
@@ -83,8 +84,26 @@ struct ConfigurationFile: Sendable {
         return ConfigurationFile(
             settings: settings,
             warnings: warnings(path: path, settings: settings),
-            serversLocation: settings.redis == nil ? nil : source.location(ofKey: redis)
+            source: source
         )
+    }
+
+    /// The file and line that list the servers.
+    var serversLocation: String? { settings.redis == nil ? nil : source.location(ofKey: Self.redis) }
+
+    /// The file and line of a client setting without which the problem is another, or gone.
+    func location(ofSettingCausing problem: (PartialSettings) -> String?) -> String? {
+        guard let original = problem(settings) else { return nil }
+        func isCause<Value>(_ path: WritableKeyPath<PartialSettings, Value?>) -> Bool {
+            var rest: PartialSettings = settings
+            rest[keyPath: path] = nil
+            return problem(rest) != original
+        }
+        let others: [(String, Bool)] = [
+            ("quorum", isCause(\.quorum)), ("drift", isCause(\.drift)), ("prefix", isCause(\.keyPrefix)),
+        ]
+        let keys: [String] = Self.durations.filter { isCause($1) }.keys.sorted() + others.filter(\.1).map(\.0)
+        return keys.first.map(source.location(ofKey:))
     }
 
     private static func contents(path: String) throws -> Data {

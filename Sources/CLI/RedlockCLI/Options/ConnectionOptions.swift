@@ -167,6 +167,14 @@ struct ConnectionOptions: ParsableArguments {
     )
     var failoverBound: Duration?
 
+    @Flag(
+        help: ArgumentHelp(
+            "Require that a replica has each grant and extension of a Sentinel group or cluster.",
+            discussion: "`redlock init` records it for all clients; it needs two replicas."
+        )
+    )
+    var acknowledgedVotes: Bool = false
+
     /// What these options say, for `Settings`.
     var partialSettings: PartialSettings {
         PartialSettings(
@@ -184,6 +192,7 @@ struct ConnectionOptions: ParsableArguments {
             assumesNoEviction: assumeNoEviction ? true : nil,
             keyPrefix: prefix,
             failoverBound: failoverBound,
+            acknowledgesVotes: acknowledgedVotes ? true : nil,
             passwordFile: passwordFile,
             tlsServerName: tlsServerName,
             pinnedCertificateFile: tlsPin

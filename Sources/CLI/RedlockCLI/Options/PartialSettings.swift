@@ -33,6 +33,7 @@ struct PartialSettings: Equatable, Sendable {
     var assumesNoEviction: Bool?
     var keyPrefix: String?
     var failoverBound: Duration?
+    var acknowledgesVotes: Bool?
     var passwordFile: String?
     var tlsServerName: String?
     var pinnedCertificateFile: String?
@@ -74,6 +75,7 @@ struct PartialSettings: Equatable, Sendable {
             assumesNoEviction: assumesNoEviction ?? weaker.assumesNoEviction,
             keyPrefix: keyPrefix ?? weaker.keyPrefix,
             failoverBound: failoverBound ?? weaker.failoverBound,
+            acknowledgesVotes: acknowledgesVotes ?? weaker.acknowledgesVotes,
             passwordFile: passwordFile ?? (password == nil ? weaker.passwordFile : nil),
             tlsServerName: tlsServerName ?? weaker.tlsServerName,
             pinnedCertificateFile: pinnedCertificateFile ?? weaker.pinnedCertificateFile,

@@ -45,28 +45,18 @@ extension Settings {
             for warning in client.configurationWarnings { reporter.report(.warning(warning)) }
             return client
         } catch {
-            throw CommandFailure(error)
+            let failure = CommandFailure(error)
+            guard let invalidSettingLocation else { throw failure }
+            throw CommandFailure(
+                exitCode: failure.exitCode,
+                code: failure.code,
+                "\(invalidSettingLocation): \(failure.description)"
+            )
         }
     }
 
     /// What the library needs to know besides the addresses.
-    var configuration: RedlockConfiguration {
-        var configuration = RedlockConfiguration()
-        if let nodeTimeout = values.nodeTimeout { configuration.nodeTimeout = nodeTimeout }
-        if let connectTimeout = values.connectTimeout { configuration.connectTimeout = connectTimeout }
-        if let tolerance = values.outageTolerance {
-            (configuration.outageTolerance, configuration.toleratesOutageAtStart) = (tolerance, true)
-        }
-        configuration.optionNames = ("--node-timeout", "--connect-timeout")
-        if let maximumTTL = values.maximumTTL { configuration.maximumTTL = maximumTTL }
-        if let drift = values.drift { configuration.drift = drift }
-        if let keyPrefix = values.keyPrefix { configuration.keyPrefix = keyPrefix }
-        configuration.quorum = values.quorum
-        configuration.trustsServerUptime = values.trustsUptime ?? false
-        configuration.failoverBound = values.failoverBound
-        configuration.assumesNoEviction = values.assumesNoEviction ?? false
-        return configuration
-    }
+    var configuration: RedlockConfiguration { values.configuration }
 
     /// Calls the library, and throws its errors as this command ends with them.
     func calling<Value>(_ body: () async throws -> Value) async throws -> Value {
@@ -90,6 +80,27 @@ extension Settings {
         do { result = .success(try await calling(body)) } catch { result = .failure(error) }
         await client.shutdown()
         return try result.get()
+    }
+}
+
+extension PartialSettings {
+    var configuration: RedlockConfiguration {
+        var configuration = RedlockConfiguration()
+        if let nodeTimeout = nodeTimeout { configuration.nodeTimeout = nodeTimeout }
+        if let connectTimeout = connectTimeout { configuration.connectTimeout = connectTimeout }
+        if let tolerance = outageTolerance {
+            (configuration.outageTolerance, configuration.toleratesOutageAtStart) = (tolerance, true)
+        }
+        configuration.optionNames = ("--node-timeout", "--connect-timeout")
+        if let maximumTTL = maximumTTL { configuration.maximumTTL = maximumTTL }
+        if let drift = drift { configuration.drift = drift }
+        if let keyPrefix = keyPrefix { configuration.keyPrefix = keyPrefix }
+        configuration.quorum = quorum
+        configuration.trustsServerUptime = trustsUptime ?? false
+        configuration.failoverBound = failoverBound
+        configuration.acknowledgesVotes = acknowledgesVotes
+        configuration.assumesNoEviction = assumesNoEviction ?? false
+        return configuration
     }
 }
 

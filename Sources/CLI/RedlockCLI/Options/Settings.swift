@@ -13,6 +13,8 @@ struct Settings: Sendable {
     var endpoints: [RedisEndpoint]
     /// What the user should know before anything is done.
     let warnings: [String]
+    /// The line of the configuration file whose value no client accepts.
+    var invalidSettingLocation: String?
 
     static let defaultNode = "redis://127.0.0.1:6379"
 
@@ -34,6 +36,13 @@ struct Settings: Sendable {
             warnings: file?.warnings ?? [],
             serversInFile: file?.serversLocation
         )
+        settings.invalidSettingLocation = file?.location { [endpoints = settings.endpoints] fileSettings in
+            let configuration: RedlockConfiguration = options.or(fileSettings).configuration
+            guard case .failure(let error) = Result(catching: { try configuration.validate(endpoints) }) else {
+                return nil
+            }
+            return "\(error)"
+        }
         try await settings.checkPasswordFiles()
         if let configurationPath, let password = file?.settings.password,
             environment["REDLOCK_REDIS_PASSWORD", default: ""].isEmpty
@@ -78,6 +87,11 @@ struct Settings: Sendable {
         if values.isCompatible == true, values.keyPrefix != nil {
             throw UsageError(
                 "--compatible and --prefix are mutually exclusive: a key of that profile is exactly the name"
+            )
+        }
+        if values.isCompatible == true, values.acknowledgesVotes == true {
+            throw UsageError(
+                "--compatible and --acknowledged-votes are mutually exclusive: that profile checks no server"
             )
         }
         let urls = values.redis ?? [defaultNode]

@@ -22,6 +22,8 @@ package enum Refusal: Hashable, Sendable {
     case maximumTTL(enrolledMilliseconds: Int64)
     /// The record spreads lock names over another number of partitions than the client.
     case otherPartitions(count: Int)
+    /// The client requires acknowledged votes, and the node was enrolled without them.
+    case votesNotAcknowledged
 
     /// What lies at the place of the record is none.
     case unreadableRecord
@@ -53,6 +55,8 @@ package enum EnrolmentReason: String, Hashable, Sendable {
     case durabilityLost = "durability_lost"
     /// The server restarted, and loaded only a part of its append-only file.
     case writesSkipped = "writes_skipped"
+    /// No replica that acknowledged its votes has stayed with it, so another primary may have voted.
+    case witnessesLost = "witnesses_lost"
     /// An operator asked for it.
     case requested
 }

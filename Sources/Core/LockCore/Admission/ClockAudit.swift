@@ -189,7 +189,7 @@ extension Int64 {
         return overflow ? ((self < 0) == (factor < 0) ? .max : .min) : product
     }
 
-    fileprivate func subtractingSaturating(_ other: Int64) -> Int64 {
+    func subtractingSaturating(_ other: Int64) -> Int64 {
         let (difference, overflow) = subtractingReportingOverflow(other)
         return overflow ? (other > 0 ? .min : .max) : difference
     }

@@ -41,6 +41,20 @@ package struct ClockOffset: Hashable, Sendable {
         if isEndless || error.overflow || newError <= error.partialValue || !isAlike { self.reading = sample }
     }
 
+    /// The least and the most by which this clock is ahead of another, in nanoseconds; nil without a reading of each.
+    func lead(over other: ClockOffset, at now: Instant) -> ClosedRange<Int64>? {
+        guard let first = reading, let second = other.reading else { return nil }
+        // Two weeks; the bounds keep later sums from overflowing.
+        let limit: Int64 = 1 << 50
+        let lead: Int64 = min(
+            max(first.offsetNanoseconds.subtractingSaturating(second.offsetNanoseconds), -limit),
+            limit
+        )
+        let age: Int64 = max(first.received.nanoseconds(until: now), second.received.nanoseconds(until: now), 0)
+        let error: Int64 = min(Self.error(of: first) + Self.error(of: second) + age / Self.usualRateDivisor, limit)
+        return lead - error...lead + error
+    }
+
     private static func error(of sample: ClockSample) -> Int64 {
         max(0, sample.widthNanoseconds / 2)
     }

@@ -7,16 +7,15 @@ extension NodeRecord {
     /// Listed among the members during a change, so that clients that know no joint quorum refuse the record.
     private static let changeMarker: String = "(set is changing: upgrade this client)"
 
-    private static func list(_ names: [String]) -> String { names.map(escaped).joined(separator: ",") }
+    /// Appended to the node's name, so that clients that do not wait for acknowledgements refuse the record.
+    private static let acknowledgementSuffix: String = " (acknowledged votes: upgrade this client)"
 
-    private static func names(_ list: ArraySlice<UInt8>) -> [String] {
-        split(list, at: UInt8(ascii: ",")).map(unescaped)
-    }
+    static func list(_ names: [String]) -> String { names.map(escaped).joined(separator: ",") }
 
     /// The text without the server's time, which the node fills in: what stands before it and what stands behind it.
     package var textAroundServerTime: (before: String, after: String) {
         // Released versions ignore unknown fields, but reject unknown reasons.
-        let isNewReason: Bool = reason == .durabilityLost || reason == .writesSkipped
+        let isNewReason: Bool = [.durabilityLost, .writesSkipped, .witnessesLost].contains(reason)
         var values: [(String, String)] = [
             ("reason", (isNewReason ? .restarted : reason).rawValue),
             ("wall", "\(wallMicroseconds)"),
@@ -27,7 +26,7 @@ extension NodeRecord {
             ("former-history", formerReplicationID.map(Self.escaped) ?? "-"),
             ("durable", isDurable ? "yes" : "no"),
             ("evicted", "\(evictedKeys)"),
-            ("node", Self.escaped(node)),
+            ("node", Self.escaped(node + (acknowledgesVotes ? Self.acknowledgementSuffix : ""))),
             ("members", Self.list(members + (roster.joining == nil ? [] : [Self.changeMarker]))),
         ]
         if isNewReason { values.append(("cause", reason.rawValue)) }
@@ -38,6 +37,8 @@ extension NodeRecord {
         if partitionCount > 1 { values.append(("partitions", "\(partitionCount)")) }
         if let failoverBoundMilliseconds { values.append(("failover-bound", "\(failoverBoundMilliseconds)")) }
         if forkMilliseconds > 0 { values.append(("fork", "\(forkMilliseconds)")) }
+        if let boundSource { values.append(("bound-source", boundSource.rawValue)) }
+        values += (group?.fields ?? []) + (predecessor?.fields ?? [])
         return (id.description, values.map { "\($0)=\($1)" }.joined(separator: " "))
     }
 
@@ -52,21 +53,12 @@ extension NodeRecord {
     /// The record that a node keeps; nil if the text is none.
     package init?(text: String) {
         // By bytes: a name may begin with a mark that would make one character with the separator before it.
-        let words = Self.split(Array(text.utf8)[...], at: UInt8(ascii: " "))
+        let words = Array(text.utf8).split(separator: UInt8(ascii: " "), omittingEmptySubsequences: false)
         guard words.count >= 2, let id = RecordID(words[0]),
-            words[1].count == Self.timeDigitCount, let serverMicroseconds = Self.number(words[1])
+            words[1].count == Self.timeDigitCount, let serverMicroseconds = Self.number(words[1]),
+            let fields = RecordFields(words: words.dropFirst(2))
         else { return nil }
-        // There are few of them, so that looking through all is quicker than hashing names.
-        var values: [(name: ArraySlice<UInt8>, value: ArraySlice<UInt8>)] = []
-        for word in words.dropFirst(2) {
-            guard let separator = word.firstIndex(of: UInt8(ascii: "=")) else { return nil }
-            values.append((word[..<separator], word[(separator + 1)...]))
-        }
-        // Of two values with one name, the last counts.
-        func value(_ name: StaticString) -> ArraySlice<UInt8>? {
-            name.withUTF8Buffer { name in values.last { $0.name.elementsEqual(name) }?.value }
-        }
-        func number(_ name: StaticString) -> Int64? { value(name).flatMap(Self.number) }
+        let (value, number) = (fields.bytes, fields.number)
         func optional(_ name: StaticString) -> String?? {
             value(name).map { $0.elementsEqual("-".utf8) ? nil : Self.unescaped($0) }
         }
@@ -75,7 +67,7 @@ extension NodeRecord {
             let maximumTTLMilliseconds = number("maximum-ttl"), let runID = optional("run"),
             let marker = optional("marker"), let formerReplicationID = optional("former-history"),
             let durable = value("durable"), let evictedKeys = number("evicted"), let node = value("node"),
-            let members = value("members")
+            let members = fields.list("members")
         else { return nil }
         // A record is data from outside: what is computed from its numbers must not overflow, and the quarantine of the
         // longest TTL must stand in a record again.
@@ -97,26 +89,30 @@ extension NodeRecord {
         self.formerReplicationID = formerReplicationID
         self.isDurable = durable.elementsEqual("yes".utf8)
         self.evictedKeys = evictedKeys
-        self.node = Self.unescaped(node)
+        let name: String = Self.unescaped(node)
+        self.acknowledgesVotes = name.utf8.reversed().starts(with: Self.acknowledgementSuffix.utf8.reversed())
+        self.node = String(
+            decoding: name.utf8.dropLast(acknowledgesVotes ? Self.acknowledgementSuffix.utf8.count : 0),
+            as: UTF8.self
+        )
         self.roster = Roster(
             epoch: number("epoch") ?? 0,
-            members: Self.names(members).filter { $0 != Self.changeMarker },
-            joining: value("joining").map(Self.names)
+            members: members.filter { $0 != Self.changeMarker },
+            joining: fields.list("joining")
         )
         self.partitionCount = Int(number("partitions") ?? 1)
         self.failoverBoundMilliseconds = number("failover-bound")
         self.forkMilliseconds = number("fork") ?? 0
+        self.boundSource = fields.text("bound-source").flatMap(FailoverBound.Source.init)
+        self.group = ReplicaGroup(fields)
+        self.predecessor = Predecessor(fields)
         guard max(roster.epoch, failoverBoundMilliseconds ?? 0, forkMilliseconds) <= 1 << 40,
             (1...Self.mostPartitions).contains(partitionCount)
         else { return nil }
     }
 
-    private static func split(_ text: ArraySlice<UInt8>, at separator: UInt8) -> [ArraySlice<UInt8>] {
-        text.split(separator: separator, omittingEmptySubsequences: false)
-    }
-
     /// A number of digits only.
-    private static func number(_ text: ArraySlice<UInt8>) -> Int64? {
+    static func number(_ text: ArraySlice<UInt8>) -> Int64? {
         guard !text.isEmpty else { return nil }
         var number: Int64 = 0
         for digit in text {
@@ -130,7 +126,7 @@ extension NodeRecord {
     }
 
     /// Names may have characters that separate values in the text; those are written as `%` and two digits.
-    private static func escaped(_ name: String) -> String {
+    static func escaped(_ name: String) -> String {
         var bytes: [UInt8] = []
         for byte in name.utf8 {
             if byte > 0x20, byte != UInt8(ascii: "%"), byte != UInt8(ascii: ","), byte != 0x7F {
@@ -145,7 +141,7 @@ extension NodeRecord {
         return String(decoding: bytes, as: UTF8.self)
     }
 
-    private static func unescaped(_ text: ArraySlice<UInt8>) -> String {
+    static func unescaped(_ text: ArraySlice<UInt8>) -> String {
         guard text.contains(UInt8(ascii: "%")) else { return String(decoding: text, as: UTF8.self) }
         var bytes: [UInt8] = []
         var rest = text

@@ -114,6 +114,18 @@ package struct NodeRecord: Hashable, Sendable {
     /// How long a replaced primary can stay writable, as declared or derived at `init`; nil if unknown.
     package var failoverBoundMilliseconds: Int64?
 
+    /// Nil in the records of clients up to 0.3.0.
+    package var boundSource: FailoverBound.Source?
+
+    /// Whether a vote counts only when a replica has it.
+    package var acknowledgesVotes: Bool = false
+
+    /// Nil for a server without replicas, and in the records of clients up to 0.3.0.
+    package var group: ReplicaGroup?
+
+    /// Set while a proof about the last failover could still shorten the quarantine.
+    package var predecessor: Predecessor?
+
     /// The first part of the quarantine, in which a previous primary may still vote.
     package var forkMilliseconds: Int64 = 0
 

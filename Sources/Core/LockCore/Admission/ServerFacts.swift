@@ -58,11 +58,13 @@ package struct ServerFacts: Hashable, Sendable {
     /// What the server calls itself, with its version, for people.
     package var software: String?
 
-    /// The replication history that the server writes; it changes with every promotion and restart.
-    package var replicationID: String?
+    /// `redis_version`.
+    package var version: String?
 
-    /// The addresses of the connected replicas.
-    package var replicas: [String] = []
+    package var replication: ReplicationStatus = ReplicationStatus()
+
+    /// Where the Sentinels or the cluster located this server.
+    package var address: String?
 
     /// The services that a Sentinel monitors.
     package var services: [String] = []

@@ -12,12 +12,12 @@ package struct VoteCheck: Hashable, Sendable {
         (command, self.line, self.failure) = (["INFO", section], Array("\(line)\r".utf8), failure)
     }
 
-    /// None for a server without replicas and eviction.
-    static func all(for facts: ServerFacts) -> [VoteCheck] {
+    /// None for a server without replicas and eviction; an ``AcknowledgementCheck`` covers the history itself.
+    static func all(for facts: ServerFacts, isAcknowledged: Bool) -> [VoteCheck] {
         var checks: [VoteCheck] = []
-        if facts.hasReplicas, let history = facts.replicationID {
+        if facts.hasReplicas, !isAcknowledged, let history = facts.replication.history {
             checks.append(VoteCheck("replication", "master_replid:\(history)", failure: "its primary changed"))
-        } else if facts.hasReplicas, let process = facts.runID {
+        } else if facts.hasReplicas, !isAcknowledged, let process = facts.runID {
             checks.append(VoteCheck("server", "run_id:\(process)", failure: "its primary changed"))
         }
         if facts.mayEvict, let count = facts.evictedKeys {

@@ -9,16 +9,24 @@ struct PrimaryLocation {
     var slots: [ClosedRange<Int>] = []
     /// The other members of the cluster.
     var peers: [RedisEndpoint.Address] = []
+    /// Whether the seed can reach a majority of its group; after a lookup, whether a majority of the seeds said so.
+    var isConfirmed: Bool = true
+    /// After how long the Sentinels consider the primary down.
+    var detectionMilliseconds: Int64?
 
-    static func query(for topology: RedisEndpoint.Topology) -> [String] {
-        guard case .sentinel(let service) = topology else { return ["CLUSTER", "SLOTS"] }
-        return ["SENTINEL", "get-master-addr-by-name", service]
+    /// The last one returns the address.
+    static func queries(for topology: RedisEndpoint.Topology, confirming: Bool) -> [[String]] {
+        guard case .sentinel(let service) = topology else { return [["CLUSTER", "SLOTS"]] }
+        return ((confirming ? ["ckquorum", "master"] : []) + ["get-master-addr-by-name"]).map {
+            ["SENTINEL", $0, service]
+        }
     }
 
-    /// Parses the reply of a seed to `query(for:)`.
-    init(_ reply: RESPValue, from seed: RedisEndpoint.Address, topology: RedisEndpoint.Topology, slot: Int)
+    /// Parses the replies of a seed to `queries(for:confirming:)`.
+    init(_ replies: [RESPValue], from seed: RedisEndpoint.Address, topology: RedisEndpoint.Topology, slot: Int)
         throws(NodeFailure)
     {
+        let reply: RESPValue = replies.last ?? .null
         if let error = reply.error {
             let kind: String = topology == .cluster ? "a cluster member" : "a Sentinel"
             throw NodeFailure(
@@ -31,6 +39,13 @@ struct PrimaryLocation {
                 throw NodeFailure(.unreachable, "it monitors no service named \"\(service.printable())\"")
             }
             address = primary
+            guard replies.count > 2 else { return }
+            // The URL may list only a few Sentinels of the group.
+            isConfirmed =
+                replies[0].error.map { $0.hasPrefix("NOQUORUM") && $0.firstRange(of: "majority") != nil } != true
+            let fields: [RESPValue] = replies[1].array ?? []
+            detectionMilliseconds = zip(fields, fields.dropFirst()).first { $0.0.string == "down-after-milliseconds" }?
+                .1.string.flatMap { Int32($0) }.map { Int64($0) }
             return
         }
         let shards: [(slots: ClosedRange<Int>, members: [RedisEndpoint.Address?])] = (reply.array ?? []).compactMap {

@@ -11,6 +11,7 @@ final class PrimaryLookup: NodeLinkDelegate {
     private static let grace: TimeAmount = .milliseconds(100)
 
     private let owner: NodeLink
+    let awaitsMajority: Bool
     private var links: [NodeLink] = []
     private var locations: [PrimaryLocation] = []
     private var failures: [NodeFailure] = []
@@ -20,12 +21,16 @@ final class PrimaryLookup: NodeLinkDelegate {
     init(
         for owner: NodeLink,
         seeds: [RedisEndpoint.Address],
+        awaitsMajority: Bool,
         completion: @escaping (Result<PrimaryLocation, NodeFailure>) -> Void
     ) {
-        self.owner = owner
+        (self.owner, self.awaitsMajority) = (owner, awaitsMajority)
         self.completion = completion
         var configuration: NodeLink.Configuration = owner.configuration
-        configuration.handshakeCommands = [PrimaryLocation.query(for: owner.endpoint.topology)]
+        configuration.handshakeCommands = PrimaryLocation.queries(
+            for: owner.endpoint.topology,
+            confirming: owner.primaryObserver != nil
+        )
         configuration.replyLimits = ReplyLimits(maximumReplyBytes: 16 << 20, maximumArrayElements: HashSlot.count)
         // Sentinels often have no password although the servers do.
         configuration.toleratesRefusedCredentials = owner.endpoint.topology != .cluster
@@ -49,7 +54,7 @@ final class PrimaryLookup: NodeLinkDelegate {
         do {
             locations.append(
                 try PrimaryLocation(
-                    handshakeReplies[0],
+                    handshakeReplies,
                     from: links[node].endpoint.address,
                     topology: owner.endpoint.topology,
                     slot: owner.configuration.hashSlot
@@ -59,7 +64,7 @@ final class PrimaryLookup: NodeLinkDelegate {
             return linkWentDown(node, failure: error)
         }
         ended(node)
-        guard completion != nil, locations.count == 1 else { return }
+        guard completion != nil, !awaitsMajority, locations.count == 1 else { return }
         let _: Scheduled<Void> = owner.eventLoop.assumeIsolated().scheduleTask(in: Self.grace) { [self] in finish() }
     }
 
@@ -73,7 +78,7 @@ final class PrimaryLookup: NodeLinkDelegate {
     private func ended(_ node: Int) {
         links[node].close()
         if locations.count + failures.count == links.count
-            || locations.contains(where: { votes(for: $0) > links.count / 2 })
+            || locations.contains(where: { votes(for: $0) > links.count / 2 }) && locations.allSatisfy(\.isConfirmed)
         {
             finish()
         }
@@ -83,7 +88,8 @@ final class PrimaryLookup: NodeLinkDelegate {
         guard let completion else { return }
         cancel()
         // A tie is broken at random, so that a retry can reach the other candidate.
-        if let best = locations.shuffled().max(by: { votes(for: $0) < votes(for: $1) }) {
+        if var best = locations.shuffled().max(by: { votes(for: $0) < votes(for: $1) }) {
+            best.isConfirmed = locations.count { $0.address == best.address && $0.isConfirmed } > links.count / 2
             return completion(.success(best))
         }
         let kind: NodeFailure.Kind = (failures.first { !$0.isPermanent } ?? failures[0]).kind

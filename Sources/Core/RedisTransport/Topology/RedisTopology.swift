@@ -66,6 +66,16 @@ extension RedisEndpoint {
 }
 
 extension RedisEndpoint.Address {
+    /// The inverse of ``text`` for a TCP address.
+    init?(hostAndPort text: String) {
+        guard let colon = text.lastIndex(of: ":"), let port = UInt16(text[colon...].dropFirst()), port > 0 else {
+            return nil
+        }
+        let host: Substring = text[..<colon].first == "[" ? text[..<colon].dropFirst().dropLast() : text[..<colon]
+        guard !host.isEmpty else { return nil }
+        self = .host(String(host), port: Int(port))
+    }
+
     package var text: String {
         switch self {
         case .host(let host, let port): host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"

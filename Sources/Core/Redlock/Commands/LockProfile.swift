@@ -26,6 +26,9 @@ package enum LockProfile: Hashable, Sendable {
     /// The key that lists the counters which are ahead of the clock, each with its lead in microseconds.
     package var raisedFencesKey: String { keyPrefix + "raised-fences" }
 
+    /// The key that is written before each wait for an acknowledgement.
+    var acknowledgementKey: String { keyPrefix + "acknowledged" }
+
     /// The channel on which a client is woken, in the standard profile.
     func wakeChannel(of client: ClientIdentifier) -> String { keyPrefix + QueueMember.channelInfix + client.rawValue }
 

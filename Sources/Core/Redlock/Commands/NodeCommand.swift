@@ -51,6 +51,8 @@ package enum NodeCommand {
         }
     }
 
+    var isKeep: Bool { if case .keep = self { true } else { false } }
+
     var isAcquire: Bool {
         switch self {
         case .acquire, .acquireBatch: true

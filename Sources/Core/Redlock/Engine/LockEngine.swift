@@ -3,6 +3,7 @@
 import Hiredis
 import LockCore
 import Logging
+import NIOCore
 import RedisTransport
 import Synchronization
 
@@ -158,6 +159,18 @@ extension LockEngine: ReplyTimeoutDelegate {
         sender.connectedNodes.remove(node)
         admission.handle(.disconnected(node))
         resumeWaitersForNodes()
+    }
+}
+
+extension LockEngine: PrimaryObserver {
+    func primaryChecked(_ node: Int, _ check: PrimaryCheck) {
+        let confirmation: AdmissionNode.Confirmation =
+            switch check {
+            case .pending: .pending
+            case .unconfirmed: .missing
+            case .confirmed(let age): .at(context.now.advanced(byNanoseconds: -age.nanoseconds))
+            }
+        admission.handle(.sentinelsAsked(node, confirmation))
     }
 }
 

@@ -152,7 +152,8 @@ extension LockEngine {
         switch admission.machine.nodes[node].state {
         case .unknown, .refreshing: return nil
         case .admitted: return .voting
-        case .standby, .quarantined, .notEnrolled, .enrolling, .enrolmentFailed, .refused, .membersDisagree:
+        case .standby, .quarantined, .notEnrolled, .enrolling, .enrolmentFailed, .refused, .membersDisagree,
+            .unacknowledged, .unconfirmed:
             return .withoutVote(reason: admission.problem(of: node).printable(limit: 300))
         }
     }

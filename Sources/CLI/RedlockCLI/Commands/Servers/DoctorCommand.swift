@@ -26,9 +26,9 @@ struct DoctorCommand: ParsableCommand {
             [{"check", "verdict", "reason", "remedy"}]}]}.
 
             EXIT CODES
-              0   every node votes, or no store check fails
+              0   every node votes and nothing is unsafe, or no store check fails
               64  usage error
-              69  a node has no vote, or a store check fails
+              69  a node has no vote, two holders are possible, or a store check fails
 
             EXAMPLES
               redlock doctor
@@ -66,7 +66,10 @@ struct DoctorCommand: ParsableCommand {
                     .warning("this Redis user is read-only and cannot take locks; the votes count for users that can")
                 )
             }
-            guard let advice = text.advice else { return ExitStatus.success }
+            guard let advice = text.advice else {
+                guard let hazard = text.hazard else { return ExitStatus.success }
+                throw CommandFailure(exitCode: ExitStatus.unavailable, code: "unsafeSetup", hazard)
+            }
             let hint = settings.nodesAreDefault && !diagnosis.hasQuorum ? CommandFailure.hintToStartServers : ""
             throw CommandFailure(exitCode: ExitStatus.unavailable, code: "votesMissing", advice + hint)
         }

@@ -24,13 +24,14 @@ struct InitCommand: ParsableCommand {
             list, and run --online. Repeat it if it is interrupted.
 
             A Sentinel group, cluster or managed endpoint is one node. Its --failover-bound is derived from its settings \
-            where they enforce one.
+            where they enforce one. With two replicas, prefer --acknowledged-votes, which needs no bound and keeps leases \
+            through crashes; add --update for an existing set.
 
             --update re-enrols the servers with a new list or --max-ttl. No lock is granted during the quarantine \
             that follows. Holders keep their locks only if the list is unchanged; clients with the old list lose \
             their quorum. Replace at most a minority at a time.
 
-            All servers must respond. With --json prints {"nodeCount", "quarantineMilliseconds", "changed"}.
+            All servers must respond, except a dead member that is being replaced. With --json prints {"nodeCount", "quarantineMilliseconds", "changed"}.
 
             EXIT CODES
               0   enrolled
@@ -54,6 +55,9 @@ struct InitCommand: ParsableCommand {
 
     @Flag(name: .shortAndLong, help: "Do not ask on a terminal before an update that blocks locks for over a minute.")
     var yes: Bool = false
+
+    @Flag(help: "With --update: stop acknowledging votes.")
+    var noAcknowledgedVotes: Bool = false
 
     @Flag(help: "Enrol the listed servers that are not members as standbys.")
     var prepare: Bool = false
@@ -82,6 +86,9 @@ struct InitCommand: ParsableCommand {
         guard !ifNeeded || modeCount == 0 else {
             throw ValidationError("--if-needed cannot be combined with --update, --prepare or --online")
         }
+        guard !noAcknowledgedVotes || update && !connection.acknowledgedVotes else {
+            throw ValidationError("--no-acknowledged-votes requires --update, and excludes --acknowledged-votes")
+        }
         guard online || remove.isEmpty else { throw ValidationError("--remove requires --online") }
         guard partitions == nil || modeCount == 0 else {
             throw ValidationError("--partitions applies only to a new set; for another number, enrol another --prefix")
@@ -89,7 +96,8 @@ struct InitCommand: ParsableCommand {
     }
 
     func run() throws {
-        let options = connection.partialSettings.or(profile.partialSettings)
+        let choice = PartialSettings(acknowledgesVotes: noAcknowledgedVotes ? false : nil)
+        let options = choice.or(connection.partialSettings).or(profile.partialSettings)
         let reporter = output.reporter(resource: nil)
         try InterruptibleOperation.run {
             let settings = try await Settings.resolve(options: options, configurationPath: connection.config)

@@ -25,6 +25,11 @@ package enum AdmissionEvent: Hashable, Sendable {
     /// The settings that were read after a vote rule out durability.
     case foundVolatile(Int)
 
+    /// Without facts, the peer has not responded.
+    indirect case peerInspected(PeerQuery, ServerFacts?, ClockSample?)
+    /// The Sentinels were asked for the primary; it precedes `connected`.
+    case sentinelsAsked(Int, AdmissionNode.Confirmation)
+
     case clockRead(Int, ClockSample)
     /// The remaining TTL of a key shows a deviation.
     case clockDeviated(Int, ClockDeviation)
@@ -45,6 +50,10 @@ package enum AdmissionAction: Hashable, Sendable {
     case inspect(Int)
     /// Checks for the script with this digest; ends with `markerProbed` or `inspectionFailed`.
     case probeMarker(Int, digest: String?)
+    /// Replaces the timer that ends with `inspectionWanted`.
+    case inspectLater(Int, nanoseconds: Int64)
+    /// Ends with `peerInspected`.
+    indirect case inspectPeer(PeerQuery)
     case inspectFirstPartition
     /// Reconnects, which resolves the address again and may lead to the new primary.
     case leaveReplica(Int)

@@ -29,6 +29,19 @@ package struct AdmissionNode: Hashable, Sendable {
         var mayRefresh: Bool = false
         /// Since when the connection has led to a restarted server that no client has enrolled.
         var restartSeen: Instant?
+        var survey: PeerSurvey = PeerSurvey()
+        /// Limits surveys to one for each inspection.
+        var maySurvey: Bool = false
+        /// Since when inspections follow each other quickly.
+        var pollingSince: Instant?
+        /// Since when the primary has had fewer replicas than its record says.
+        var replicasMissingSince: Instant?
+    }
+
+    /// When a majority of the Sentinels last named the server behind the connection.
+    package enum Confirmation: Hashable, Sendable {
+        case pending, missing
+        case at(Instant)
     }
 
     enum Inspection: Hashable, Sendable {
@@ -70,6 +83,11 @@ package struct AdmissionNode: Hashable, Sendable {
     var clockJump: ClockJump?
     /// Outlasts the loss of the record, and its replacement by an older client.
     private(set) var recordedFailoverBound: Int64?
+    private(set) var recordedBoundSource: FailoverBound.Source?
+    /// Outlasts the loss of the record.
+    private(set) var acknowledgedVotes: Bool?
+    var confirmation: Confirmation = .missing
+    private var latest: Incarnation?
     /// Recent records that this client saw replaced; a record that returns was loaded from an old file.
     private var superseded: [Incarnation] = []
 
@@ -77,6 +95,7 @@ package struct AdmissionNode: Hashable, Sendable {
     package internal(set) var judgement: AdmissionJudgement?
     package internal(set) var state: AdmissionState = .unknown
     package internal(set) var voteChecks: [VoteCheck] = []
+    package internal(set) var acknowledgement: AcknowledgementCheck?
 
     package var isConnected: Bool { connection != nil }
     package var isWriting: Bool { connection?.isWriting == true }
@@ -100,11 +119,19 @@ package struct AdmissionNode: Hashable, Sendable {
 
     mutating func accept(_ new: NodeReport) {
         if new.recordText != report?.recordText { connection?.restartSeen = nil }
-        if let previous = writtenRecord.map(Incarnation.init), previous != new.place.record.map(Incarnation.init) {
-            superseded = superseded.suffix(15) + [previous]
+        // A detour to a replica or to the previous primary does not outdate the successor's record.
+        let incarnation: Incarnation? = new.place.record.map(Incarnation.init)
+        if incarnation != latest, new.facts.isMaster != false, incarnation.map(superseded.contains) != true {
+            if let latest { superseded = superseded.suffix(15) + [latest] }
+            latest = incarnation
         }
         report = new
-        recordedFailoverBound = writtenRecord?.failoverBoundMilliseconds ?? recordedFailoverBound
+        if let bound = writtenRecord?.failoverBoundMilliseconds {
+            (recordedFailoverBound, recordedBoundSource) = (bound, writtenRecord?.boundSource)
+        }
+        acknowledgedVotes = writtenRecord?.acknowledgesVotes ?? acknowledgedVotes
+        connection?.survey.primaryReported(new.facts)
+        connection?.maySurvey = true
         conclude(.current)
     }
 

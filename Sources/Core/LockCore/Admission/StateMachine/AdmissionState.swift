@@ -14,6 +14,10 @@ package enum AdmissionState: Hashable, Sendable {
     case enrolling(EnrolmentReason)
     /// It lost no lease, but its record must be updated before it grants another.
     case refreshing
+    /// Its votes must be acknowledged, and no replica can do that.
+    case unacknowledged
+    /// No majority of its Sentinels names it, and nothing else stops a replaced primary.
+    case unconfirmed
     /// It is listed, but is neither a current nor a future member.
     case standby
     /// Its record could not be read or written.
@@ -27,7 +31,9 @@ package enum AdmissionState: Hashable, Sendable {
     var countsExtensions: Bool {
         switch self {
         case .admitted, .quarantined, .refreshing: true
-        case .standby, .unknown, .notEnrolled, .enrolling, .enrolmentFailed, .refused, .membersDisagree: false
+        case .standby, .unknown, .notEnrolled, .enrolling, .enrolmentFailed, .refused, .membersDisagree,
+            .unacknowledged, .unconfirmed:
+            false
         }
     }
 
@@ -35,7 +41,9 @@ package enum AdmissionState: Hashable, Sendable {
     var isTemporary: Bool {
         switch self {
         case .quarantined, .enrolling, .refreshing: true
-        case .standby, .unknown, .admitted, .notEnrolled, .enrolmentFailed, .refused, .membersDisagree: false
+        case .standby, .unknown, .admitted, .notEnrolled, .enrolmentFailed, .refused, .membersDisagree, .unacknowledged,
+            .unconfirmed:
+            false
         }
     }
 
@@ -43,7 +51,9 @@ package enum AdmissionState: Hashable, Sendable {
     var isFinal: Bool {
         switch self {
         case .refused, .membersDisagree: true
-        case .standby, .unknown, .admitted, .quarantined, .notEnrolled, .enrolling, .refreshing, .enrolmentFailed: false
+        case .standby, .unknown, .admitted, .quarantined, .notEnrolled, .enrolling, .refreshing, .enrolmentFailed,
+            .unacknowledged, .unconfirmed:
+            false
         }
     }
 }

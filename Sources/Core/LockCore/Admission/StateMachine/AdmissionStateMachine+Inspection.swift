@@ -36,6 +36,11 @@ extension AdmissionStateMachine {
         if report.facts.isRewritePending, nodes[node].judgement == .refuse(.appendOnlyDisabled) {
             report.facts.hasAppendOnlyFile = false
         }
+        if let previous = nodes[node].report, previous.place.record?.group != nil,
+            previous.facts.runID != report.facts.runID
+        {
+            clocks.serverReplaced(of: node)
+        }
         if let time = report.serverMicroseconds {
             clocks.offsets[node].guess(serverMicroseconds: time, heard: environment.now)
         }
@@ -64,6 +69,7 @@ extension AdmissionStateMachine {
         guard configuration.isGuarding, nodes[node].isConnected, nodes[node].connection?.nextInspection == nil else {
             return
         }
+        if let delay = pollDelay(of: node) { actions.append(.inspectLater(node, nanoseconds: delay)) }
         let interval: Int64 = nodes[node].record != nil ? Self.inspectionNanoseconds : Self.retryNanoseconds
         let jitter = Int64(randomBits() % UInt64(interval / 4))
         nodes[node].connection?.nextInspection = environment.now.advanced(byNanoseconds: interval - jitter)

@@ -36,7 +36,7 @@ extension AdmissionStateMachine {
 
     // MARK: The terms
 
-    private func quarantineMilliseconds(_ reason: EnrolmentReason, ttl: Int64? = nil, credit: Int64 = 0) -> Int64 {
+    func quarantineMilliseconds(_ reason: EnrolmentReason, ttl: Int64? = nil, credit: Int64 = 0) -> Int64 {
         let surcharge: Int64 =
             switch reason {
             // Clients with another list go on renewing until they see the new records.
@@ -92,6 +92,11 @@ extension AdmissionStateMachine {
         return configuration.failoverBoundMilliseconds.map { max($0, recorded ?? 0) } ?? recorded
     }
 
+    package func boundSource(of node: Int) -> FailoverBound.Source? {
+        let isDeclared: Bool = configuration.failoverBoundMilliseconds.map { $0 == failoverBound(of: node) } ?? false
+        return isDeclared ? .declared : nodes[node].recordedBoundSource
+    }
+
     /// Remembers what the node's judgement means for later quarantines.
     mutating func trackQuarantine(of node: Int) {
         guard let judgement = nodes[node].judgement else { return }
@@ -121,6 +126,15 @@ extension AdmissionStateMachine {
         )
         // A damaged record may name any time.
         return min(remaining, .max / 4_000)
+    }
+
+    /// What remains now of a quarantine that began with the record; by default, of its own.
+    func rest(of length: QuarantineLength? = nil, in record: NodeRecord, on node: Int) -> QuarantineLength {
+        let length = length ?? QuarantineLength(fork: record.forkMilliseconds, total: record.quarantineMilliseconds)
+        let elapsed: Int64 = record.quarantineMilliseconds - (remainingMicroseconds(of: record, on: node) + 999) / 1_000
+        // A clock that was set back makes `elapsed` negative, which must not start a wait.
+        func rest(_ part: Int64) -> Int64 { part > 0 ? min(max(0, part - elapsed), 1 << 40) : 0 }
+        return QuarantineLength(fork: rest(length.fork), total: rest(length.total))
     }
 
     /// Whether a previous primary may still vote; extensions do not count until then.

@@ -10,6 +10,8 @@ extension AdmissionStateMachine {
         package var durable: NodeSet = []
         /// The nodes with a ``VoteCheck``.
         package var checked: NodeSet = []
+        /// The nodes whose votes count only when a witness has them.
+        package var acknowledged: NodeSet = []
         let untried: NodeSet
         /// The record under which each node was last admitted.
         package var recordIDs: [RecordID]
@@ -37,7 +39,10 @@ extension AdmissionStateMachine {
         case .enrol(let reason): return enrolsNodes ? .enrolling(reason) : .notEnrolled(reason)
         case .recordStands(let record):
             if enrolsNodes, record.mustBeRefreshed(for: facts) || isOutdated(record, on: node) { return .refreshing }
-            return endOfWait(of: node) > environment.now ? .quarantined(record.reason) : .admitted
+            guard isConfirmed(node) else { return .unconfirmed }
+            guard endOfWait(of: node) <= environment.now else { return .quarantined(record.reason) }
+            return record.acknowledgesVotes && nodes[node].acknowledgement == nil
+                ? stateWithoutWitness(of: node, facts) : .admitted
         }
     }
 
@@ -53,6 +58,11 @@ extension AdmissionStateMachine {
             assumesNoEviction: configuration.assumesNoEviction || isVouchedFor
         )
         guard case .recordStands(let record) = judgement else { return judgement }
+        if configuration.acknowledgesVotes == true, configuration.replicatedNodes.contains(node),
+            !record.acknowledgesVotes
+        {
+            return .refuse(.votesNotAcknowledged)
+        }
         if nodes[node].hasSuperseded(record) { return .enrol(.restarted) }
         return nodes[node].clockJump?.voids(record) == true ? .enrol(.clockJumped) : judgement
     }
@@ -64,7 +74,11 @@ extension AdmissionStateMachine {
                 votes.granting.insert(node)
                 if let record = nodes[node].record { votes.recordIDs[node] = record.id }
             }
-            if nodes[node].state.countsExtensions, !mayHaveUnsyncedRecord(node), !mayBeForked(node) {
+            let isAcknowledged: Bool = nodes[node].writtenRecord?.acknowledgesVotes == true
+            if isAcknowledged { votes.acknowledged.insert(node) }
+            if nodes[node].state.countsExtensions, !isAcknowledged || nodes[node].acknowledgement != nil,
+                !mayHaveUnsyncedRecord(node), !mayBeForked(node)
+            {
                 votes.extending.insert(node)
             }
             if nodes[node].report?.facts.isDurable == true { votes.durable.insert(node) }
@@ -76,9 +90,23 @@ extension AdmissionStateMachine {
     /// Whether a vote counts, given what was observed while it was in flight.
     package func countsVote(of node: Int, under record: RecordID) -> Bool {
         votes.granting.contains(node) && votes.recordIDs[node] == record && !clocks.isSuspected(node)
+            && isConfirmed(node)
     }
 
-    package func countsExtension(of node: Int) -> Bool { votes.extending.contains(node) && !clocks.isSuspected(node) }
+    package func countsExtension(of node: Int) -> Bool {
+        votes.extending.contains(node) && !clocks.isSuspected(node) && isConfirmed(node)
+    }
+
+    /// Whether the node needs no confirmation, or has a recent one.
+    ///
+    /// Where the bound is only assumed, an isolated primary accepts writes for ever, and only its clients can stop.
+    private func isConfirmed(_ node: Int) -> Bool {
+        guard configuration.sentinelNodes.contains(node), failoverBound(of: node) == nil,
+            nodes[node].writtenRecord?.acknowledgesVotes != true
+        else { return true }
+        guard case .at(let time) = nodes[node].confirmation else { return false }
+        return time.nanoseconds(until: environment.now) < FailoverBound.confirmationMilliseconds * 1_000_000
+    }
 
     /// Another connected address of the same server.
     package func twin(of node: Int) -> Int? {
@@ -88,11 +116,14 @@ extension AdmissionStateMachine {
 
     package var hasRecords: Bool { nodes.contains { $0.writtenRecord != nil } }
 
-    package var isRefreshing: Bool { nodes.contains { $0.state == .refreshing } }
+    package var isRefreshing: Bool {
+        nodes.contains { $0.state == .refreshing || $0.state == .unconfirmed && $0.confirmation == .pending }
+    }
 
     /// Whether a few round trips may change the votes; a short-lived client must not exit before it has enrolled its nodes.
     package var isQuorumNear: Bool {
         quorum.isReached(by: votes.granting.union(untriedNodes)) || isRefreshing
+            || nodes.indices.contains(where: isProofNear)
             || !untriedNodes.isEmpty && (agreement.dissenter != nil || nodes.contains(where: \.state.isTemporary))
             || nodes.contains { if case .enrolling = $0.state { true } else { false } }
     }

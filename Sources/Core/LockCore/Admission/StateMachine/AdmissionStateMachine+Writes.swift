@@ -9,7 +9,9 @@ extension AdmissionStateMachine {
         let mayEnrol: Bool =
             untriedNodes.isEmpty && agreement.dissenter == nil && hasMajority && confirmPartitionCount()
         for node in nodes.indices where nodes[node].isInspected && !nodes[node].isWriting {
-            let enrolment: RecordWrite? = mayEnrol ? dueEnrolment(of: node, agreement, randomBits) : nil
+            let enrolment: RecordWrite? =
+                mayEnrol
+                ? dueEnrolment(of: node, agreement, randomBits) ?? dueSuccession(of: node, agreement, randomBits) : nil
             guard let write = enrolment ?? dueRefresh(of: node, agreement, randomBits) else { continue }
             nodes[node].connection?.isWriting = true
             if enrolment == nil { nodes[node].connection?.mayRefresh = false }
@@ -45,6 +47,12 @@ extension AdmissionStateMachine {
         write.record.quarantineMilliseconds = milliseconds(until: endOfWait(of: node)) - fork
         write.record.allowForFailover(bound: failoverBound(of: node), fork: fork)
         write.record.isConfirmed = agreement.isConfirmed
+        if let predecessor = predecessor(of: node, replacedBecause: reason) {
+            (write.record.predecessor, write.record.reason) = (
+                predecessor, facts.formerReplicationID == nil ? reason : .promoted
+            )
+            write.record.quarantineMilliseconds = max(write.record.quarantineMilliseconds, predecessor.quarantine.total)
+        }
         return write
     }
 
@@ -53,6 +61,7 @@ extension AdmissionStateMachine {
         of node: Int,
         _ report: NodeReport,
         derivedBound: Int64?,
+        peers: [Peer] = [],
         quarantineMilliseconds: Int64,
         id: RecordID
     ) -> RecordWrite {
@@ -65,10 +74,23 @@ extension AdmissionStateMachine {
             bound: configuration.failoverBoundMilliseconds ?? known,
             fork: isUpdate ? forkMilliseconds(of: node, report.facts) : 0
         )
+        if configuration.failoverBoundMilliseconds != nil {
+            write.record.boundSource = .declared
+        } else if known != report.place.record?.failoverBoundMilliseconds {
+            write.record.boundSource = .derived
+        }
+        if configuration.acknowledgesVotes == false { write.record.acknowledgesVotes = false }
+        // An operator's enrolment forgets the replicas that are gone.
+        write.record.group?.replicaCount = report.facts.replication.onlineAddresses.count
+        if write.record.acknowledgesVotes {
+            let current: NodeRecord? = report.place.record.flatMap { $0.runID == report.facts.runID ? $0 : nil }
+            write.record.group?.witnesses =
+                WitnessList.revision(of: current?.group?.witnesses, primary: report.facts, peers: peers).list
+        }
         return write
     }
 
-    private func enrolment(of node: Int, _ reason: EnrolmentReason, _ facts: ServerFacts, id: RecordID) -> RecordWrite {
+    func enrolment(of node: Int, _ reason: EnrolmentReason, _ facts: ServerFacts, id: RecordID) -> RecordWrite {
         var record = NodeRecord(
             id: id,
             reason: reason,
@@ -80,6 +102,9 @@ extension AdmissionStateMachine {
             membership: membership(of: node)
         )
         record.maximumTTLMilliseconds = longestTTLMilliseconds
+        record.boundSource = boundSource(of: node)
+        record.acknowledgesVotes = acknowledgesVotes(node)
+        record.group = group(of: node, facts)
         return write(.enrolment, of: record, on: node, fences: quorum.members)
     }
 
@@ -93,13 +118,15 @@ extension AdmissionStateMachine {
         guard isOutdated || nodes[node].connection?.mayRefresh == true else { return nil }
         let base: NodeRecord =
             isOutdated ? updated(record, to: roster, on: node, id: RecordID(bits: randomBits())) : record
-        let new: NodeRecord = base.refreshed(
+        var new: NodeRecord = base.refreshed(
             for: facts,
             isSetConfirmed: agreement.isConfirmed,
             serverMicroseconds: clocks.microseconds(of: node, at: environment.now) ?? 0,
             wallMicroseconds: environment.wallMicroseconds
         )
+        new.group = refreshedGroup(of: node, record, facts)
         if new != record { return write(.refresh, of: new, on: node, fences: new.runID == record.runID ? nil : [node]) }
+        if let write = dueAdmissionOfWitnesses(to: record, on: node) { return write }
         return record.dueReplayProbe(for: facts).map {
             write(.replayProbe(retraction: $0, claim: $1), of: record, on: node)
         }

@@ -14,7 +14,10 @@ package struct AdmissionStateMachine: Hashable, Sendable {
         package var votesWanted: Int?
         /// The Sentinel groups and clusters.
         package var replicatedNodes: NodeSet = []
+        package var sentinelNodes: NodeSet = []
         package var failoverBoundMilliseconds: Int64?
+        /// Nil follows the records.
+        package var acknowledgesVotes: Bool?
         package var trustsServerUptime: Bool = false
         package var assumesNoEviction: Bool = false
 
@@ -72,7 +75,11 @@ package struct AdmissionStateMachine: Hashable, Sendable {
     private mutating func observe(_ event: AdmissionEvent) -> Bool {
         switch event {
         case .votesWanted:
-            return configuration.isGuarding && !exchange(&enrolsNodes, with: true)
+            guard configuration.isGuarding, !exchange(&enrolsNodes, with: true) else { return false }
+            // Polling may begin now.
+            for node in nodes.indices where nodes[node].record?.group != nil {
+                nodes[node].connection?.nextInspection = nil
+            }
         case .connected(let node):
             nodes[node].connection = AdmissionNode.Connection(inspectionStart: environment.now)
             guard !configuration.isGuarding else { return false }
@@ -82,7 +89,7 @@ package struct AdmissionStateMachine: Hashable, Sendable {
             return false
         case .disconnected(let node):
             nodes[node].abandonProbe()
-            nodes[node].connection = nil
+            (nodes[node].connection, nodes[node].confirmation) = (nil, .missing)
             nodes[node].disconnectCount += 1
             clocks.offsets[node] = ClockOffset()
         case .heartbeat(let holdsLeases):
@@ -115,6 +122,14 @@ package struct AdmissionStateMachine: Hashable, Sendable {
         case .voteCheckFailed(let node):
             nodes[node].connection?.evidence = .missing
             inspect(node, discardsPending: true)
+
+        case .peerInspected(let query, let facts, let clock):
+            return peerInspected(query, facts, clock)
+        case .sentinelsAsked(let node, let confirmation):
+            // An earlier confirmation lasts until it expires.
+            if case .at = nodes[node].confirmation, confirmation == .missing { return false }
+            nodes[node].confirmation = confirmation
+            return nodes[node].isConnected
 
         case .clockRead where !configuration.isGuarding, .clockDeviated where !configuration.isGuarding:
             return false
@@ -152,22 +167,32 @@ package struct AdmissionStateMachine: Hashable, Sendable {
         followRoster()
         for node in nodes.indices {
             // A bound declares replicas that the server does not show.
-            if failoverBound(of: node) != nil { nodes[node].report?.facts.hasReplicas = true }
-            nodes[node].voteChecks = nodes[node].report.map { VoteCheck.all(for: $0.facts) } ?? []
+            let isAcknowledged: Bool = nodes[node].writtenRecord?.acknowledgesVotes == true
+            if failoverBound(of: node) != nil || isAcknowledged { nodes[node].report?.facts.hasReplicas = true }
+            nodes[node].voteChecks =
+                nodes[node].report.map { VoteCheck.all(for: $0.facts, isAcknowledged: isAcknowledged) } ?? []
             nodes[node].judgement = judgement(of: node)
+            nodes[node].acknowledgement = acknowledgementCheck(of: node)
             if nodes[node].record != nil { nodes[node].clockJump = nil }
+            surveyPeers(of: node)
             trackQuarantine(of: node)
             scheduleInspection(of: node, randomBits)
         }
         let agreement: MembershipAgreement = agreement
         var hasChanged: Bool = votes.untried != untriedNodes || !configuration.isGuarding
+        // Whether a quorum is near then depends on more than the states.
+        if nodes.contains(where: { $0.connection?.pollingSince != nil || $0.state == .unconfirmed }) {
+            hasChanged = true
+        }
         for node in nodes.indices {
             let state: AdmissionState = state(of: node, dissenter: agreement.dissenter)
             guard exchange(&nodes[node].state, with: state) != state else { continue }
             hasChanged = true
             if configuration.isGuarding { actions.append(.reportState(node, state)) }
         }
+        let extending: NodeSet = votes.extending
         votes = currentVotes
+        if votes.extending != extending { hasChanged = true }
         if quorum.isReached(by: votes.granting) { hadQuorum = true }
         if enrolsNodes, !environment.isShuttingDown { startDueWrites(agreement, randomBits) }
         if hasChanged { actions.append(.notifyWaiters) }

@@ -52,6 +52,11 @@ package struct ClockMonitor: Hashable, Sendable {
         return (offset &- median) / 1_000_000
     }
 
+    /// Another server has its own clock; the proof of the failover compares the two.
+    mutating func serverReplaced(of node: Int) {
+        if !isSuspected(node) { audits[node] = ClockAudit(drift: drift) }
+    }
+
     mutating func read(_ sample: ClockSample, of node: Int, at now: Instant, _ actions: inout [AdmissionAction])
         -> NodeSet?
     {

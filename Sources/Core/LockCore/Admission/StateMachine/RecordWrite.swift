@@ -26,5 +26,7 @@ package struct RecordWrite: Hashable, Sendable {
     package var expectedText: String?
     /// If set, the writer first loads a new marker, and restores the raised fences that these nodes list.
     package var fenceSources: NodeSet?
+    /// If set, the writer first waits until a witness has the record that it replaces.
+    package var acknowledgement: AcknowledgementCheck?
     let disconnectCount: Int
 }

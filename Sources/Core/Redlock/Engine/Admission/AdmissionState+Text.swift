@@ -14,6 +14,7 @@ extension EnrolmentReason {
         case .clockJumped: "its clock jumped"
         case .durabilityLost: "it no longer syncs every write to disk"
         case .writesSkipped: SkippedWrites.reason
+        case .witnessesLost: "every replica that acknowledged its votes was restarted or resynchronized"
         case .requested: "an operator enrolled it"
         }
     }
@@ -29,6 +30,13 @@ extension Refusal {
     ) {
         func url(_ kind: String) -> String { RedisEndpoint.url(of: endpoint, as: kind) }
         switch self {
+        case .replica where endpoint?.topology ?? .direct != .direct:
+            return ("it is a replica", "wait for the failover to end")
+        case .votesNotAcknowledged:
+            return (
+                "it was enrolled without acknowledged votes, which this client requires",
+                "run `redlock init --update --acknowledged-votes`"
+            )
         case .replica:
             return ("it is a replica", "use the address of its primary, or a redis+sentinel:// URL")
         case .clusterNode:
@@ -107,6 +115,7 @@ extension Refusal {
     var code: String {
         switch self {
         case .replica: "replica"
+        case .votesNotAcknowledged: "votes_not_acknowledged"
         case .clusterNode: "cluster_node"
         case .sentinel: "sentinel"
         case .evicting: "evicting"
@@ -132,6 +141,8 @@ extension AdmissionState {
         case .unknown: "unknown"
         case .admitted: "admitted"
         case .standby: "standby"
+        case .unacknowledged: "unacknowledged"
+        case .unconfirmed: "unconfirmed"
         case .quarantined: "quarantined"
         case .notEnrolled: "not_enrolled"
         case .enrolling, .refreshing: "enrolling"

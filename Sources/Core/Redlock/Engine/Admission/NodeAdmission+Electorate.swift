@@ -10,6 +10,7 @@ extension NodeAdmission: Electorate, ClockAuditing {
     var extendingNodes: NodeSet { machine.votes.extending }
     var durableNodes: NodeSet { machine.votes.durable }
     var checkedNodes: NodeSet { machine.votes.checked }
+    var acknowledgedNodes: NodeSet { machine.votes.acknowledged }
     var recordIDs: [RecordID] { machine.votes.recordIDs }
     var untriedNodes: NodeSet { machine.untriedNodes }
     var enrolsNodes: Bool { machine.enrolsNodes }
@@ -35,6 +36,7 @@ extension NodeAdmission: Electorate, ClockAuditing {
     func countsVote(of node: Int, under record: RecordID) -> Bool { machine.countsVote(of: node, under: record) }
     func countsExtension(of node: Int) -> Bool { machine.countsExtension(of: node) }
     func voteChecks(of node: Int) -> [VoteCheck] { machine.nodes[node].voteChecks }
+    func acknowledgement(of node: Int) -> AcknowledgementCheck? { machine.nodes[node].acknowledgement }
     func canHaveLocks(_ node: Int) -> Bool { kindWithoutLocks(of: node) == nil && context.quorum.voters.contains(node) }
 
     /// The refusal of a server that cannot store locks at all.

@@ -18,13 +18,16 @@ extension NodeAdmission {
     private func notEnrolledText(_ reason: EnrolmentReason, _ node: Int) -> String {
         let seconds: Int64 = (waitMilliseconds(of: node) + 999) / 1_000
         let enrolment = "the next lock request enrols it, and its vote counts \(seconds) s later"
+        let proof: String =
+            machine.nodes[node].writtenRecord?.group == nil ? "" : ", or at once if a failover is proved lossless"
         let event = reason == .noRecord ? "it has no record: it is new, was flushed, or lost its data" : reason.text
         guard machine.hasRecords else {
             return "has no vote: \(event); if none of the servers ever granted a lock, `redlock init` lets "
                 + "them vote immediately; otherwise \(enrolment)"
         }
         // `redlock init` refuses a set of which a node has a record.
-        return "has no vote: \(event); nothing to do: \(enrolment); to begin now: `redlock run any-name -- sleep 1`"
+        return
+            "has no vote: \(event); nothing to do: \(enrolment)\(proof); to begin now: `redlock run any-name -- sleep 1`"
     }
 
     func reasonWithoutVote(of node: Int, in state: AdmissionState) -> String? {
@@ -38,6 +41,15 @@ extension NodeAdmission {
                 "has no vote: it is a full cache, and each eviction restarts its quarantine; use another server, or set maxmemory-policy noeviction"
         case .quarantined(let reason):
             return "in quarantine for another \((waitMilliseconds(of: node) + 999) / 1_000) s: \(reason.text)"
+        case .unacknowledged where machine.nodes[node].report?.facts.replication.onlineAddresses.isEmpty == false:
+            return "has no vote: its votes need a replica's acknowledgement, and its replicas cannot be identified; "
+                + "let this client reach the addresses in INFO replication, with the same credentials"
+        case .unacknowledged:
+            return "has no vote: its votes need a replica's acknowledgement, and no replica is online; start one"
+        case .unconfirmed:
+            return
+                "has no vote: no majority of the listed Sentinels confirms this primary, and no failover bound is known; "
+                + "restore the Sentinels, or correct their addresses"
         case .notEnrolled(let reason): return notEnrolledText(reason, node)
         case .enrolling(let reason): return "about to be enrolled: \(reason.text)"
         case .enrolmentFailed(let problem): return "could not be enrolled: \(problem)"

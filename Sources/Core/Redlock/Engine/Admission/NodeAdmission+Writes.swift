@@ -24,6 +24,14 @@ extension NodeAdmission {
     }
 
     func send(_ write: RecordWrite, completion: @escaping WriteCompletion) {
+        if let check = write.acknowledgement {
+            return sender.send(check.commands(in: context), to: write.node, form: .whole) { [self] result in
+                guard let replies = try? result.get(), check.failure(in: replies) == nil else {
+                    return completion(write, .rejected("no replica acknowledged its record"))
+                }
+                swapRecord(write, completion)
+            }
+        }
         guard let sources = write.fenceSources else { return swapRecord(write, completion) }
         let marker: String = "return '\(RecordID(bits: context.surroundings.randomBits()))'"
         sender.send([.plain(["SCRIPT", "LOAD", marker])], to: write.node, form: .digest) { [self] result in

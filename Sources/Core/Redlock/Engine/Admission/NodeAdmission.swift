@@ -18,6 +18,7 @@ final class NodeAdmission {
     private(set) var evictions: EvictionMonitor = EvictionMonitor()
     private var heartbeat: (any LoopTimer)?
     private var clockTimer: (any LoopTimer)?
+    private var inspectionTimers: [Int: any LoopTimer] = [:]
     private var isStopped: Bool = false
 
     init(context: EngineContext, sender: any CommandSending) {
@@ -33,6 +34,10 @@ final class NodeAdmission {
         configuration.replicatedNodes = NodeSet(
             context.allNodes.filter { context.surroundings.topology(of: $0) != .direct }
         )
+        configuration.sentinelNodes = NodeSet(
+            configuration.replicatedNodes.filter { context.surroundings.topology(of: $0) != .cluster }
+        )
+        configuration.acknowledgesVotes = client.acknowledgesVotes
         configuration.failoverBoundMilliseconds = client.failoverBound?.milliseconds
         configuration.trustsServerUptime = client.trustsServerUptime
         configuration.assumesNoEviction = client.assumesNoEviction
@@ -78,6 +83,17 @@ final class NodeAdmission {
                     hasMarker: NodeInspection.hasMarker($0)
                 )
             }
+        case .inspectLater(let node, let delay):
+            guard !isStopped else { return }
+            let timer: any LoopTimer = context.schedule(inNanoseconds: delay) { [self] in
+                if !isStopped { inspect(node) }
+            }
+            inspectionTimers.updateValue(timer, forKey: node)?.cancel()
+        case .inspectPeer(let query):
+            context.inspect(peer: query.address, of: query.node) { [self] result in
+                let inspection: PeerInspection? = try? result.get()
+                if !isStopped { handle(.peerInspected(query, inspection?.facts, inspection?.clock)) }
+            }
         case .inspectFirstPartition: root?.reinspectAll()
         case .leaveReplica(let node):
             context.surroundings.abandonConnection(to: node, NodeFailure(.notServing, "it is a replica"))
@@ -111,7 +127,11 @@ final class NodeAdmission {
 
     private func event(of node: Int, inspection replies: [RESPValue]) -> AdmissionEvent {
         do {
-            let inspection = try NodeInspection(replies: replies, topology: context.surroundings.topology(of: node))
+            let inspection = try NodeInspection(
+                replies: replies,
+                topology: context.surroundings.topology(of: node),
+                address: context.surroundings.primary(of: node)?.address
+            )
             unanswered[node] = inspection.unanswered
             evictions.inspected(
                 node,
@@ -158,5 +178,6 @@ final class NodeAdmission {
         isStopped = true
         heartbeat.take()?.cancel()
         clockTimer.take()?.cancel()
+        for timer in exchange(&inspectionTimers, with: [:]).values { timer.cancel() }
     }
 }

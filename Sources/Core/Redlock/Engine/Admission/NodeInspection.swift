@@ -57,7 +57,7 @@ struct NodeInspection {
     /// What the answers say.
     ///
     /// - Throws: `NodeFailure` if not even the record can be read, of a server that could have one.
-    init(replies: [RESPValue], topology: RedisEndpoint.Topology = .direct) throws(NodeFailure) {
+    init(replies: [RESPValue], topology: RedisEndpoint.Topology = .direct, address: String? = nil) throws(NodeFailure) {
         var facts = replies[0].string.map(Self.facts(inInfo:)) ?? ServerFacts()
         facts.refusesInformation = replies[0].string == nil
         Self.readPersistence(replies[1], into: &facts)
@@ -70,6 +70,7 @@ struct NodeInspection {
         if replies[2].isFromClusterNode { facts.isClusterNode = true }
         if topology == .cluster { facts.isClusterNode = false }
         if topology != .direct { facts.hasReplicas = true }
+        facts.address = address
         self.facts = facts
         var unanswered: [Question: Explanation] = [:]
         if replies[0].string == nil { unanswered[.information] = Question.information.refused(with: replies[0]) }
@@ -103,7 +104,9 @@ struct NodeInspection {
         var facts = ServerFacts()
         var (name, versions) = (String?.none, [String: String]())
         var (unexpectedErrors, hasPermissionErrors): (Int64?, Bool) = (nil, false)
-        var rest = Array(text.utf8)[...]
+        let bytes: [UInt8] = Array(text.utf8)
+        facts.replication = ReplicationStatus(info: bytes)
+        var rest = bytes[...]
         while !rest.isEmpty {
             let line = rest.prefix { $0 != UInt8(ascii: "\n") }
             rest = rest[line.endIndex...].dropFirst()
@@ -120,7 +123,6 @@ struct NodeInspection {
             // All zeros: the server never was a replica that became a master.
             case "master_replid2":
                 facts.formerReplicationID = value.utf8.allSatisfy { $0 == UInt8(ascii: "0") } ? nil : value
-            case "master_replid": facts.replicationID = value
             case "redis_mode", "server_mode": facts.isSentinel = value == "sentinel"
             case "cluster_enabled": facts.isClusterNode = value == "1"
             case "aof_enabled": facts.hasAppendOnlyFile = value == "1"
@@ -134,17 +136,12 @@ struct NodeInspection {
             case "maxmemory": facts.memoryLimitBytes = Int64(value)
             case "maxmemory_policy": facts.evictionPolicy = value
             case "evicted_keys": facts.evictedKeys = Int64(value)
-            case _ where value.hasPrefix("ip=") && field.hasPrefix("slave"):
-                facts.replicas.append(
-                    value.split(separator: ",").prefix(2).map { $0.drop { $0 != "=" }.dropFirst() }.joined(
-                        separator: ":"
-                    )
-                )
             case _ where value.hasPrefix("name=") && field.hasPrefix("master"):
                 facts.services.append(String(value.dropFirst(5).prefix { $0 != "," }))
             default: break
             }
         }
+        facts.version = versions["redis"]
         facts.software = software(name, versions)
         facts.hasSkippedWrites = SkippedWrites.areReported(
             unexpectedErrorReplies: unexpectedErrors,

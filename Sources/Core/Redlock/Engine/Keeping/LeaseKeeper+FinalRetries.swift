@@ -2,12 +2,16 @@
 
 import DequeModule
 import LockCore
+import RedisTransport
 import Synchronization
 
 /// Delays a shutdown while releases are retried, so that a brief stall of the nodes does not leave a lock held for its whole TTL.
 extension LeaseKeeper {
     /// How long after a failed release a shutdown waits for its retries.
-    private static let retryWindowNanoseconds: Int64 = 2_000_000_000
+    private var retryWindowNanoseconds: Int64 {
+        // A failover takes longer than a stall, and its new primary may have the lock.
+        context.allNodes.contains { context.surroundings.topology(of: $0) != .direct } ? 5_000_000_000 : 2_000_000_000
+    }
     private static let pollNanoseconds: Int64 = 20_000_000
 
     func noteUnconfirmedRelease(of lease: HeldLease) {
@@ -16,7 +20,7 @@ extension LeaseKeeper {
         // The nodes have already failed to respond to the renewals of such a lease.
         guard lease.state.withLock({ $0.loss != .expired }) else { return }
         unfinished.unconfirmed.append(
-            (lease, min(lease.validUntil, now.advanced(byNanoseconds: Self.retryWindowNanoseconds)))
+            (lease, min(lease.validUntil, now.advanced(byNanoseconds: retryWindowNanoseconds)))
         )
     }
 

@@ -5,68 +5,185 @@ import RedisTransport
 
 /// What is guaranteed when the primary of a replicated node is replaced, and which setting is missing.
 struct FailoverFinding: Sendable {
-    let facts: ServerFacts
-    let topology: RedisEndpoint.Topology
+    private typealias Assessment = (verdict: Diagnosis.Verdict, reason: String, remedy: String?)
+
+    private static let declare: String = "`redlock init --update --failover-bound D`"
+    private static let acknowledge: String = "`redlock init --update --acknowledged-votes`"
+
+    let group: GroupInspection
+    let record: NodeRecord?
     /// The bound that clients apply, in milliseconds.
     let bound: Int64?
-    /// The bound that the current settings enforce.
-    let derivedBound: Int64?
+    /// Nil for a record of a client up to 0.3.0.
+    let source: FailoverBound.Source?
+    let maximumTTLMilliseconds: Int64
+
+    /// Whether a restart is treated as a failover, however durable the server is.
+    var replacesDurability: Bool { bound != nil || group.topology != .direct }
 
     var finding: Diagnosis.Finding {
-        let declare: String = "`redlock init --update --failover-bound D`"
-        guard let bound else {
-            let risk: String =
-                topology == .direct
-                ? "a failover can give two holders"
-                : "an old primary that stays writable for over \(Self.text(FailoverBound.assumedMilliseconds)) can give two holders"
-            let remedy: String =
-                derivedBound == nil
-                ? "\(missingSetting), then run `redlock init --update`; or declare the provider's bound with \(declare)"
-                : "run `redlock init --update` to record the bound of its settings"
-            return result(.fail, "no failover bound is known, so \(risk)", remedy)
-        }
-        guard facts.runID != nil || facts.replicationID != nil else {
-            return result(
-                .fail,
-                "it shows neither run_id nor master_replid, so a failover can go undetected",
-                "allow INFO, or use another endpoint"
-            )
-        }
-        let pause: String = "after a failover it has no vote for \(Self.text(bound)) plus the quarantine"
-        guard let derivedBound else {
-            return result(
-                .unknown,
-                "locks and tokens are safe if an old primary stops accepting writes within \(Self.text(bound)), as declared; \(pause)",
-                "to enforce it, \(missingSetting)"
-            )
-        }
-        guard derivedBound <= bound else {
-            return result(
-                .fail,
-                "its settings leave an old primary writable for \(Self.text(derivedBound)), but the failover bound is \(Self.text(bound))",
-                "raise it with \(declare)"
-            )
-        }
-        return result(.pass, "its settings stop an old primary in time, so locks and tokens are safe; \(pause)", nil)
-    }
-
-    private var missingSetting: String {
-        topology == .cluster
-            ? "allow CONFIG GET cluster-node-timeout"
-            : "set min-replicas-to-write \(FailoverBound.replicasNeeded(of: facts.replicas.count)) and min-replicas-max-lag on all its servers"
-    }
-
-    private static func text(_ milliseconds: Int64) -> String { "\(Double(milliseconds) / 1_000) s" }
-
-    private func result(_ verdict: Diagnosis.Verdict, _ reason: String, _ remedy: String?) -> Diagnosis.Finding {
+        let (verdict, reason, remedy) = clockProblem ?? assessment
+        let addresses: [String] = group.replicas.map(\.address)
         let replicas: String =
-            facts.replicas.isEmpty
-            ? "no replica is visible" : "replicas: \(facts.replicas.joined(separator: ", ").printable())"
+            addresses.isEmpty ? "no replica is visible" : "replicas: \(addresses.joined(separator: ", ").printable())"
         return Diagnosis.Finding(
             assumption: .independentMaster,
             verdict: verdict,
-            reason: "\(replicas); \(reason)",
+            reason: ([replicas, reason] + (verdict == .fail ? [] : pauses)).joined(separator: "; "),
             remedy: remedy
         )
     }
+
+    private var isAcknowledged: Bool { record?.acknowledgesVotes == true }
+
+    private var assessment: Assessment {
+        guard isAcknowledged else { return assessmentOfBound }
+        guard group.witnessCount > 0 else {
+            return (.unknown, "votes count only when a replica has them, and none responds", group.unreachable)
+        }
+        guard group.replicaCount > 2 else {
+            return (.pass, "votes count only when a replica has them, so no failover bound is needed", nil)
+        }
+        let (verdict, reason, remedy) = assessmentOfBound
+        return (
+            verdict, "votes are acknowledged, but with over two replicas, two primaries can each have one; \(reason)",
+            remedy
+        )
+    }
+
+    private var assessmentOfBound: Assessment {
+        guard let bound else { return assessmentWithoutBound }
+        guard group.facts.runID != nil || group.facts.replication.history != nil else {
+            return (
+                .fail, "it shows neither run_id nor master_replid, so a failover can go undetected",
+                "allow INFO, or use another endpoint"
+            )
+        }
+        let time: String = Self.text(bound)
+        switch group.enforcement {
+        case .bound(let enforced) where enforced > bound:
+            return (
+                .fail,
+                "its settings leave an old primary writable for \(Self.text(enforced)), but the failover bound is \(time)",
+                isDeclared ? "raise it with \(Self.declare)" : "run `redlock init --update`"
+            )
+        case .bound:
+            return (
+                .pass,
+                "the failover bound of \(time) is \(isDeclared ? "declared, and enforced by" : "derived from") the settings of its servers"
+                    + (isAcknowledged ? "" : "; it does not cover a frozen primary"), recommendation
+            )
+        case .gap(let gap) where isDeclared:
+            return (
+                .unknown,
+                "locks and tokens are safe if an old primary stops accepting writes within \(time), as declared; \(gap)",
+                recommendation ?? enforcementRemedy.map { "to enforce it, \($0)" }
+            )
+        case .gap(let gap):
+            return (
+                .fail,
+                "the derived failover bound of \(time) does not hold, so a failover can give two holders: \(gap)",
+                alternatives(enforcementRemedy)
+            )
+        }
+    }
+
+    private var assessmentWithoutBound: Assessment {
+        if group.topology == .direct, group.replicas.isEmpty, group.facts.formerReplicationID == nil {
+            return (
+                .unknown, "it recently had a replica or a backup",
+                "if it can fail over, declare a bound with \(Self.declare)"
+            )
+        }
+        let reason: String =
+            group.topology == .direct
+            ? "no failover bound is known, so a failover can give two holders"
+            : "the failover bound of \(Self.text(FailoverBound.assumedMilliseconds)) is only assumed, so an old primary that stays writable for longer can give two holders"
+        guard case .gap(let gap) = group.enforcement else {
+            return (.fail, reason, "run `redlock init --update` to record the bound of its settings")
+        }
+        return (
+            .fail, "\(reason): \(gap)", alternatives(enforcementRemedy.map { "\($0), and run `redlock init --update`" })
+        )
+    }
+
+    /// A record that does not say is taken for derived if the timeout in the settings still explains it.
+    private var isDeclared: Bool {
+        source.map { $0 == .declared }
+            ?? (bound != FailoverBound.timeout(in: group.settings, isCluster: group.topology == .cluster))
+    }
+
+    private var recommendation: String? {
+        guard !isAcknowledged, group.topology != .direct, group.witnessCount >= 2 else { return nil }
+        return "run \(Self.acknowledge) to stop frozen primaries and keep leases through crashes"
+            + (group.mayWait ? "" : " (ACL: +wait)")
+    }
+
+    private var enforcementRemedy: String? {
+        if group.settings.isEmpty || group.replicas.contains(where: \.settings.isEmpty) {
+            return "let this client run CONFIG GET on all its servers"
+        }
+        guard group.topology != .cluster else { return nil }
+        // A new primary has one replica fewer.
+        guard group.replicaCount > 1 else {
+            return
+                "run two replicas (with only one, min-replicas-to-write blocks the new primary), and then require one"
+        }
+        return
+            "set min-replicas-to-write \(FailoverBound.replicasNeeded(of: group.replicaCount)) and min-replicas-max-lag on all its servers, with Redis 6.2.7 or later"
+    }
+
+    private func alternatives(_ remedy: String?) -> String {
+        let acknowledged: String? = group.replicaCount > 2 ? nil : recommendation
+        return [acknowledged, remedy, "declare the provider's bound with \(Self.declare)"].compactMap(\.self).joined(
+            separator: "; or "
+        )
+    }
+
+    /// The same limit as between nodes: tokens restart from the clock of a new primary.
+    private var clockProblem: Assessment? {
+        guard let peer = group.peers.first(where: { $0.certainClockError / 1_000_000 > maximumTTLMilliseconds / 4 })
+        else { return nil }
+        return (
+            .fail, "\(clockText(peer)), so a failover can lower the fencing tokens or expire locks early",
+            "synchronize the clocks"
+        )
+    }
+
+    /// What makes a failover cost more than it must.
+    private var pauses: [String] {
+        var notes: [String] = []
+        let quarantine: String = "so a switchover costs a quarantine"
+        if let unreachable = group.unreachable { notes.append("\(unreachable), \(quarantine)") }
+        if group.replicaCount > group.replicas.count {
+            notes.append(
+                "\(group.replicas.count) of its \(group.replicaCount) recorded replicas are connected, \(quarantine)"
+            )
+        }
+        if group.peers.contains(where: \.facts.replication.isWritableReplica) {
+            notes.append("replica-read-only is off, \(quarantine)")
+        }
+        for peer in group.peers {
+            let wait: Int64 = ClockDrift.standard.millisecondsToOutlast(clockError: peer.certainClockError) ?? 0
+            if wait > 1_000 { notes.append("\(clockText(peer)), which delays grants after a failover") }
+        }
+        if group.replicaCount == 1, isAcknowledged || group.settings["min-replicas-to-write"] ?? 0 > 0 {
+            notes.append("with only one replica, no lock is granted while either server is down")
+        }
+        guard isAcknowledged else { return notes }
+        if group.facts.mayEvict { return notes + ["with an eviction policy, a crash costs a quarantine"] }
+        guard let detection = group.detectionMilliseconds else { return notes }
+        // The promotion takes up to two more seconds, and `redlock run` survives an outage of half its TTL less two.
+        let setting: String = group.topology == .cluster ? "cluster-node-timeout" : "down-after-milliseconds"
+        let ttl: Int64 = (group.topology == .cluster ? 3 : 2) * detection + 8_000
+        return notes + [
+            "with \(setting) \(detection), a lease needs a TTL of about \(Self.text(ttl)) to survive a crash"
+        ]
+    }
+
+    private func clockText(_ peer: Peer) -> String {
+        "the clock of the replica \(peer.address.printable()) differs by \(peer.certainClockError / 1_000_000) ms"
+    }
+
+    private static func text(_ milliseconds: Int64) -> String { "\(Double(milliseconds) / 1_000) s" }
 }

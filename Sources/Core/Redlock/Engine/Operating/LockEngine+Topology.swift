@@ -6,22 +6,62 @@ import RedisTransport
 
 /// Read-only probes of a deployment, for `init` and `doctor`.
 extension LockEngine {
-    /// The failover bound in milliseconds that the settings of a replicated node enforce.
-    func derivedFailoverBound(of node: Int, _ facts: ServerFacts) async -> Int64? {
-        guard facts.hasReplicas,
-            case .success(let replies) = await ask(
-                node,
-                FailoverBound.settingPatterns.map { .plain(["CONFIG", "GET", $0]) }
-            )
-        else { return nil }
+    /// Inspects the replicas of a node; nil if it has none.
+    func inspectGroup(of node: Int, _ facts: ServerFacts, recordedCount: Int = 0) async -> GroupInspection? {
+        guard facts.hasReplicas else { return nil }
+        let commands: [[String]] = FailoverBound.settingPatterns.map { ["CONFIG", "GET", $0] }
+        // WAIT 0 returns at once.
+        let replies: [RESPValue] =
+            (try? await ask(node, (commands + [["WAIT", "0", "1"]]).map { .plain($0) }).get()) ?? []
+        var replicas: [GroupInspection.Replica] = []
+        var addresses: [String] = facts.replication.replicas.map(\.address)
+        while replicas.count < min(addresses.count, 16) {
+            let replica = await inspect(replica: addresses[replicas.count], of: node, settings: commands)
+            replicas.append(replica)
+            let chained = (try? replica.peer.get())?.facts.replication.replicas.map(\.address) ?? []
+            addresses += chained.filter { !addresses.contains($0) }
+        }
+        let settings: [String: Int32] = Self.settings(in: replies)
+        let topology: RedisEndpoint.Topology = context.surroundings.topology(of: node)
+        return GroupInspection(
+            facts: facts,
+            topology: topology,
+            settings: settings,
+            replicas: replicas,
+            replicaCount: max(addresses.count, recordedCount),
+            detectionMilliseconds: topology == .cluster
+                ? settings["cluster-node-timeout"].map { Int64($0) }
+                : await onLoop { $0.context.surroundings.primary(of: node)?.detectionMilliseconds },
+            mayWait: replies.last?.integer != nil
+        )
+    }
+
+    private func inspect(replica address: String, of node: Int, settings commands: [[String]]) async
+        -> GroupInspection.Replica
+    {
+        await withCheckedContinuation { continuation in
+            submit { engine in
+                engine.context.inspect(peer: address, of: node) { result in
+                    let peer: Result<Peer, NodeFailure> = result.map {
+                        engine.admission.current.peer(of: node, at: address, $0.facts, clock: $0.clock)
+                    }
+                    guard case .success = peer else {
+                        return continuation.resume(returning: .init(address: address, peer: peer, settings: [:]))
+                    }
+                    engine.context.surroundings.query(peer: address, of: node, commands) { replies, _ in
+                        let settings: [String: Int32] = Self.settings(in: (try? replies.get()) ?? [])
+                        continuation.resume(returning: .init(address: address, peer: peer, settings: settings))
+                    }
+                }
+            }
+        }
+    }
+
+    private static func settings(in replies: [RESPValue]) -> [String: Int32] {
         let words: [String] = replies.flatMap { $0.array ?? [] }.compactMap(\.string)
         var settings: [String: Int32] = [:]
         for index in stride(from: 0, to: words.count - 1, by: 2) { settings[words[index]] = Int32(words[index + 1]) }
-        return FailoverBound.derived(
-            from: settings,
-            replicaCount: facts.replicas.count,
-            isCluster: context.surroundings.topology(of: node) == .cluster
-        )
+        return settings
     }
 
     /// Detects a sharding proxy that looks like a single server.

@@ -45,7 +45,7 @@ extension NodeDiagnoser {
 
     private func durability(_ snapshot: Snapshot) -> Diagnosis.Finding {
         let quarantine = "a restart costs a quarantine of \(quarantineSeconds(snapshot)) s"
-        if snapshot.failover?.bound != nil {
+        if snapshot.failover?.replacesDurability == true {
             return .pass(.durability, "not needed: a restart is treated as a failover")
         }
         guard let facts = snapshot.facts, !facts.refusesInformation, let hasFile = facts.hasAppendOnlyFile else {
@@ -59,6 +59,13 @@ extension NodeDiagnoser {
             || snapshot.standing == .notEnrolled(.writesSkipped)
         {
             return .fail(.durability, "\(SkippedWrites.reason); \(quarantine)", SkippedWrites.remedy)
+        }
+        guard !facts.hasReplicas else {
+            return .fail(
+                .durability,
+                "it has or recently had a replica, which could replace it; \(quarantine)",
+                "run it without replicas"
+            )
         }
         guard hasFile else {
             return .fail(
@@ -84,13 +91,6 @@ extension NodeDiagnoser {
                 .durability,
                 "it does not sync every write; \(quarantine)",
                 Self.remedy(setting: "appendfsync always")
-            )
-        }
-        guard !facts.hasReplicas else {
-            return .fail(
-                .durability,
-                "it has or recently had a replica, which could replace it; \(quarantine)",
-                "run it without replicas"
             )
         }
         guard !facts.mayEvict else {
@@ -126,7 +126,7 @@ extension NodeDiagnoser {
     }
 
     private func fsyncBeforeReply(_ snapshot: Snapshot) -> Diagnosis.Finding {
-        if snapshot.failover?.bound != nil {
+        if snapshot.failover != nil {
             return .pass(.fsyncBeforeReply, "not needed: a restart is treated as a failover")
         }
         guard let policy = snapshot.facts?.fsyncPolicy else {
@@ -174,13 +174,14 @@ extension NodeDiagnoser {
             return unknown(.independentMaster, .information, snapshot)
         }
         guard isMaster else {
-            return .fail(.independentMaster, "it is a replica", "use the address of its primary")
+            let (reason, remedy) = engine.admission.explain(.replica, of: snapshot.node, snapshot.facts)
+            return .fail(.independentMaster, reason, remedy)
         }
         guard snapshot.facts?.formerReplicationID == nil else {
             return .fail(
                 .independentMaster,
                 "it was promoted from a replica",
-                "if it can fail over again, declare --failover-bound"
+                "declare its failover bound with `redlock init --update --failover-bound D`; 0 if it never fails over again"
             )
         }
         return .pass(.independentMaster, "it is a primary and has not been a replica since it started")
@@ -217,7 +218,8 @@ extension NodeDiagnoser {
             switch refusal {
             case .otherMembership where snapshot.isSetConfirmed:
                 return .fail(.sameConfiguration, snapshot.problem ?? "its record cannot be used", nil)
-            case .otherMembership, .maximumTTL, .unreadableRecord, .updateIncomplete, .otherPartitions:
+            case .otherMembership, .maximumTTL, .unreadableRecord, .updateIncomplete, .otherPartitions,
+                .votesNotAcknowledged:
                 let (reason, remedy) = engine.admission.explain(refusal, of: snapshot.node, snapshot.facts)
                 return .fail(.sameConfiguration, reason, remedy)
             default: break

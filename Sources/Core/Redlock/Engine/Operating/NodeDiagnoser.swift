@@ -77,7 +77,7 @@ struct NodeDiagnoser {
         case .permission: "grant its user the ACL permissions for locks"
         case .tls: "compare the TLS settings of both sides"
         case .protocolViolation: "check that a Redis server listens on this port"
-        case .notServing: "wait until it has started, or check its log"
+        case .notServing: "wait until it has started or failed over, or check its log"
         case .connecting, .unreachable, .timedOut, .closed, nil: "start it, or check the network"
         }
     }
@@ -85,12 +85,17 @@ struct NodeDiagnoser {
     /// Asks a node what is asked for the diagnosis alone.
     private func question(_ node: Int, _ snapshot: inout Snapshot) async {
         await engine.onLoop { if $0.admission.machine.nodes[node].mayReadClock { $0.sender.readClocks(of: [node]) } }
-        if let facts = snapshot.facts, facts.hasReplicas {
+        let recordedCount: Int = snapshot.record?.group?.replicaCount ?? 0
+        if let facts = snapshot.facts,
+            let group = await engine.inspectGroup(of: node, facts, recordedCount: recordedCount)
+        {
+            let machine: AdmissionStateMachine = await engine.onLoop(\.admission.current)
             snapshot.failover = FailoverFinding(
-                facts: facts,
-                topology: engine.context.surroundings.topology(of: node),
-                bound: await engine.onLoop { $0.admission.current.failoverBound(of: node) },
-                derivedBound: await engine.derivedFailoverBound(of: node, facts)
+                group: group,
+                record: snapshot.record,
+                bound: machine.failoverBound(of: node),
+                source: machine.boundSource(of: node),
+                maximumTTLMilliseconds: engine.context.configuration.maximumTTL.milliseconds
             )
         }
         switch await engine.ask(
@@ -112,6 +117,11 @@ struct NodeDiagnoser {
         case .failure(let failure):
             snapshot.unanswered[.statistics] = Explanation(failure.message)
             snapshot.refusedWrite = Explanation(failure.message)
+        }
+        if snapshot.record?.acknowledgesVotes == true, snapshot.failover?.group.mayWait == false,
+            snapshot.refusedWrite == nil
+        {
+            snapshot.refusedWrite = Explanation("it refuses WAIT, which acknowledged votes need", remedy: "grant +wait")
         }
         // A server that was never locked shows it by never having run a script; see `NodeInspection`.
         if snapshot.record != nil, snapshot.refusedWrite == nil { snapshot.refusedWrite = await rehearse(on: node) }
@@ -162,7 +172,7 @@ struct NodeDiagnoser {
             case "OOM": "give it more memory"
             case "MISCONF": "Redis cannot persist data: check disk space, permissions and its log"
             case "NOPERM", "can't": "grant its user the ACL permissions for locks"
-            case "READONLY": "use the address of its primary"
+            case "READONLY": "it is a replica now; if that lasts, check how clients find the primary"
             case "NOREPLICAS": "reconnect its replicas, or lower min-replicas-to-write"
             default: nil
             }

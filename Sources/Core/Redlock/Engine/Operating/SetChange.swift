@@ -24,12 +24,22 @@ struct SetChange {
     }
 
     /// Enrols the nodes that are not members as standbys.
-    func prepare(_ wanted: NodeSet) async throws {
+    ///
+    /// - Parameter future: the future members, which must all respond; nil for every node but the members that are down.
+    func prepare(_ future: NodeSet? = nil) async throws {
         try await engine.waitUntilConnected()
         await engine.waitForStragglers()
         guard await engine.onLoop(Self.adoptCurrentMembers) else {
             throw await refusal(
                 "the list must include a majority of the current members, and they must respond; for a new set, run `redlock init`"
+            )
+        }
+        let down: NodeSet = await engine.onLoop { $0.context.quorum.members.subtracting($0.sender.connectedNodes) }
+        let wanted: NodeSet = future ?? engine.context.allNodes.subtracting(down)
+        if let node = wanted.intersection(down).first(where: { _ in true }) {
+            throw await refusal(
+                "every future member must respond; start \(names[node]), or drop it with --remove \(names[node])",
+                code: .quorumUnavailable
             )
         }
         let enrolment: SetEnrolment = SetEnrolment(engine: engine)
@@ -173,10 +183,10 @@ struct SetChange {
         throw await refusal("the change needs a quorum and every future member; fix them, and repeat the command")
     }
 
-    private func refusal(_ message: String) async -> RedlockError {
+    private func refusal(_ message: String, code: RedlockError.Code = .enrolmentRefused) async -> RedlockError {
         await engine.onLoop { engine in
             RedlockError(
-                .enrolmentRefused,
+                code,
                 message,
                 nodes: engine.context.report(
                     engine.nodes.problems(ofNodesOutside: engine.admission.votingNodes),

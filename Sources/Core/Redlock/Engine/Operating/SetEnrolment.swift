@@ -12,7 +12,7 @@ struct SetEnrolment {
         let node: Int
         var inspection: NodeInspection
         let membership: Membership
-        let derivedBound: Int64?
+        let group: GroupInspection?
 
         var record: NodeRecord? { inspection.record.flatMap(NodeRecord.init(text:)) }
     }
@@ -71,9 +71,11 @@ struct SetEnrolment {
         for node in nodes ?? engine.context.allNodes {
             do {
                 let replies = try await engine.ask(node, commands).get()
-                var inspection: NodeInspection = try NodeInspection(
+                let address: String? = await engine.onLoop { $0.context.surroundings.primary(of: node)?.address }
+                var inspection = try NodeInspection(
                     replies: replies,
-                    topology: engine.context.surroundings.topology(of: node)
+                    topology: engine.context.surroundings.topology(of: node),
+                    address: address
                 )
                 if inspection.facts.runID == nil {
                     let version: [RESPValue] = try await engine.ask(
@@ -87,7 +89,7 @@ struct SetEnrolment {
                         node: node,
                         inspection: inspection,
                         membership: await engine.onLoop { $0.admission.machine.membership(of: node) },
-                        derivedBound: await engine.derivedFailoverBound(of: node, inspection.facts)
+                        group: await engine.inspectGroup(of: node, inspection.facts)
                     )
                 )
             } catch {
@@ -111,13 +113,22 @@ struct SetEnrolment {
         var problems: [Int: String] = [:]
         for candidate in candidates {
             guard let refusal = refusal(of: candidate, among: candidates) else {
-                problems[candidate.node] = await engine.shardingProblem(of: candidate.node)
+                problems[candidate.node] =
+                    await engine.shardingProblem(of: candidate.node) ?? obstacleToAcknowledgements(of: candidate)
                 continue
             }
             let (reason, remedy) = engine.admission.explain(refusal, of: candidate.node, candidate.inspection.facts)
             problems[candidate.node] = "\(reason); \(remedy)"
         }
         return problems
+    }
+
+    /// A node that has acknowledged votes already may go on with one replica.
+    private func obstacleToAcknowledgements(of candidate: Candidate) -> String? {
+        guard engine.context.configuration.acknowledgesVotes == true, candidate.record?.acknowledgesVotes != true,
+            candidate.group?.topology ?? .direct != .direct
+        else { return nil }
+        return candidate.group?.obstacleToAcknowledgements
     }
 
     private func refusal(of candidate: Candidate, among candidates: [Candidate]) -> Refusal? {
@@ -275,7 +286,8 @@ struct SetEnrolment {
                     let write: RecordWrite = engine.admission.current.requestedEnrolment(
                         of: candidate.node,
                         candidate.inspection.report,
-                        derivedBound: candidate.derivedBound,
+                        derivedBound: candidate.group?.boundToRecord,
+                        peers: candidate.group?.peers ?? [],
                         quarantineMilliseconds: quarantineMilliseconds,
                         id: RecordID(bits: engine.context.surroundings.randomBits())
                     )

@@ -42,6 +42,9 @@ protocol ClockAuditing: AnyObject {
     /// The nodes that can change behind an open connection, and what to verify after each write with votes.
     var checkedNodes: NodeSet { get }
     func voteChecks(of node: Int) -> [VoteCheck]
+    /// The nodes whose votes count only when a replica has them; without a check, none does.
+    var acknowledgedNodes: NodeSet { get }
+    func acknowledgement(of node: Int) -> AcknowledgementCheck?
     func voteCheckFailed(at node: Int)
     /// Whether the client takes locks; otherwise it only reports what a node refuses.
     var enrolsNodes: Bool { get }

@@ -27,6 +27,7 @@ final class NIOSurroundings: Surroundings {
     /// In the compatible profile, keys have no common hash tag, so a router replaces the link of each cluster.
     private var routers: [Int: ShardRouter] = [:]
     private let routedNodes: NodeSet
+    private var peers: [PeerLinks] = []
     private var subscriptions: [SubscriptionLink] = []
     /// Who is told the messages of the nodes, until the end.
     private var listener: (any SubscriptionLinkDelegate)?
@@ -52,6 +53,7 @@ final class NIOSurroundings: Surroundings {
             handshakeCommands: profile.handshakeCommands
         )
         linkConfiguration.adaptsToLatency = configuration.adaptsToLatency
+        linkConfiguration.confirmsPrimary = profile.isStandard
         linkConfiguration.hashSlot = HashSlot.of(profile.recordKey)
         linkConfiguration.replyTimeoutHint = " (\(configuration.optionNames.nodeTimeout))"
         linkConfiguration.connectTimeoutHint = " (\(configuration.optionNames.connectTimeout))"
@@ -86,6 +88,7 @@ final class NIOSurroundings: Surroundings {
                 throw RedlockError(.invalidConfiguration, "the node \(endpoint) cannot be used: \(error)")
             }
         }
+        peers = links.map(PeerLinks.init)
     }
 
     // MARK: Time and chance
@@ -141,6 +144,13 @@ final class NIOSurroundings: Surroundings {
 
     func endpoint(of node: Int) -> RedisEndpoint? { endpoints[node] }
 
+    func primary(of node: Int) -> (address: String, detectionMilliseconds: Int64?)? { links[node].primary }
+
+    func query(peer address: String, of node: Int, _ commands: [[String]], completion: @escaping PeerCompletion) {
+        var sent: Instant = now
+        peers[node].send(commands, to: address, willSend: { sent = self.now }, completion: { completion($0, sent) })
+    }
+
     @inline(__always)
     private func router(of node: Int) -> ShardRouter? { routedNodes.contains(node) ? routers[node] : nil }
 
@@ -150,6 +160,7 @@ final class NIOSurroundings: Surroundings {
 
     func disconnect() {
         for link in links { router(of: link.node)?.close() ?? link.close() }
+        for peer in peers { peer.close() }
         stopListening()
         listener = nil
     }

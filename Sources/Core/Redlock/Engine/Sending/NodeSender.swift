@@ -132,7 +132,8 @@ final class NodeSender: CommandSending {
         receivers: some Collection<any ReplyReceiver>
     ) {
         guard let first = receivers.first else { return }
-        let isVote = verifiesVotes && command.isVote
+        // A successor without a quarantine must have the minimum holds too.
+        let isVote = verifiesVotes && (command.isVote || command.isKeep && auditor?.acknowledgedNodes.isEmpty == false)
         let awaited: Awaited =
             receivers.count == 1
             ? .reply(first, isVote: isVote, isDigest: form == .digest, cost: command.cost)
@@ -140,7 +141,7 @@ final class NodeSender: CommandSending {
         // No release could follow an acquire on a connection that is ending.
         let spared = command.isAcquire ? failing : nil
         let sent = append(command, form, to: spared.map { nodes.subtracting([$0.node]) } ?? nodes, awaiting: awaited)
-        if verifiesVotes, command.isVote {
+        if isVote {
             (nodesToTime, nodesVoting) = (nodesToTime.union(sent), nodesVoting.union(sent))
         }
         flushSoon(sent)
@@ -192,6 +193,9 @@ final class NodeSender: CommandSending {
                     _ = append(.plain(check.command), .digest, to: [node], awaiting: .check(check))
                 }
             }
+            for node in nodesVoting.intersection(auditor?.acknowledgedNodes ?? []) {
+                requestAcknowledgement(from: node)
+            }
             let durable: NodeSet = exchange(&nodesVoting, with: []).intersection(auditor?.durableNodes ?? [])
             if !durable.isEmpty {
                 _ = append(.plain(NodeInspection.persistenceCommand), .digest, to: durable, awaiting: .persistence)
@@ -199,6 +203,32 @@ final class NodeSender: CommandSending {
             _ = append(.time, .digest, to: exchange(&nodesToTime, with: []), awaiting: .time(sent: surroundings.now))
         }
         surroundings.flush(nodes)
+    }
+
+    private func requestAcknowledgement(from node: Int) {
+        let check: AcknowledgementCheck? = auditor?.acknowledgement(of: node)
+        // Without a check, any reply marks the end of the votes that are void.
+        let commands: [NodeCommand] = check?.commands(in: context) ?? [.time]
+        let collector = ReplyCollector(replyCount: commands.count) { [self] result in
+            guard let replies = try? result.get(),
+                let failure = check.map({ $0.failure(in: replies) }) ?? AcknowledgementCheck.replicasChanged
+            else { return }
+            let isOutdated: Bool = failure == AcknowledgementCheck.replicasChanged
+            if isOutdated, check != nil, check == auditor?.acknowledgement(of: node) {
+                auditor?.voteCheckFailed(at: node)
+            }
+            failUnverifiedVotes(of: node, failure)
+            // The primary may have been replaced.
+            if !isOutdated { surroundings.abandonConnection(to: node, failure) }
+        }
+        for command in commands {
+            _ = append(
+                command,
+                .whole,
+                to: [node],
+                awaiting: .reply(collector, isVote: false, isDigest: false, cost: 0)
+            )
+        }
     }
 
     /// The undecided rounds that wait for the node.
@@ -356,7 +386,8 @@ extension NodeSender: ReplyReceiver {
         guard context.configuration.awaitsNeededReplies else { return false }
         if let start = backlogs[node].rereadStart { return sample.sent < start }
         backlogs[node].rereadStart = sample.received
-        flushSoon(append(.time, .digest, to: [node], awaiting: .time(sent: sample.received)))
+        // At the end of the next write: an earlier reading would release that write's votes before their checks.
+        readClocks(of: [node])
         return true
     }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import Hiredis
 package import LockCore
 package import RedisTransport
 
@@ -19,6 +20,12 @@ package protocol Surroundings: AnyObject {
 
     /// How a node is addressed; nil if it has no address.
     func endpoint(of node: Int) -> RedisEndpoint?
+
+    /// Where the primary of a Sentinel group or cluster was found, and after how long its Sentinels consider it down.
+    func primary(of node: Int) -> (address: String, detectionMilliseconds: Int64?)?
+
+    /// Sends commands to another server of a replicated node; completes later, with the instant at which they were sent.
+    func query(peer address: String, of node: Int, _ commands: [[String]], completion: @escaping PeerCompletion)
 
     /// The identity of the client, which its locks show; nil if its owner tokens must not contain it.
     var identity: ClientIdentity? { get }
@@ -70,6 +77,8 @@ package protocol Surroundings: AnyObject {
     func flush(_ nodes: NodeSet)
 }
 
+package typealias PeerCompletion = (Result<[RESPValue], NodeFailure>, _ sent: Instant) -> Void
+
 /// How a script is sent.
 package enum ScriptForm: Sendable {
     /// By its digest: short, and enough for a node that has it.
@@ -88,8 +97,14 @@ package protocol LoopTimer: AnyObject {
 
 extension Surroundings {
     package func endpoint(of node: Int) -> RedisEndpoint? { nil }
+    package func primary(of node: Int) -> (address: String, detectionMilliseconds: Int64?)? { nil }
     package func reconnect(to node: Int, afterNanoseconds interval: Int64) {}
     package func replyDelayNanoseconds(of node: Int) -> Int64 { 0 }
+
+    package func query(peer address: String, of node: Int, _ commands: [[String]], completion: @escaping PeerCompletion)
+    {
+        _ = schedule(at: now) { [self] in completion(.failure(NodeFailure(.unreachable, "no network")), now) }
+    }
 
     func topology(of node: Int) -> RedisEndpoint.Topology { endpoint(of: node)?.topology ?? .direct }
 }

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The fields of a node record that describe replication; older clients ignore them, and drop them when they write.
+///
+/// Damaged fields are ignored too, which costs only the proof of a failover.
+extension ReplicaGroup {
+    var fields: [(String, String)] {
+        [("history", NodeRecord.escaped(history)), ("replicas", "\(replicaCount)")]
+            + (address.map { [("address", NodeRecord.escaped($0))] } ?? []) + (witnesses?.fields ?? [])
+    }
+
+    init?(_ fields: RecordFields) {
+        guard let history = fields.text("history"), let count = fields.number("replicas") else { return nil }
+        self.init(
+            history: history,
+            address: fields.text("address"),
+            replicaCount: Int(count),
+            witnesses: WitnessList(fields)
+        )
+    }
+}
+
+extension WitnessList {
+    fileprivate var fields: [(String, String)] {
+        let list: [String] = members.map { member in
+            let error: String = member.clockErrorMicroseconds.map { "\($0)" } ?? "-"
+            return "\(member.runID)/\(member.isCounted ? "counted" : "new")/\(error)/\(member.address)"
+        }
+        return [
+            ("witnesses", NodeRecord.list(list)), ("full-syncs", "\(syncs.full)"),
+            ("partial-syncs", "\(syncs.partial)"), ("offset", "\(offset)"), ("other-replicas", "\(otherCount)"),
+        ] + (mayEvict ? [("may-evict", "yes")] : [])
+    }
+
+    fileprivate init?(_ fields: RecordFields) {
+        let entries: [[Substring]] = fields.list("witnesses")?.map { $0.split(separator: "/", maxSplits: 3) } ?? []
+        guard entries.allSatisfy({ $0.count == 4 }), entries.contains(where: { $0[1] == "counted" }),
+            let full = fields.number("full-syncs"), let partial = fields.number("partial-syncs"),
+            let offset = fields.number("offset"), let otherCount = fields.number("other-replicas")
+        else { return nil }
+        self.init(
+            members: entries.map { entry in
+                Member(
+                    address: String(entry[3]),
+                    runID: String(entry[0]),
+                    clockErrorMicroseconds: Int64(entry[2]).flatMap { (0...1 << 51).contains($0) ? $0 : nil },
+                    isCounted: entry[1] == "counted"
+                )
+            },
+            syncs: ReplicationStatus.SyncCounts(full: full, partial: partial),
+            offset: offset,
+            otherCount: Int(otherCount),
+            mayEvict: fields.text("may-evict") != nil
+        )
+    }
+}
+
+extension Predecessor {
+    private static let prefix: String = "previous-"
+
+    var fields: [(String, String)] {
+        let own: [(String, String)] = [
+            ("run", NodeRecord.escaped(runID)), ("evicted", "\(evictedKeys)"), ("fork", "\(quarantine.fork)"),
+            ("quarantine", "\(quarantine.total)"),
+        ]
+        return (own + group.fields).map { (Self.prefix + $0, $1) }
+    }
+
+    init?(_ all: RecordFields) {
+        let fields: RecordFields = all.below(Self.prefix)
+        guard let runID = fields.text("run"), let evictedKeys = fields.number("evicted"),
+            let fork = fields.number("fork"), let total = fields.number("quarantine"), fork <= total, total <= 1 << 42,
+            let group = ReplicaGroup(fields)
+        else { return nil }
+        self.init(
+            runID: runID,
+            evictedKeys: evictedKeys,
+            group: group,
+            quarantine: QuarantineLength(fork: fork, total: total)
+        )
+    }
+}

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Another server of a replicated node: a replica, or a previous primary.
+package struct Peer: Hashable, Sendable {
+    package let address: String
+    package let facts: ServerFacts
+    /// The least and the most by which its clock is ahead of the primary's, in nanoseconds; nil if unknown.
+    package let clockLead: ClosedRange<Int64>?
+
+    /// The most by which the two clocks can differ.
+    package var clockError: Int64? { clockLead.map { max($0.upperBound, -$0.lowerBound) } }
+
+    /// The least by which they differ.
+    package var certainClockError: Int64 { clockLead.map { max(0, $0.lowerBound, -$0.upperBound) } ?? 0 }
+
+    /// Whether it replicates the primary's history, directly or through another replica.
+    package func follows(_ primary: ServerFacts) -> Bool {
+        facts.isMaster == false && facts.runID != nil && facts.replication.isLinkUp
+            && facts.replication.history != nil && facts.replication.history == primary.replication.history
+    }
+}
+
+extension [Peer] {
+    /// Each process once, although it may have several addresses.
+    var distinct: [Peer] {
+        var seen: Set<String?> = []
+        return filter { seen.insert($0.facts.runID).inserted }
+    }
+
+    /// Those that the primary lists as online; an address that it lists twice identifies no process.
+    package func online(at primary: ServerFacts) -> [Peer] {
+        let addresses: [String] = primary.replication.onlineAddresses
+        return filter { peer in addresses.count { $0 == peer.address } == 1 }.distinct
+    }
+}

@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// What the servers of a node prove about a failover.
+///
+/// Redis accepts a partial resynchronization only if the replica's history is a prefix of the primary's. The replica then
+/// keeps the former history as `master_replid2`, and its backlog; a full synchronization resets both.
+extension Predecessor {
+    enum Evidence: Hashable, Sendable {
+        /// No other server can vote any more, but the successor may lack votes.
+        case fenced
+        /// The successor also has every vote; its keys may expire early by the clock error, in nanoseconds, if that is known.
+        case complete(clockError: Int64?)
+    }
+
+    func evidence(successor: ServerFacts, peers: [Peer], areVotesAcknowledged: Bool) -> Evidence? {
+        let followers: [Peer] = peers.filter { $0.follows(successor) }.distinct
+        let oldPrimary: Peer? = followers.first { $0.facts.runID == runID }
+        // A replica that did not come directly from the old primary may have been promoted in between, and voted.
+        let direct: [Peer] = followers.filter { $0.facts.formerReplicationID == group.history }
+        if successor.formerReplicationID == group.history, successor.evictedKeys == 0 {
+            let survivors: [Peer] = direct + [Peer(address: "", facts: successor, clockLead: 0...0)]
+            if let oldPrimary, direct.contains(oldPrimary), direct.count >= group.replicaCount,
+                hasKeptEveryWrite(oldPrimary.facts, upTo: successor.replication.formerHistoryEnd),
+                !areVotesAcknowledged || witnesses(among: survivors).contains(where: \.0.isCounted)
+            {
+                return .complete(clockError: oldPrimary.clockError)
+            }
+            if !direct.isEmpty, direct.count(where: { $0 != oldPrimary }) >= group.replicaCount - 1,
+                let evidence = evidence(ofWitnessesAmong: survivors)
+            {
+                return evidence
+            }
+        }
+        return oldPrimary != nil && followers.count >= group.replicaCount ? .fenced : nil
+    }
+
+    /// A primary that was demoted first may have copied a lagging replica, and a writable replica may have voted since.
+    private func hasKeptEveryWrite(_ oldPrimary: ServerFacts, upTo end: Int64) -> Bool {
+        let status: ReplicationStatus = oldPrimary.replication
+        return status.formerHistoryEnd == end && status.backlogStart < end && !status.isWritableReplica
+            && oldPrimary.evictedKeys == evictedKeys
+    }
+
+    /// Every vote is on some witness, so a successor that has the history of each has all votes.
+    private func evidence(ofWitnessesAmong survivors: [Peer]) -> Evidence? {
+        let found: [(WitnessList.Member, Peer)] = witnesses(among: survivors)
+        guard let list = group.witnesses, !list.mayEvict, found.count == list.members.count else { return nil }
+        // The old primary's clock is gone. Each witness relates it to the successor's, unless its own has changed since.
+        let errors: [Int64] = found.compactMap { member, peer in
+            member.clockErrorMicroseconds.flatMap { recorded in peer.clockError.map { recorded * 1_000 + $0 } }
+        }
+        return .complete(clockError: errors.count == found.count ? errors.max() : nil)
+    }
+
+    /// The witnesses that have kept all that they acknowledged.
+    private func witnesses(among survivors: [Peer]) -> [(WitnessList.Member, Peer)] {
+        guard let list = group.witnesses else { return [] }
+        return list.members.compactMap { member in
+            guard let peer = survivors.first(where: { $0.facts.runID == member.runID }) else { return nil }
+            let status: ReplicationStatus = peer.facts.replication
+            let isIntact: Bool =
+                status.backlogStart < status.formerHistoryEnd && !status.wasResynchronized(after: list.offset)
+            return isIntact ? (member, peer) : nil
+        }
+    }
+}
+
+extension ClockDrift {
+    /// How long a successor must grant nothing if its keys may expire early by this many nanoseconds; nil if no wait suffices.
+    ///
+    /// Every lease that outlasts the wait has a drift allowance that covers the error.
+    package func millisecondsToOutlast(clockError: Int64) -> Int64? {
+        // A larger allowance is meant for clocks that use it up.
+        let usableRate: Int64 = min(rate, Self.standard.rate)
+        guard clockError > constantNanoseconds else { return 0 }
+        return usableRate > 0 ? (clockError - constantNanoseconds) / usableRate + 1 : nil
+    }
+}

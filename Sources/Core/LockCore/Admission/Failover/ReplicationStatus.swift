@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The replication state of a server, from the sections `replication` and `stats` of `INFO`.
+package struct ReplicationStatus: Hashable, Sendable {
+    package struct Replica: Hashable, Sendable {
+        /// Where it listens, as it announces that to its primary.
+        package let address: String
+        /// False during a full synchronization.
+        package let isOnline: Bool
+        let acknowledgedOffset: Int64
+    }
+
+    /// How often replicas have connected to this process; while the counts stay, so do the connections.
+    package struct SyncCounts: Hashable, Sendable {
+        /// Without those in progress.
+        let full: Int64
+        let partial: Int64
+    }
+
+    /// `master_replid`: it changes with every promotion and restart, and a replica has that of its primary.
+    package var history: String?
+    package private(set) var replicas: [Replica] = []
+    private(set) var offset: Int64 = 0
+    /// `second_repl_offset`: the first offset after the former history.
+    private(set) var formerHistoryEnd: Int64 = -1
+    /// A full synchronization restarts the backlog at the current offset.
+    private(set) var backlogStart: Int64 = .max
+    private(set) var isLinkUp: Bool = false
+    private(set) var isSyncing: Bool = false
+    package private(set) var isWritableReplica: Bool = false
+    private var backlogLength: Int64 = 0
+    private var backlogLimit: Int64 = 0
+    private var fullSyncs: Int64?
+    private var partialSyncs: Int64?
+
+    package init(info: [UInt8] = []) {
+        for line in info.split(separator: UInt8(ascii: "\n")) {
+            // Most lines are of no interest, and this runs after each acknowledged write.
+            guard line.first == UInt8(ascii: "m") || line.first == UInt8(ascii: "r") || line.first == UInt8(ascii: "s"),
+                let colon = line.firstIndex(of: UInt8(ascii: ":"))
+            else { continue }
+            let value = line[(colon + 1)...].prefix { $0 != UInt8(ascii: "\r") }
+            read(line[..<colon], String(decoding: value, as: UTF8.self))
+        }
+    }
+
+    private mutating func read(_ name: ArraySlice<UInt8>, _ value: String) {
+        switch String(decoding: name, as: UTF8.self) {
+        case "master_replid": history = value
+        case "master_repl_offset": offset = Self.number(value) ?? 0
+        case "second_repl_offset": formerHistoryEnd = Self.number(value) ?? -1
+        case "repl_backlog_first_byte_offset": backlogStart = Self.number(value) ?? .max
+        case "repl_backlog_histlen": backlogLength = Self.number(value) ?? 0
+        case "repl_backlog_size": backlogLimit = Self.number(value) ?? 0
+        case "master_link_status": isLinkUp = value == "up"
+        case "master_sync_in_progress": isSyncing = value != "0"
+        case "slave_read_only": isWritableReplica = value == "0"
+        case "sync_full": fullSyncs = Self.number(value)
+        case "sync_partial_ok": partialSyncs = Self.number(value)
+        case _ where name.starts(with: "slave".utf8) && value.utf8.starts(with: "ip=".utf8): readReplica(value)
+        default: break
+        }
+    }
+
+    private mutating func readReplica(_ line: String) {
+        let fields = line.utf8.split(separator: UInt8(ascii: ","))
+        func field(_ name: String) -> String {
+            fields.first { $0.starts(with: name.utf8) }.flatMap { String($0.dropFirst(name.utf8.count)) } ?? ""
+        }
+        let (host, port) = (field("ip="), field("port="))
+        // Backup tools replicate without listening.
+        guard port != "0" else { return }
+        replicas.append(
+            Replica(
+                address: host.utf8.contains(UInt8(ascii: ":")) ? "[\(host)]:\(port)" : "\(host):\(port)",
+                isOnline: field("state=") == "online",
+                acknowledgedOffset: Self.number(field("offset=")) ?? -1
+            )
+        )
+    }
+
+    /// Bounded, so that sums cannot overflow.
+    private static func number(_ text: String) -> Int64? {
+        Int64(text).flatMap { (0...1 << 60).contains($0) ? $0 : nil }
+    }
+
+    package var onlineAddresses: [String] { replicas.filter(\.isOnline).map(\.address) }
+
+    package var syncs: SyncCounts? {
+        guard let fullSyncs, let partialSyncs else { return nil }
+        return SyncCounts(full: max(0, fullSyncs - Int64(replicas.count { !$0.isOnline })), partial: partialSyncs)
+    }
+
+    /// Whether the server certainly had a full synchronization after its primary was at the offset.
+    ///
+    /// A backlog that has reached its limit was trimmed, and its start proves nothing.
+    func wasResynchronized(after offset: Int64) -> Bool { backlogStart > offset && backlogLength < backlogLimit }
+}

@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// When the other servers of a replicated node are queried, and what the record says about them.
+extension AdmissionStateMachine {
+    private static let pollNanoseconds: ClosedRange<Int64> = 100_000_000...1_000_000_000
+
+    /// The servers that have responded, with their clocks compared with the primary's.
+    func peers(of node: Int) -> [Peer] {
+        nodes[node].connection?.survey.peers(primaryClock: clocks.offsets[node], at: environment.now) ?? []
+    }
+
+    /// A server that an operator has queried.
+    package func peer(of node: Int, at address: String, _ facts: ServerFacts, clock sample: ClockSample?) -> Peer {
+        var clock = ClockOffset()
+        if let sample { clock.read(sample) }
+        return Peer(
+            address: address,
+            facts: facts,
+            clockLead: clock.lead(over: clocks.offsets[node], at: environment.now)
+        )
+    }
+
+    /// Queries the peers after an inspection, if a proof is outstanding or votes are acknowledged.
+    mutating func surveyPeers(of node: Int) {
+        guard let record = nodes[node].record, let group = record.group ?? record.predecessor?.group,
+            let facts = nodes[node].report?.facts
+        else { return }
+        let online: [String] = facts.replication.onlineAddresses
+        let since: Instant = nodes[node].connection?.replicasMissingSince ?? environment.now
+        nodes[node].connection?.replicasMissingSince = online.count < group.replicaCount ? since : nil
+        guard enrolsNodes, !environment.isShuttingDown, record.acknowledgesVotes || awaitsProof(node),
+            nodes[node].connection?.maySurvey == true
+        else { return }
+        nodes[node].connection?.maySurvey = false
+        let previous: String? = awaitsProof(node) ? record.predecessor?.group.address : nil
+        let addresses: [String] = (previous.map { [$0] } ?? []) + online
+        for address in nodes[node].connection?.survey.begin(addresses) ?? [] {
+            let query = PeerQuery(
+                node: node,
+                address: address,
+                disconnectCount: nodes[node].disconnectCount,
+                subject: PeerSurvey.Subject(facts)
+            )
+            actions.append(.inspectPeer(query))
+        }
+    }
+
+    mutating func peerInspected(_ query: PeerQuery, _ facts: ServerFacts?, _ clock: ClockSample?) -> Bool {
+        let node: Int = query.node
+        guard nodes[node].disconnectCount == query.disconnectCount,
+            nodes[node].connection?.survey.subject == query.subject
+        else { return false }
+        let hasUnknownReplicas = nodes[node].connection?.survey.end(query.address, facts: facts, clock: clock)
+        if hasUnknownReplicas == true { nodes[node].connection?.maySurvey = true }
+        return true
+    }
+
+    /// The time until the next inspection while a proof or a witness is awaited; it grows as either becomes unlikely.
+    mutating func pollDelay(of node: Int) -> Int64? {
+        guard enrolsNodes, awaitsProof(node) || awaitsWitness(node) else {
+            nodes[node].connection?.pollingSince = nil
+            return nil
+        }
+        let since: Instant = nodes[node].connection?.pollingSince ?? environment.now
+        nodes[node].connection?.pollingSince = since
+        let delay: Int64 = since.nanoseconds(until: environment.now) / 16
+        return min(max(delay, Self.pollNanoseconds.lowerBound), Self.pollNanoseconds.upperBound)
+    }
+
+    /// The group of a new record, without witnesses; replicas that have not followed yet still count.
+    func group(of node: Int, _ facts: ServerFacts) -> ReplicaGroup? {
+        guard facts.hasReplicas, let history = facts.replication.history else { return nil }
+        let recorded: Int = nodes[node].writtenRecord?.group?.replicaCount ?? 0
+        return ReplicaGroup(
+            history: history,
+            address: facts.address,
+            replicaCount: max(recorded, facts.replication.onlineAddresses.count)
+        )
+    }
+
+    func refreshedGroup(of node: Int, _ record: NodeRecord, _ facts: ServerFacts) -> ReplicaGroup? {
+        guard var new = group(of: node, facts) else { return facts.refusesInformation ? record.group : nil }
+        // Clients may reach one server under different addresses.
+        new.address = record.group?.address ?? new.address
+        // Had a missing replica been promoted, this primary would no longer accept the write.
+        let bound: Int64 = max(failoverBound(of: node) ?? 0, FailoverBound.assumedMilliseconds)
+        if let since = nodes[node].connection?.replicasMissingSince,
+            since.nanoseconds(until: environment.now) > bound * 1_000_000
+        {
+            new.replicaCount = facts.replication.onlineAddresses.count
+        }
+        guard record.acknowledgesVotes else { return new }
+        guard case .continuous(let list) = witnessRevision(of: node) else { return record.group }
+        new.witnesses = list
+        return new
+    }
+}

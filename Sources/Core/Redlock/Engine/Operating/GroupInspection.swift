@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import LockCore
+import RedisTransport
+
+/// The primary of a replicated node and its replicas, as `init` and `doctor` find them.
+struct GroupInspection: Sendable {
+    struct Replica: Sendable {
+        let address: String
+        let peer: Result<Peer, NodeFailure>
+        /// Empty without `CONFIG GET`.
+        let settings: [String: Int32]
+    }
+
+    /// Whether the settings of every server stop it as a replaced primary.
+    enum Enforcement: Equatable, Sendable {
+        case bound(milliseconds: Int64)
+        case gap(String)
+    }
+
+    let facts: ServerFacts
+    let topology: RedisEndpoint.Topology
+    let settings: [String: Int32]
+    let replicas: [Replica]
+    /// With those that are disconnected.
+    let replicaCount: Int
+    /// After how long the Sentinels or the cluster consider the primary down.
+    let detectionMilliseconds: Int64?
+    let mayWait: Bool
+
+    var peers: [Peer] { replicas.compactMap { try? $0.peer.get() } }
+
+    /// The replicas that could acknowledge votes.
+    var witnessCount: Int { peers.online(at: facts).count { $0.follows(facts) } }
+
+    var enforcement: Enforcement {
+        var longest: Int64 = 0
+        for replica in [nil] + replicas.map(Optional.some) {
+            let name: String = replica.map { "the replica \($0.address)" } ?? "the primary"
+            let settings: [String: Int32] = replica?.settings ?? settings
+            guard !settings.isEmpty else { return .gap("the settings of \(name) cannot be read") }
+            guard let bound = bound(of: settings) else {
+                let needed: Int = FailoverBound.replicasNeeded(of: replicaCount)
+                return .gap("\(name) lacks min-replicas-to-write \(needed) with a min-replicas-max-lag")
+            }
+            let version: String? = replica.map { try? $0.peer.get().facts.version } ?? facts.version
+            guard topology == .cluster || FailoverBound.isEnforcedInScripts(version: version) else {
+                return .gap("\(name) is older than Redis 6.2.7, and ignores min-replicas-to-write in scripts")
+            }
+            longest = max(longest, bound)
+        }
+        return .bound(milliseconds: longest)
+    }
+
+    /// What `init` records. Under Sentinel, a bound that is not enforced would only switch off the check of the Sentinels.
+    var boundToRecord: Int64? {
+        if case .bound(let milliseconds) = enforcement { return milliseconds }
+        guard case .sentinel = topology else { return bound(of: settings) }
+        return bound(of: settings).flatMap { $0 > FailoverBound.assumedMilliseconds ? $0 : nil }
+    }
+
+    /// Why votes cannot be acknowledged; nil if they can.
+    var obstacleToAcknowledgements: String? {
+        if !mayWait { return "acknowledged votes need WAIT (ACL: +wait)" }
+        guard witnessCount < 2 else { return nil }
+        return "acknowledged votes need two replicas that are online and reachable, and it has \(witnessCount)"
+            + (unreachable.map { "; \($0)" } ?? "")
+    }
+
+    /// The first replica that did not respond, and why.
+    var unreachable: String? {
+        replicas.lazy.compactMap { replica in
+            guard case .failure(let failure) = replica.peer else { return nil }
+            return "the replica \(replica.address) cannot be queried (\(failure.message))".printable()
+        }.first
+    }
+
+    private func bound(of settings: [String: Int32]) -> Int64? {
+        FailoverBound.derived(from: settings, replicaCount: replicaCount, isCluster: topology == .cluster)
+    }
+}

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Hiredis
+import LockCore
+import RedisTransport
+
+extension AcknowledgementCheck {
+    static let replicasChanged: NodeFailure = NodeFailure(.notServing, "its primary or its replicas changed")
+
+    func commands(in context: EngineContext) -> [NodeCommand] {
+        // A fixed node timeout would close the connection before a longer wait ends.
+        let timeout: Int64 =
+            context.configuration.awaitsNeededReplies ? 1_000 : max(1, context.nodeTimeoutNanoseconds * 3 / 4_000_000)
+        return commands(key: context.profile.acknowledgementKey, timeoutMilliseconds: timeout).map { .plain($0) }
+    }
+
+    /// Why the votes before these replies do not count; nil if they do.
+    ///
+    /// The write may fail, as on a full server that still extends leases; the offsets decide.
+    func failure(in replies: [RESPValue]) -> NodeFailure? {
+        if replies[2].isDenied { return NodeFailure(.permission, "acknowledged votes need WAIT (ACL: +wait)") }
+        guard replies[2].integer != nil, case .bulkString(let before) = replies[0],
+            case .bulkString(let after) = replies[3], case .bulkString(let statistics) = replies[4]
+        else { return Self.replicasChanged }
+        switch verdict(before: before, after: after + statistics) {
+        case .acknowledged: return nil
+        case .missing: return NodeFailure(.notServing, "no recorded replica acknowledged the write")
+        case .replicasChanged: return Self.replicasChanged
+        }
+    }
+}
