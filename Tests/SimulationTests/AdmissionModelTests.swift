@@ -11,4 +11,11 @@ struct AdmissionModelTests {
         let result = run.explore()
         #expect(result.isPassed(expectingViolation: run.expectsViolation), "\(result.violation?.steps ?? [])")
     }
+
+    @Test(arguments: FailoverRun.quick.map(\.name))
+    func aFailoverGivesTwoHoldersOnlyInTheControls(name: String) throws {
+        let run = try #require(FailoverRun.quick.first { $0.name == name })
+        let result = run.explore()
+        #expect(result.isPassed(expectingViolation: run.expectsViolation), "\(result.violation?.steps ?? [])")
+    }
 }

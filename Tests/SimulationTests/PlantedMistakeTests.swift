@@ -25,7 +25,10 @@ struct PlantedMistakeTests {
         let planted = Mutant.all.compactMap { mutant in
             if case .client(let bug) = mutant.mistake { bug } else { nil }
         }
-        #expect(Set(planted + WaitingRun.mistaken.compactMap(\.mistake)) == Set(PlantedBug.allCases))
+        #expect(
+            Set(planted + WaitingRun.mistaken.compactMap(\.mistake) + FailoverRun.mutated.compactMap(\.mutant))
+                == Set(PlantedBug.allCases)
+        )
         #expect(Mutant.all.count >= 25)
     }
 

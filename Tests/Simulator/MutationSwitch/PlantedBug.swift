@@ -272,6 +272,39 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case recordIDKeptAtChange
     /// New members lack the raised fences.
     case fencesNotCopied
+
+    /// A successor that copied the recorded history is complete.
+    case formerHistoryTrusted
+    /// An old primary that follows its successor with the same offset has lost nothing.
+    case fullResynchronizationTrusted
+    /// A partial resynchronization counts, whichever process made it.
+    case anyFollowerTakenForOldPrimary
+    /// An old primary may have copied a lagging replica before its partial resynchronization.
+    case restartedBacklogTrusted
+    /// Keys may expire early on a complete successor.
+    case successorClockIgnored
+    /// A slot is complete on its new shard.
+    case movedSlotTrusted
+    /// An old primary that does not respond has stopped voting.
+    case unreachablePrimaryFenced
+    /// No other replica can have been promoted.
+    case otherReplicasIgnored
+    /// A proof also ends the quarantine that the old primary was serving.
+    case earlierQuarantineDropped
+    /// A client goes on after the Sentinels have stopped confirming its primary.
+    case confirmationNeverExpires
+    /// `WAIT 1` makes any promoted replica complete.
+    case oneWitnessSuffices
+    /// A restarted witness still has what it acknowledged.
+    case witnessProcessIgnored
+    /// Only connected replicas must acknowledge, so an isolated primary needs none.
+    case noReplicaAwaited
+    /// A vote that is on the primary's disk counts.
+    case acknowledgementSkipped
+    /// A witness counts again after a full synchronization.
+    case returningWitnessTrusted
+    /// A new witness counts before an earlier one has the record that names it.
+    case newWitnessCountedAtOnce
 }
 
 /// Whether this is the copy that `.scripts/mutate.py` makes; elsewhere the product ignores ``plantedBug``.

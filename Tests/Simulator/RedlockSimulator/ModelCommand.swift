@@ -41,6 +41,9 @@ struct ModelCommand: ParsableCommand {
     @Flag(help: "Only the runs of the waiting line.")
     var waiting = false
 
+    @Flag(help: "Only the runs of replicated nodes.")
+    var failover: Bool = false
+
     @Flag(help: "Only the runs of admission.")
     var admission: Bool = false
 
@@ -98,24 +101,32 @@ struct ModelCommand: ParsableCommand {
         for run in admissionRuns {
             search("admission: \(run.name)", expectingViolation: run.expectsViolation, run.explore)
         }
+        for run in failoverRuns {
+            search("failover: \(run.name)", expectingViolation: run.expectsViolation, run.explore)
+        }
         let seconds = Self.seconds(clock.now - start)
         print(
-            "\n\(runs.count + waitingRuns.count + admissionRuns.count) runs, \(failures) failed; \(worlds) worlds, \(transitions) transitions, \(seconds) s"
+            "\n\(runs.count + waitingRuns.count + admissionRuns.count + failoverRuns.count) runs, \(failures) failed; \(worlds) worlds, \(transitions) transitions, \(seconds) s"
         )
         if failures > 0 { throw ExitCode.failure }
     }
 
     private var waitingRuns: [WaitingRun] {
-        attempts == nil && !admission ? WaitingRun.sound + (isMutatedCopy ? WaitingRun.mistaken : []) : []
+        attempts == nil && !admission && !failover ? WaitingRun.sound + (isMutatedCopy ? WaitingRun.mistaken : []) : []
     }
 
     private var admissionRuns: [AdmissionRun] {
-        attempts == nil && !waiting
+        attempts == nil && !waiting && !failover
             ? AdmissionRun.quick + AdmissionRun.large + (isMutatedCopy ? AdmissionRun.mutated : []) : []
     }
 
+    private var failoverRuns: [FailoverRun] {
+        attempts == nil && !waiting && !admission
+            ? FailoverRun.quick + FailoverRun.large + (isMutatedCopy ? FailoverRun.mutated : []) : []
+    }
+
     private var runs: [ModelRun] {
-        guard !waiting, !admission else { return [] }
+        guard !waiting, !admission, !failover else { return [] }
         guard let attempts else { return ModelRun.all }
         let bounds = ModelBounds(
             attempts: attempts,

@@ -107,6 +107,8 @@ extension Mutant {
             scenario.contend()
             scenario.script([(.failover, 1)], end: 4)
         },
+        mistake(of: .topologies, .formerHistoryTrusted, [.switchover]),
+        mistake(of: .topologies, .acknowledgementSkipped, [.switchover, .replicaFault]),
         mistake(of: .topologies, .evictionNotChecked, [.eviction]),
         mistake(of: .topologies, .oldPrimaryKept, [.slotMigration]),
         mistake(of: .topologies, .futureMembersIgnored, [.onlineChange, .stall]),

@@ -23,7 +23,8 @@ struct MutantsCommand: ParsableCommand {
     func run() throws {
         let mutants = Mutant.all.filter { $0.isOfProduct && $0.isAvailable && named.map($0.name.contains) ?? true }
         let inWaiting = WaitingRun.mistaken.filter { isMutatedCopy && named.map($0.name.contains) ?? true }
-        let count = mutants.count + inWaiting.count
+        let inFailover = FailoverRun.mutated.filter { isMutatedCopy && named.map($0.name.contains) ?? true }
+        let count = mutants.count + inWaiting.count + inFailover.count
         guard count > 0 else { throw ValidationError("there is no mistake \(named ?? "")") }
         if let seed { return try tell(mutants.first, seed: seed) }
         var missed = 0
@@ -45,12 +46,13 @@ struct MutantsCommand: ParsableCommand {
                 "\(mutant.name.padded(to: 40)) \("\(found.worlds)".padded(to: 8)) \("\(found.seed)".padded(to: 8)) \(rule)"
             )
         }
-        for run in inWaiting {
-            let result = run.explore()
-            if !run.isPassed(result) { missed += 1 }
-            let (name, rule) = ("\(run.name) in the model", result.violation?.0.rawValue ?? "not found")
+        func report<State>(_ name: String, _ result: StateSearch<State>) {
+            if result.violation == nil { missed += 1 }
+            let (name, rule) = ("\(name) in the model", result.violation?.0.rawValue ?? "not found")
             print("\(name.padded(to: 40)) \("\(result.states)".padded(to: 8)) \("-".padded(to: 8)) \(rule)")
         }
+        for run in inWaiting { report(run.name, run.explore()) }
+        for run in inFailover { report(run.name, run.explore()) }
         print("\(count) mistakes planted, \(count - missed) found")
         if !isMutatedCopy { print("these are the mutants of Lua scripts; `make mutants` runs all") }
         if missed > 0 { throw ExitCode.failure }

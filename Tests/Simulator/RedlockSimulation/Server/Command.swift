@@ -37,6 +37,7 @@ package enum Command: String, CaseIterable, Sendable {
     case scan = "SCAN"
     case ping = "PING"
     case subscribe = "SUBSCRIBE"
+    case wait = "WAIT"
 
     /// A name of at most 16 bytes in two numbers, which are compared quickly; one of two words has a bar between them.
     private struct Spelling: Equatable {
@@ -81,7 +82,7 @@ package enum Command: String, CaseIterable, Sendable {
         switch self {
         case .time: wordCount == 1
         case .get, .remainingLife, .countScores: wordCount == 2
-        case .incrementBy, .loadScript, .publish, .rank, .score: wordCount == 3
+        case .incrementBy, .loadScript, .publish, .rank, .score, .wait: wordCount == 3
         case .removeRangeByScore: wordCount == 4
         case .information, .ping: wordCount >= 1
         case .delete, .exists, .scan, .subscribe: wordCount >= 2
@@ -101,7 +102,7 @@ package enum Command: String, CaseIterable, Sendable {
     /// Whether scripts may call it.
     var isForScripts: Bool {
         switch self {
-        case .evaluate, .evaluateDigest, .getConfiguration, .loadScript, .subscribe: false
+        case .evaluate, .evaluateDigest, .getConfiguration, .loadScript, .subscribe, .wait: false
         default: true
         }
     }
@@ -125,7 +126,7 @@ package enum Command: String, CaseIterable, Sendable {
     /// Whether a server carries it out while it has no keys to show.
     var needsNoKeys: Bool {
         switch self {
-        case .information, .getConfiguration, .time: true
+        case .information, .getConfiguration, .time, .wait: true
         default: false
         }
     }

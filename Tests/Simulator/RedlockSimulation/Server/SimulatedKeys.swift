@@ -51,6 +51,7 @@ struct SimulatedKeys {
 
     /// How many changes could be taken back when they were made.
     private(set) var rememberedCount = 0
+    private(set) var writeCount = 0
     /// How far back changes can be taken back; none can be if it is 0.
     var journalMicroseconds: Int64 = 0
     /// The clock of the server, in microseconds since 1970.
@@ -133,6 +134,7 @@ struct SimulatedKeys {
     // MARK: Taking back
 
     private mutating func remember(_ key: UnsafeRawBufferPointer, _ former: Entry?) {
+        writeCount += 1
         writtenKeys?.append(String(decoding: key, as: UTF8.self))
         guard journalMicroseconds > 0 else { return }
         remember(.entry(key: String(decoding: key, as: UTF8.self), former))

@@ -7,7 +7,12 @@ extension SimulatedServer {
             let calls = flushes == 0 ? "" : "cmdstat_flushall:calls=\(flushes),usec=1\r\n"
             return .text("# Commandstats\r\n" + calls)
         }
-        if let information { return .text(information) }
+        let replication = replicationInformation?() ?? ""
+        if words.count > 1, words.text(1) == "stats", !replication.isEmpty {
+            // The counts of synchronizations are in the other section, and the replicas must be listed only once.
+            return .text("evicted_keys:\(evictedKeys)\r\n")
+        }
+        if let information { return .text(information + replication) }
         var lines = [
             "redis_version:\(settings.version)",
             "run_id:\(runID)",
@@ -16,18 +21,21 @@ extension SimulatedServer {
             "aof_enabled:\(settings.hasAppendOnlyFile ? 1 : 0)",
             "evicted_keys:\(evictedKeys)",
             "role:\(isReplica ? "slave" : "master")",
-            "connected_slaves:\(hasReplicas ? 1 : 0)",
-            "master_replid:\(runID.prefix(36))\(1_000 + promotionCount)",
-            "master_replid2:\(formerReplicationID)",
             "cluster_enabled:\(settings.isClusterNode ? 1 : 0)",
         ]
+        if replicationInformation == nil {
+            lines += [
+                "connected_slaves:\(hasReplicas ? 1 : 0)", "master_replid:\(runID.prefix(36))\(1_000 + promotionCount)",
+                "master_replid2:\(formerReplicationID)",
+            ]
+        }
         if !settings.isBeforeVersion7 { lines.append("aof_rewrites:\(rewriteCount)") }
         if skippedWriteCount > 0 {
             lines += ["unexpected_error_replies:\(skippedWriteCount)", "errorstat_NOPERM:count=\(skippedWriteCount)"]
         }
         let new = lines.filter { !settings.hidesEviction || !$0.hasPrefix("maxmemory") }.map { $0 + "\r\n" }.joined()
         information = new
-        return .text(new)
+        return .text(new + replication)
     }
 
     /// CONFIG GET with the patterns that clients use.

@@ -61,6 +61,9 @@ package final class SimulatedServer {
     package var redirection: String? { didSet { disturbanceChanged() } }
 
     package var hasReplicas: Bool = false { didSet { information = nil } }
+    /// Set for a member of a `SimulatedGroup`.
+    var replicationInformation: (() -> String)?
+    var waitForReplicas: (_ count: Int) -> Int = { _ in 0 }
     /// The settings of the configuration file, while CONFIG SET overrides them.
     var configuredSettings: Settings?
     /// The content of the append-only file when it was disabled.
@@ -207,6 +210,9 @@ package final class SimulatedServer {
         case .setLife: return try setLife(words)
         case .subscribe: return .array([.text("subscribe"), .text(words.text(1)), .integer(1)])
         case .time: return time()
+        case .wait:
+            guard !isReplica else { throw CommandError(text: "ERR WAIT cannot be used with replica instances.") }
+            return .integer(Int64(waitForReplicas(Int(words.text(1)) ?? 0)))
         case .evaluate, .evaluateDigest: preconditionFailure("a script is not called by a script")
         }
     }

@@ -61,6 +61,8 @@ package final class SimulatedNode {
     package var oldestAdvertised: Int = 0
     /// A proxy has moved the open connections of earlier primaries to this one.
     package var oldestConnected: Int = 0
+    /// Nil for a single server, and where only the effect of a failover is simulated.
+    package var group: SimulatedGroup?
     /// The clock that keys end by.
     package var clock: SimulatedClock
     /// By process, when the last reading of the clock that reached it was taken.
@@ -120,6 +122,14 @@ package final class SimulatedNode {
         return primaries.count
     }
 
+    func server(at index: Int) -> SimulatedServer { index < primaries.count ? primaries[index] : server }
+
+    /// Connections are not tracked by server, so those to the other primaries end too.
+    func closeConnections(to restarted: SimulatedServer) {
+        guard restarted === server || primaries.contains(where: { $0 === restarted }) else { return }
+        (life, waiting, subscriptions) = (life + 1, [], [])
+    }
+
     func resolvePrimary() -> Int {
         oldestAdvertised == primaries.count
             ? oldestAdvertised : Int(world.number(in: Int64(oldestAdvertised)...Int64(primaries.count)))
@@ -151,7 +161,7 @@ package final class SimulatedNode {
 
     func execute(_ command: SimulatedCommand, from process: Int, primary: Int) -> RESPValue {
         let primary: Int = max(primary, oldestConnected)
-        let server: SimulatedServer = primary < primaries.count ? primaries[primary] : server
+        let server: SimulatedServer = server(at: primary)
         let observer = server === self.server ? self.observer : nil
         if syncNanoseconds > 0, !command.command.isRoutine { syncEnd = world.now + syncNanoseconds }
         let parts = command.command.parts
@@ -218,7 +228,7 @@ extension NodeCommand {
     var isRoutine: Bool {
         if case .time = self { return true }
         if case .plain(let words) = self {
-            return ["INFO", "CONFIG", "TIME", "SCRIPT", "PING", "SUBSCRIBE"].contains(words.first)
+            return ["INFO", "CONFIG", "TIME", "SCRIPT", "PING", "SUBSCRIBE", "WAIT"].contains(words.first)
         }
         return false
     }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Hiredis
 package import LockCore
 package import RedisTransport
 package import Redlock
@@ -156,6 +157,30 @@ package final class SimulatedSurroundings: Surroundings {
 
     package func endpoint(of node: Int) -> RedisEndpoint? {
         nodes[node].server.settings.isClusterNode ? Self.cluster : nil
+    }
+
+    package func primary(of node: Int) -> (address: String, detectionMilliseconds: Int64?)? {
+        nodes[node].group?.address(of: nodes[node].server(at: links[node].primary)).map { ($0, nil) }
+    }
+
+    package func query(peer address: String, of node: Int, _ commands: [[String]], completion: @escaping PeerCompletion)
+    {
+        let (sent, world, route) = (now, process.world, links[node].route)
+        world.schedule(after: route.delay()) { [self] in
+            let member = route.isOpen(.toNode) && nodes[node].isRunning ? nodes[node].group?.member(at: address) : nil
+            let replies = member.map { member in commands.map { member.server.execute($0) } }
+            let timeout = linkConfiguration?.connectTimeoutNanoseconds ?? 0
+            world.schedule(after: replies == nil ? timeout : route.delay()) { [self] in
+                route.pass(.toProcess) { [self] in
+                    process.enter {
+                        completion(
+                            replies.map { .success($0) } ?? .failure(NodeFailure(.timedOut, "no response")),
+                            sent
+                        )
+                    }
+                }
+            }
+        }
     }
 
     private static let cluster: RedisEndpoint? = try? RedisEndpoint(url: "redis+cluster://simulated")

@@ -81,8 +81,12 @@ enum FaultKind: String, CaseIterable, Sendable {
     case slotMigration
     /// `redlock init --prepare`, then `--online`, to any members.
     case onlineChange
+    /// A replica is promoted, with or without loss, and the other servers follow it sooner or later.
+    case switchover
+    /// A replica lags, disconnects, restarts or cannot be queried; or the backlogs overflow.
+    case replicaFault
 
-    static let ofTopologies: [FaultKind] = [.failover, .slotMigration, .onlineChange]
+    static let ofTopologies: [FaultKind] = [.failover, .slotMigration, .onlineChange, .switchover, .replicaFault]
 
     /// The actions of operators; their commands may be interrupted, or run twice at the same time.
     static let ofOperators: Set<FaultKind> = [

@@ -201,7 +201,7 @@ final class Judge: @unchecked Sendable {
         case .smallClockJump, .clockRate, .clockJump: clocksWereWrong = true
         case .restart: if !scenario.isDurable { countersWereLost = true }
         case .flush, .promotion, .configSet, .reconfiguration, .olderFiles, .replicaRestart, .replicaOf, .replacement,
-            .failover, .skippedReplay:
+            .failover, .switchover, .skippedReplay:
             countersWereLost = true
         case .counterLoss:
             countersWereLost = true

@@ -38,6 +38,8 @@ extension Simulation {
         case .cancellation: break
         case .failover: for node in someNodes(&random) { failOver(node, &random) }
         case .slotMigration: for node in someNodes(&random) { migrateSlot(of: node, fault, &random) }
+        case .switchover: for node in someNodes(&random) { switchOver(node, &random) }
+        case .replicaFault: for node in someNodes(&random) { disturbReplica(of: node, fault, &random) }
         case .onlineChange: changeOnline(&random)
         case .ledgerLoss, .ledgerStop, .ledgerClock: strikeStore(fault, &random)
         case .configSet, .reconfiguration, .olderFiles, .replicaRestart, .replicaOf, .replacement, .repeatedInit,

@@ -189,6 +189,9 @@ final class Simulation: @unchecked Sendable {
             if scenario.setup == .withoutInformation { node.server.deniedCommands = [.information, .getConfiguration] }
             if !scenario.isDurable || scenario.hasOperator { node.server.journalMicroseconds = 2_000_000 }
             node.observer = self
+            if let count = scenario.topology?.replicaCount, count > 0 {
+                node.group = SimulatedGroup(of: node, replicaCount: count)
+            }
             nodes.append(node)
         }
         if scenario.setup == .listedTwice { nodes[1].server.becomeDatabase(ofServerOf: nodes[0].server) }
@@ -227,6 +230,9 @@ final class Simulation: @unchecked Sendable {
         var configuration: RedlockConfiguration = configuration(ofMember: number)
         // Clients learn the bound from the records.
         if purpose == .enrolment { configuration.failoverBound = scenario.topology?.bound.map { .nanoseconds($0) } }
+        if purpose == .enrolment, scenario.topology?.acknowledgesVotes == true {
+            configuration.acknowledgesVotes = true
+        }
         if let deployment { configuration.maximumTTL = .nanoseconds(deployment.maximumTTL) }
         let client = SimulatedClient(
             process: process,
@@ -256,7 +262,10 @@ final class Simulation: @unchecked Sendable {
         }
         world.run(until: 60 * .second) { finished.isSet }
         // The first records have reached the disks and the replicas.
-        for node in nodes where scenario.topology != nil { node.server.load(node.server.snapshot()) }
+        for node in nodes where scenario.topology != nil {
+            node.server.load(node.server.snapshot())
+            for member in node.group?.members ?? [] { node.group?.replicate(to: member) }
+        }
     }
 
     // MARK: Running

@@ -10,6 +10,9 @@ struct TopologyPlan: Sendable {
     /// The failover bound in nanoseconds; nil for independent servers.
     var bound: Int64?
     var isCluster: Bool
+    /// Above zero if the replication itself is simulated.
+    var replicaCount: Int = 0
+    var acknowledgesVotes: Bool = false
 }
 
 extension Scenario {
@@ -18,7 +21,7 @@ extension Scenario {
         let count: Int = random.pick([1, 1, 3])
         setNodes(count, quorum: count / 2 + 1)
         maximumTTL = random.pick([1, 2, 4]) * .second
-        let changes: [FaultKind] = FaultKind.ofTopologies.filter(allowed.contains)
+        let changes: [FaultKind] = [.failover, .slotMigration, .onlineChange].filter(allowed.contains)
         let others: [FaultKind] = [.restart, .stall, .crash, .breakOff, .nodeStop, .processStop, .eviction, .fence]
             .filter(allowed.contains)
         for kinds in [changes, changes, others] where !kinds.isEmpty { faultKinds.insert(random.pick(kinds)) }
@@ -32,7 +35,22 @@ extension Scenario {
             bound: isReplicated ? random.pick([1, 3, 8]) * .second : nil,
             isCluster: faultKinds.contains(.slotMigration)
         )
+        if allowed.contains(.switchover), random.pick([true, !allowed.contains(.failover), false, true]) {
+            addGroups(&random, allowed: allowed)
+        }
         plan(&random)
+    }
+
+    private mutating func addGroups(_ random: inout SeededRandom, allowed: Set<FaultKind>) {
+        faultKinds.subtract([.failover, .slotMigration, .restart, .fence])
+        faultKinds.formUnion(allowed.intersection([.switchover, .replicaFault]))
+        let count: Int = random.pick([1, 2, 2, 2, 3])
+        topology = TopologyPlan(
+            bound: random.pick([1, 3, 8]) * .second,
+            isCluster: true,
+            replicaCount: count,
+            acknowledgesVotes: count > 1 && random.pick([true, false])
+        )
     }
 
     /// Replaces the faults, for mutants that need a certain sequence; times are seconds.
