@@ -70,7 +70,7 @@ export SWIFT_DETERMINISTIC_HASHING = 1
 
 .NOTPARALLEL:
 .PHONY: help build release install uninstall deb test test-only test-full lint check format docs examples demo shop report
-.PHONY: benchmarks bench trials trial simulator simulate mutated-simulator mutants mutant-controls quickstart necessity model soak sanitize maintenance clean
+.PHONY: benchmarks bench trials trial simulator simulate mutated-simulator mutants mutant-controls quickstart necessity model soak sanitize maintenance failovers clean
 .PHONY: requirements python-packages requirements-for-simulator requirements-for-tests
 
 help: ## Lists these targets (the default)
@@ -147,7 +147,7 @@ bench.session = $(call measure,sessions --peers Tests/Benchmarks/Peers/session-p
 bench.saga = $(call measure,sagas --peers Tests/Benchmarks/Peers/saga-peers $(BENCH_OPTIONS)) && $(call measure,waiting-sagas)
 $(foreach name,stock pool,$(eval bench.$(name) = $$(call measure,$(name) $$(BENCH_OPTIONS))))
 $(foreach name,instructions timetables,$(eval bench.$(name) = $$(call measure,$(name))))
-$(foreach name,cluster crontab scale,$(eval bench.$(name) = Tests/Benchmarks/$(name).py $$(COMMAND)))
+$(foreach name,acknowledged cluster crontab scale,$(eval bench.$(name) = Tests/Benchmarks/$(name).py $$(COMMAND)))
 
 # The entry of the current target's table for NAME, or for the given default.
 entry = $(or $($@.$(or $(NAME),$(1))),$(error NAME must be one of: $(sort $(patsubst $@.%,%,$(filter $@.%,$(.VARIABLES))))))
@@ -181,6 +181,13 @@ trial: requirements-for-tests ## Runs the chaos test NAME on real servers (a qua
 
 maintenance: release ## Runs jobs through restarts, rotations, DNS outages and packet loss (four minutes; Linux)
 	Tests/Trials/maintenance.py $(COMMAND)
+
+# make failovers EVENTS=crash ROUNDS=5
+EVENTS ?= switchover crash partition freeze replicas
+ROUNDS ?= 20
+failovers: release ## Fails Sentinel groups and clusters over under contention (over an hour; Linux)
+	for topology in sentinel cluster; do for event in $(EVENTS); do \
+		Tests/Trials/failover.py $(COMMAND) $$topology $$event $(ROUNDS) || exit; done; done
 
 # The former names. A pattern rule with two targets would run only one of `make pool-bench pool-trial`.
 $(foreach kind,bench trial,$(eval %-$(kind): ; @$$(MAKE) --no-print-directory $(kind) NAME=$$*))

@@ -9,29 +9,16 @@ import os
 import shutil
 import socket
 import subprocess
-import sys
-import tempfile
 import threading
 import time
 from pathlib import Path
 
+import namespaces
+from namespaces import shell, wait_until
+
 ADDRESSES = {"a": "127.0.0.2", "b": "127.0.0.3", "c": "127.0.0.4"}
 NAME_SERVER, DEAD_NAME_SERVER = "127.0.0.53", "127.0.0.54"
 JOBS = 16
-
-
-def shell(line):
-    return subprocess.run(
-        line, shell=True, check=True, capture_output=True, text=True
-    ).stdout
-
-
-def wait_until(condition):
-    deadline = time.monotonic() + 60
-    while not condition():
-        if time.monotonic() > deadline:
-            raise TimeoutError(f"line {condition.__code__.co_firstlineno}")
-        time.sleep(0.02)
 
 
 def serve_names():
@@ -144,7 +131,7 @@ def maintain(servers, number):
     time.sleep(2)
 
 
-def trial(redlock, rounds):
+def trial(redlock, rounds="10"):
     use_name_servers(NAME_SERVER)
     shell("ip link set lo up && mount --bind resolv.conf /etc/resolv.conf")
     threading.Thread(target=serve_names, daemon=True).start()
@@ -189,7 +176,7 @@ def trial(redlock, rounds):
         "nft 'add table ip trial; add chain ip trial loss { type filter hook input priority 0; };"
         " add rule ip trial loss numgen random mod 100 < 2 counter drop'"
     )
-    for number in range(rounds):
+    for number in range(int(rounds)):
         maintain(servers, number)
         print(
             f"round {number + 1}: {sum(p.poll() is None for p in holders + waiters)} clients are running",
@@ -208,22 +195,4 @@ def trial(redlock, rounds):
 
 
 if __name__ == "__main__":
-    # All processes of the namespace end with its first one.
-    if not os.environ.get("IS_IN_NAMESPACE"):
-        os.environ["IS_IN_NAMESPACE"] = "1"
-        os.execvp(
-            "unshare",
-            [
-                "unshare",
-                "-rnmp",
-                "--kill-child",
-                "--mount-proc",
-                sys.executable,
-                *sys.argv,
-            ],
-        )
-    os.environ["PATH"] += ":/usr/sbin"
-    program = os.path.abspath(sys.argv[1])
-    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
-        os.chdir(folder)
-        sys.exit(trial(program, int(sys.argv[2]) if len(sys.argv) > 2 else 10))
+    namespaces.run(trial)

@@ -46,7 +46,10 @@ struct ReplicatedNodeTests {
             async let _ = (contention.run(on: client), contention.run(on: other))
             try await contention.progress()
             try await redis.failOver()
-            try await eventually { try await client.diagnose().nodes[0].quarantineRemaining != nil }
+            // The switchover of a cluster is lossless.
+            try await eventually {
+                try await client.diagnose().nodes[0].quarantineRemaining != nil || topology == .cluster
+            }
             try await contention.progress()
             #expect(contention.tally.value.overlaps == 0 && contention.tally.value.fallingTokens == 0)
             for name in ["a", "b", "c"] {

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Testing
+
+@testable import LockCore
+
+/// The state machine through a failover from `a` to `b`, with a bound of 5 s and a quarantine of 11 s.
+struct SuccessionTests {
+    private static let old = GroupMember(
+        "a",
+        ["role": "master", "master_replid": "R", "master_replid2": "0"],
+        replicas: ["b"]
+    )
+
+    private func harness() -> AdmissionHarness {
+        var harness = AdmissionHarness { $0.failoverBoundMilliseconds = 5_000 }
+        harness.inspect { facts, record in
+            facts = Self.old.facts
+            record?.runID = "a"
+        }
+        harness.finishWrite()
+        return harness
+    }
+
+    private func connect(_ harness: inout AdmissionHarness, to server: GroupMember) {
+        harness.facts[0] = server.facts
+        harness.send(.disconnected(0))
+        harness.send(.connected(0))
+        harness.reply()
+        harness.readClock(0)
+    }
+
+    private func failOver(_ harness: inout AdmissionHarness, oldPrimary: GroupMember?) {
+        connect(&harness, to: GroupMember("b", GroupMember.primary, replicas: ["a"]))
+        harness.finishWrite()
+        #expect(harness.state == .quarantined(.promoted) && !harness.machine.countsExtension(of: 0))
+        let now = harness.machine.environment.now
+        let clock = ClockSample(sent: now, received: now, serverMicroseconds: harness.wall)
+        for case .inspectPeer(let query) in harness.actions {
+            harness.send(.peerInspected(query, oldPrimary?.facts, clock))
+        }
+        harness.finishWrite()
+    }
+
+    private func wait(_ harness: AdmissionHarness) -> Int64 {
+        harness.machine.milliseconds(until: harness.machine.endOfWait(of: 0))
+    }
+
+    @Test(
+        arguments: [(GroupMember("a"), 0), (GroupMember("a", GroupMember.fullSync), 11_000), (nil, 16_000)]
+            as [(GroupMember?, Int64)]
+    )
+    func theEvidenceDecidesTheQuarantine(oldPrimary: GroupMember?, expected: Int64) {
+        var harness = harness()
+        failOver(&harness, oldPrimary: oldPrimary)
+        #expect(wait(harness) == expected && harness.machine.countsExtension(of: 0) == (oldPrimary != nil))
+    }
+
+    @Test
+    func aProofKeepsTheOldPrimarysQuarantine() {
+        var harness = harness()
+        harness.inspect { facts, _ in facts.evictedKeys = 1 }
+        harness.finishWrite()
+        harness.wait(4_000, heartbeat: false)
+        failOver(&harness, oldPrimary: GroupMember("a", ["evicted_keys": "1"]))
+        #expect(wait(harness) == 7_000)
+    }
+
+    @Test
+    func aDetourToTheOldPrimaryKeepsTheProof() {
+        var harness = harness()
+        let oldRecord = harness.records[0]
+        failOver(&harness, oldPrimary: GroupMember("a"))
+        let newRecord = exchange(&harness.records[0], with: oldRecord)
+        connect(&harness, to: Self.old)
+        #expect(harness.state == .enrolling(.restarted))
+        harness.records[0] = newRecord
+        connect(&harness, to: GroupMember("b", GroupMember.primary, replicas: ["a"]))
+        #expect(harness.state == .admitted)
+    }
+
+    @Test
+    func aMissingReplicaIsForgottenOnlyAfterTheBound() {
+        var harness = harness()
+        harness.inspect { facts, _ in facts.replication = ReplicationStatus(info: Array("master_replid:R".utf8)) }
+        harness.wait(30_000)
+        #expect(harness.writes.isEmpty && harness.records[0]?.group?.replicaCount == 1)
+        harness.wait(10_000)
+        #expect(harness.writes.last?.record.group?.replicaCount == 0)
+    }
+
+    @Test
+    func anAssumedBoundNeedsARecentConfirmation() {
+        var harness = AdmissionHarness { ($0.replicatedNodes, $0.sentinelNodes) = ([0], [0]) }
+        #expect(harness.state == .unconfirmed)
+        harness.send(.sentinelsAsked(0, .at(harness.machine.environment.now)))
+        harness.send(.sentinelsAsked(0, .missing))
+        harness.wait(19_999)
+        #expect(harness.machine.countsExtension(of: 0))
+        harness.wait(1, heartbeat: false)
+        #expect(!harness.machine.countsExtension(of: 0))
+        #expect(AdmissionHarness { ($0.sentinelNodes, $0.failoverBoundMilliseconds) = ([0], 1) }.state == .admitted)
+    }
+
+    @Test
+    func theFieldsSurviveTheTextAndOlderClientsSeeAnotherNode() throws {
+        var record = try #require(harness().records[0])
+        let group = ReplicaGroup(
+            history: "R",
+            address: "[::1]:1",
+            replicaCount: 2,
+            witnesses: .of("b", "c", mayEvict: true)
+        )
+        (record.group, record.acknowledgesVotes, record.boundSource) = (group, true, .derived)
+        record.predecessor = Predecessor(runID: "z", evictedKeys: 3, group: group, quarantine: .init(fork: 1, total: 2))
+        #expect(NodeRecord(text: record.text) == record)
+        #expect(record.text.contains(" node=a%20(acknowledged"))
+        #expect(NodeRecord(text: record.text + " witnesses=damaged")?.group?.witnesses == nil)
+    }
+}

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import LocalRedis
+import TestSupport
+import Testing
+
+/// What `redlock doctor` says about the failover of a Sentinel group.
+@Suite(.timeLimit(.minutes(5)))
+struct DoctorFailoverTests {
+    private func withGroup(_ body: (LocalRedisSet) async throws -> Void) async throws {
+        var options = LocalRedisOptions()
+        options.topology = .sentinel
+        try await withLocalRedis(nodes: 3, options: options, body)
+    }
+
+    private func expect(_ code: Int32, _ text: String, _ words: String, on redis: LocalRedisSet) async throws {
+        let result = try await Executable.run(words.split(separator: " ").map(String.init), redis: redis.urls)
+        let all = result.output + result.errors
+        #expect(result.exitCode == code && all.contains(text) && !all.contains("appendfsync"), "\(words): \(all)")
+    }
+
+    @Test
+    func aBoundPassesOnlyWhileItIsEnforcedOrDeclared() async throws {
+        try await withGroup { redis in
+            try await expect(0, "4.0 s is derived from", "init", on: redis)
+            try await expect(0, "--acknowledged-votes", "doctor", on: redis)
+            try await redis[2].send("CONFIG", "SET", "min-replicas-to-write", "0")
+            try await expect(
+                69,
+                "the replica 127.0.0.1:\(redis[2].port) lacks min-replicas-to-write 1",
+                "doctor",
+                on: redis
+            )
+            try await expect(0, "only assumed", "init --prefix assumed:", on: redis)
+            try await expect(69, "UNSAFE", "doctor --prefix assumed:", on: redis)
+            try await expect(0, "as declared", "init --prefix declared: --failover-bound 9s", on: redis)
+            try await expect(0, "as declared", "doctor --prefix declared:", on: redis)
+            try await expect(69, "without acknowledged votes", "run -n --acknowledged-votes job -- true", on: redis)
+            try await expect(
+                0,
+                "no failover bound is needed",
+                "init --prefix acknowledged: --acknowledged-votes",
+                on: redis
+            )
+            try await expect(0, "down-after-milliseconds 1500", "doctor --prefix acknowledged:", on: redis)
+            try await expect(
+                0,
+                "only assumed",
+                "init --prefix acknowledged: --update -y --no-acknowledged-votes",
+                on: redis
+            )
+        }
+    }
+
+    @Test
+    func oneReplicaGetsNoAdviceThatBlocksItsFailover() async throws {
+        try await withGroup { redis in
+            await redis[2].kill()
+            try await expect(1, "need two replicas", "init --acknowledged-votes", on: redis)
+            try await expect(0, "with only one replica", "init", on: redis)
+            try await redis[1].send("CONFIG", "SET", "min-replicas-to-write", "0")
+            try await expect(69, "run two replicas", "doctor", on: redis)
+        }
+    }
+}

@@ -1,0 +1,177 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Fails a replicated node over under contention, and checks what the jobs observed.
+
+Usage: failover.py REDLOCK sentinel|cluster EVENT [ROUNDS]
+
+A switchover uses the manual's commands and default settings. The events crash, partition, freeze
+and replicas (restarts one) use acknowledged votes. Needs Linux namespaces and iproute2.
+"""
+
+import itertools
+import os
+import re
+import statistics
+import subprocess
+import threading
+import time
+from pathlib import Path
+
+import namespaces
+from namespaces import shell, wait_until
+from replicated import SERVER, Cluster, SentinelGroup, address, info
+
+MANUAL = Path(__file__).resolve().parents[2] / "docs/replicated-redis.md"
+# Appends its name, token and time; a second holder finds the file locked.
+JOB = 'exec 9>"guard-$0"; flock -n 9 || touch overlap; echo "$0 $REDLOCK_FENCING_TOKEN $EPOCHREALTIME" >>grants; sleep $1'
+
+
+class Clients:
+    """A long job, three that contend for one name, and one that takes free names."""
+
+    def __init__(self, redlock, options):
+        self.command = [redlock, "run", "-q", "-w", "5m", *options]
+        self.is_over = False
+        self.losses = 0
+        Path("grants").touch()
+        self.holder = self.start("long", "infinity")
+        for names in [itertools.repeat("busy")] * 3 + [
+            (f"free{n}" for n in itertools.count())
+        ]:
+            threading.Thread(target=self.repeat, args=[names], daemon=True).start()
+
+    def start(self, name, seconds, prefix=()):
+        with open("clients.log", "a") as log:
+            command = [
+                *prefix,
+                *self.command,
+                name,
+                "--",
+                "bash",
+                "-c",
+                JOB,
+                name,
+                seconds,
+            ]
+            return subprocess.Popen(command, stderr=log)
+
+    def repeat(self, names):
+        for name in itertools.takewhile(lambda _: not self.is_over, names):
+            self.losses += (
+                self.start(name, "0.2" if name == "busy" else "0.05").wait() != 0
+            )
+
+    def grants(self, prefix):
+        rows = map(str.split, Path("grants").read_text().splitlines())
+        return [
+            (int(row[1]), float(row[2])) for row in rows if row[0].startswith(prefix)
+        ]
+
+    def next_grant(self, prefix, since):
+        return wait_until(
+            lambda: next((t for _, t in self.grants(prefix) if t > since), None), 180
+        )
+
+    def keep_holder(self):
+        """Returns whether the long job still runs, and restarts it otherwise."""
+        if self.holder.poll() is None:
+            return True
+        since = time.time()
+        self.holder = self.start("long", "infinity")
+        self.next_grant("long", since)
+        return False
+
+
+def switch_over(group, old):
+    if isinstance(group, Cluster):
+        title = "Cluster"
+    else:
+        title = "Valkey" if "Valkey" in shell(f"{SERVER} --version") else "Sentinel"
+    script = re.search(
+        rf"```sh\n# {title}\b.*?\n(.*?)```", MANUAL.read_text(), re.DOTALL
+    )[1]
+    shell(f"SENTINEL={address(4)} REPLICA={address(old % 3 + 1)}; {script}")
+    wait_until(lambda: info(old).get("master_link_status") == "up")
+    return time.time()
+
+
+def replace_primary(group, clients, old, event):
+    """Returns when the remaining replica followed the new primary."""
+    on_old_host = ["ip", "netns", "exec", f"h{old}"]
+    if event == "crash":
+        group.kill(old)
+    else:
+        group.freeze(old, event == "freeze")
+        group.connect(old, False)
+    rival = clients.start("busy", "1", on_old_host) if event == "partition" else None
+    wait_until(lambda: group.primary([host for host in group.SERVERS if host != old]))
+    followed = time.time()
+    clients.next_grant("busy", followed)
+    if event == "crash":
+        group.start(old)
+        return followed
+    group.freeze(old, False)
+    rival = rival or clients.start("busy", "1", on_old_host)
+    time.sleep(3)
+    group.connect(old, True)
+    rival.wait(180)
+    return followed
+
+
+def restart_replica(group, primary, number):
+    replica = [host for host in group.SERVERS if host != primary][number % 2]
+    group.kill(replica)
+    time.sleep(number % 3)
+    group.start(replica)
+    wait_until(group.primary)
+    return time.time()
+
+
+def trial(redlock, topology, event, rounds="20"):
+    is_planned = event == "switchover"
+    group = {"sentinel": SentinelGroup, "cluster": Cluster}[topology](
+        None if is_planned else 1000
+    )
+    wait_until(group.is_ready)
+    os.environ["REDLOCK_REDIS"] = group.url
+    subprocess.run(
+        [redlock, "init", *([] if is_planned else ["--acknowledged-votes"])], check=True
+    )
+    # Sentinel repeats a split election after twice its failover timeout.
+    clients = Clients(redlock, [] if is_planned else ["--ttl", "30s"])
+    clients.next_grant("long", 0)
+    delays, lost = [], 0
+    for number in range(int(rounds)):
+        wait_until(group.is_ready, 120)
+        clients.next_grant("busy", time.time() + 3)
+        old = group.primary()
+        if is_planned:
+            followed = switch_over(group, old)
+        elif event == "replicas":
+            followed = restart_replica(group, old, number)
+        else:
+            followed = replace_primary(group, clients, old, event)
+        delays.append(clients.next_grant("free", followed) - followed)
+        is_kept = clients.keep_holder()
+        lost += not is_kept
+        print(
+            f"round {number + 1}: a grant after {delays[-1]:.2f} s, lease kept: {is_kept}",
+            flush=True,
+        )
+    time.sleep(10)
+    clients.is_over = True
+    lost += clients.losses + (clients.holder.poll() is not None)
+    tokens = [token for token, _ in clients.grants("busy")]
+    falls = sum(later <= earlier for earlier, later in itertools.pairwise(tokens))
+    has_overlap = Path("overlap").exists()
+    print(Path("clients.log").read_text()[-3000:], end="")
+    print(
+        f"{topology}, {rounds} x {event}: {len(tokens)} contended grants, overlap: {has_overlap},"
+        f" {falls} falling tokens, {lost} jobs failed; grants after"
+        f" {statistics.median(delays):.2f} s (median), at most {max(delays):.2f} s"
+    )
+    return has_overlap or falls + lost > 0 or max(delays) > (1 if is_planned else 2)
+
+
+if __name__ == "__main__":
+    namespaces.run(trial)
