@@ -71,6 +71,9 @@ struct FailoverModel: SearchState {
         snapshot = servers[0]
         servers[0].isPrimary = true
         for replica in 1...bounds.replicas { follow(replica, 0) }
+        // A ping.
+        servers[0].replication.offset += 1
+        for replica in 1...bounds.replicas { copy(0, to: replica) }
         enrol()
         for replica in 1...bounds.replicas { copy(0, to: replica) }
         snapshot = servers[1]

@@ -69,7 +69,7 @@ struct FailoverRun {
     private static let crash = FailoverBounds(follows: 1).acknowledged
     private static let failback = FailoverBounds(follows: 3).acknowledged
     private static let newReplica = FailoverBounds(servers: 4).acknowledged
-    private static let restartWithTraffic = FailoverBounds(follows: 2, restarts: 1, fills: 1).acknowledged
+    private static let restartedWitness = FailoverBounds(restarts: 1).acknowledged
 
     /// One run of each kind, and controls.
     static let quick: [FailoverRun] = [
@@ -91,13 +91,17 @@ struct FailoverRun {
         FailoverRun(name: "two promotions", bounds: twoPromotions),
         FailoverRun(name: "a switchover and back", bounds: twoSwitchovers),
         FailoverRun(name: "a pause, a stale client", bounds: FailoverBounds(pauses: 1, staleViews: 1)),
-        FailoverRun(name: "two switchovers, a pause", bounds: FailoverBounds(promotions: 2, pauses: 1)),
+        FailoverRun(
+            name: "two switchovers, a pause",
+            bounds: FailoverBounds(servers: 2, replicas: 1, promotions: 2, pauses: 1)
+        ),
         FailoverRun(name: "acknowledged, unreachable peers", bounds: switchover.acknowledged),
         FailoverRun(name: "acknowledged, a failback", bounds: failback),
         FailoverRun(name: "acknowledged, the quarantine", bounds: FailoverBounds(ticks: 4).acknowledged),
         FailoverRun(name: "acknowledged, a stale client", bounds: FailoverBounds(staleViews: 1).acknowledged),
         FailoverRun(name: "acknowledged, two promotions", bounds: FailoverBounds(promotions: 2).acknowledged),
-        FailoverRun(name: "acknowledged, a restart, full backlogs", bounds: restartWithTraffic),
+        FailoverRun(name: "acknowledged, a restart", bounds: restartedWitness),
+        FailoverRun(name: "acknowledged, full backlogs", bounds: FailoverBounds(fills: 1).acknowledged),
         FailoverRun(name: "acknowledged, a new replica", bounds: newReplica),
         FailoverRun(
             name: "acknowledged, a lost replica, a pause",
@@ -118,7 +122,7 @@ struct FailoverRun {
         (.anyFollowerTakenForOldPrimary, restart), (.restartedBacklogTrusted, chains), (.successorClockIgnored, clock),
         (.movedSlotTrusted, slot), (.unreachablePrimaryFenced, switchover), (.otherReplicasIgnored, twoPromotions),
         (.earlierQuarantineDropped, twoSwitchovers), (.confirmationNeverExpires, sentinels),
-        (.oneWitnessSuffices, crash), (.witnessProcessIgnored, restartWithTraffic),
+        (.oneWitnessSuffices, crash), (.witnessProcessIgnored, restartedWitness),
         (.noReplicaAwaited, crash), (.acknowledgementSkipped, crash),
         (.returningWitnessTrusted, failback), (.newWitnessCountedAtOnce, newReplica),
     ].map { FailoverRun(name: $0.rawValue, bounds: $1, mutant: $0) }

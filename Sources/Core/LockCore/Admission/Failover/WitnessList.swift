@@ -34,7 +34,7 @@ package struct WitnessList: Hashable, Sendable {
     /// Not empty, and at least one is counted.
     package var members: [Member]
     let syncs: ReplicationStatus.SyncCounts
-    /// The primary's next offset when the list was made.
+    /// The primary's offset when the list was made; any later full synchronization starts a backlog above it.
     let offset: Int64
     /// How many other replicas were online then.
     let otherCount: Int
@@ -62,12 +62,19 @@ package struct WitnessList: Hashable, Sendable {
         let new: WitnessList = WitnessList(
             members: members.sorted { $0.address < $1.address },
             syncs: syncs,
-            offset: primary.replication.offset + 1,
+            offset: primary.replication.offset,
             otherCount: max(0, addresses.count - members.count),
             mayEvict: primary.mayEvict
         )
         if let list, isContinuous {
-            return .continuous(list.members == new.members && list.applies(to: primary) ? list : new)
+            // A member that was synchronized at this very offset looks as if it had left, until the offset is renewed.
+            let isCurrent: Bool =
+                list.members == new.members && list.applies(to: primary)
+                && !followers.contains { peer in
+                    peer.facts.replication.wasResynchronized(after: list.offset)
+                        && members.contains { $0.address == peer.address }
+                }
+            return .continuous(isCurrent ? list : new)
         }
         let isMemberSilent: Bool = (list?.members ?? []).contains { member in
             member.isCounted && addresses.contains(member.address) && !online.contains { $0.address == member.address }
