@@ -287,7 +287,12 @@ static void run_guardian(struct prepared *prepared, int channel) {
 #endif
     job.adopts_orphans = cguardian_adopt_orphans(true);
     prepared->parent = getpid();
+#if defined(__linux__)
+    // A second copy of the supervisor's page tables would double the cost of a start. Another user must not share this memory.
+    job.command = prepared->request->groups == NULL ? vfork() : fork();
+#else
     job.command = fork();
+#endif
     if (job.command < 0) {
         write_number(prepared->report, errno);
         _exit(127);
