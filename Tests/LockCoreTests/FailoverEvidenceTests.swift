@@ -143,6 +143,14 @@ struct FailoverEvidenceTests {
         #expect(revise() == "unavailable")
     }
 
+    /// Otherwise the full synchronization of a backup could not be told from that of a witness.
+    @Test(arguments: [(120, 50), (9_000, 9_000)])
+    func aListIsRenewedBeforeTheBacklogsPassItsOffset(offset: Int64, recorded: Int64) {
+        let primary = GroupMember("a", ["role": "master", "master_repl_offset": "\(offset)"], replicas: ["b"])
+        let revision = WitnessList.revision(of: .of("b"), primary: primary.facts, peers: [GroupMember("b").peer])
+        #expect(revision.list?.offset == recorded)
+    }
+
     @Test
     func aVoteNeedsTheOffsetOfACountedWitness() {
         func primary(_ changes: [String: String] = [:], _ replicas: String...) -> GroupMember {

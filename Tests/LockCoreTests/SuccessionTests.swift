@@ -83,9 +83,11 @@ struct SuccessionTests {
     func aMissingReplicaIsForgottenOnlyAfterTheBound() {
         var harness = harness()
         harness.inspect { facts, _ in facts.replication = ReplicationStatus(info: Array("master_replid:R".utf8)) }
-        harness.wait(30_000)
+        harness.finishWrite()
+        #expect(harness.records[0]?.group?.shortage?.onlineCount == 0)
+        harness.wait(20_000)
         #expect(harness.writes.isEmpty && harness.records[0]?.group?.replicaCount == 1)
-        harness.wait(10_000)
+        harness.wait(20_000)
         #expect(harness.writes.last?.record.group?.replicaCount == 0)
     }
 
@@ -109,7 +111,8 @@ struct SuccessionTests {
             history: "R",
             address: "[::1]:1",
             replicaCount: 2,
-            witnesses: .of("b", "c", mayEvict: true)
+            witnesses: .of("b", "c", mayEvict: true),
+            shortage: .init(serverMicroseconds: 7, onlineCount: 1, syncs: .init(full: 2, partial: 0))
         )
         (record.group, record.acknowledgesVotes, record.boundSource) = (group, true, .derived)
         record.predecessor = Predecessor(runID: "z", evictedKeys: 3, group: group, quarantine: .init(fork: 1, total: 2))

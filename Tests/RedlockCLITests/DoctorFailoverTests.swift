@@ -53,13 +53,13 @@ struct DoctorFailoverTests {
     }
 
     @Test
-    func oneReplicaGetsNoAdviceThatBlocksItsFailover() async throws {
+    func aLostReplicaStillCountsAndGetsNoAdviceThatBlocksAFailover() async throws {
         try await withGroup { redis in
             await redis[2].kill()
             try await expect(1, "need two replicas", "init --acknowledged-votes", on: redis)
-            try await expect(0, "with only one replica", "init", on: redis)
+            try await expect(0, "too few replicas remain", "init", on: redis)
             try await redis[1].send("CONFIG", "SET", "min-replicas-to-write", "0")
-            try await expect(69, "run two replicas", "doctor", on: redis)
+            try await expect(69, "SENTINEL RESET", "doctor", on: redis)
         }
     }
 }

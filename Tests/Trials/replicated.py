@@ -106,7 +106,10 @@ class SentinelGroup(Group):
         super().__init__()
         for host in self.SERVERS:
             source = f"replicaof {address(1)} 6379" if host > 1 else ""
-            self.create(host, f'save ""\nrepl-diskless-sync-delay 0\n{source}')
+            self.create(
+                host,
+                f'save ""\nrepl-diskless-sync-delay 0\nrepl-ping-replica-period 1\n{source}',
+            )
         wait_until(self.primary)
         for host in self.MONITORS:
             settings = f"port 26379\nsentinel monitor mymaster {address(1)} 6379 2\n"

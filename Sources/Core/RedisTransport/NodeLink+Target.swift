@@ -11,9 +11,9 @@ extension NodeLink {
     private static let urgentPollInterval: TimeAmount = .milliseconds(400)
     private static let mostLearnedSeeds: Int = 4
 
-    /// Where the primary was found, and after how many milliseconds its Sentinels consider it down.
-    package var primary: (address: String, detectionMilliseconds: Int64?)? {
-        location.map { ($0.address.text, $0.detectionMilliseconds) }
+    /// Where the primary was found, and what its Sentinels report.
+    package var primary: (address: String, monitoring: SentinelMonitoring)? {
+        location.map { ($0.address.text, $0.monitoring) }
     }
 
     var primaryObserver: (any PrimaryObserver)? {

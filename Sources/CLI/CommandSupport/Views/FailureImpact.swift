@@ -14,7 +14,8 @@ enum FailureImpact: String {
     init?(_ finding: Diagnosis.Finding, on node: Diagnosis.Node) {
         guard finding.verdict == .fail else { return nil }
         let mayFork: Bool =
-            finding.assumption == .independentMaster && (node.hasVote || node.quarantineRemaining != nil)
+            finding.assumption == .independentMaster
+            && (node.hasVote || node.quarantineRemaining != nil || finding.reason.contains("two holders"))
         self = mayFork || finding.remedy == SkippedWrites.remedy ? .safety : .availability
     }
 }

@@ -2,6 +2,16 @@
 
 import Hiredis
 
+/// What the Sentinels report about a group; the values are nil if they refuse `SENTINEL MASTER`.
+package struct SentinelMonitoring: Sendable {
+    /// After how long they consider the primary down.
+    package var detectionMilliseconds: Int64?
+    /// How many replicas they could promote, including those that are down.
+    package var replicaCount: Int?
+
+    package init() {}
+}
+
 /// Where a Sentinel or a cluster member says that the primary is.
 struct PrimaryLocation {
     let address: RedisEndpoint.Address
@@ -11,8 +21,9 @@ struct PrimaryLocation {
     var peers: [RedisEndpoint.Address] = []
     /// Whether the seed can reach a majority of its group; after a lookup, whether a majority of the seeds said so.
     var isConfirmed: Bool = true
-    /// After how long the Sentinels consider the primary down.
-    var detectionMilliseconds: Int64?
+    /// Whether the seed's ACL hides if it can reach a majority.
+    var hidesQuorum: Bool = false
+    var monitoring: SentinelMonitoring = SentinelMonitoring()
 
     /// The last one returns the address.
     static func queries(for topology: RedisEndpoint.Topology, confirming: Bool) -> [[String]] {
@@ -40,12 +51,21 @@ struct PrimaryLocation {
             }
             address = primary
             guard replies.count > 2 else { return }
-            // The URL may list only a few Sentinels of the group.
-            isConfirmed =
-                replies[0].error.map { $0.hasPrefix("NOQUORUM") && $0.firstRange(of: "majority") != nil } != true
             let fields: [RESPValue] = replies[1].array ?? []
-            detectionMilliseconds = zip(fields, fields.dropFirst()).first { $0.0.string == "down-after-milliseconds" }?
-                .1.string.flatMap { Int32($0) }.map { Int64($0) }
+            func number(_ name: String) -> Int? {
+                zip(fields, fields.dropFirst()).first { $0.0.string == name }?.1.string.flatMap { Int32($0) }.map {
+                    Int($0)
+                }
+            }
+            monitoring.detectionMilliseconds = number("down-after-milliseconds").map { Int64($0) }
+            monitoring.replicaCount = number("num-slaves")
+            // The URL may list only a few Sentinels of the group.
+            guard let error = replies[0].error else { return }
+            hidesQuorum = !error.hasPrefix("NOQUORUM")
+            guard !hidesQuorum, error.firstRange(of: "majority") != nil else { return }
+            // Beside exactly half of them, no majority can elect another primary.
+            let usable: Int = error.split(separator: " ").dropFirst().first.flatMap { Int32($0) }.map { Int($0) } ?? 0
+            isConfirmed = number("num-other-sentinels").map { 2 * usable > $0 } ?? false
             return
         }
         let shards: [(slots: ClosedRange<Int>, members: [RedisEndpoint.Address?])] = (reply.array ?? []).compactMap {

@@ -89,7 +89,12 @@ final class PrimaryLookup: NodeLinkDelegate {
         cancel()
         // A tie is broken at random, so that a retry can reach the other candidate.
         if var best = locations.shuffled().max(by: { votes(for: $0) < votes(for: $1) }) {
-            best.isConfirmed = locations.count { $0.address == best.address && $0.isConfirmed } > links.count / 2
+            // Fewer than three Sentinels are not a whole group, so they must vouch for the others.
+            let confirmations: Int = locations.count {
+                $0.address == best.address && $0.isConfirmed && (!$0.hidesQuorum || links.count >= 3)
+            }
+            best.isConfirmed = confirmations > links.count / 2
+            best.monitoring.replicaCount = locations.compactMap(\.monitoring.replicaCount).max()
             return completion(.success(best))
         }
         let kind: NodeFailure.Kind = (failures.first { !$0.isPermanent } ?? failures[0]).kind

@@ -7,6 +7,7 @@ extension ReplicaGroup {
     var fields: [(String, String)] {
         [("history", NodeRecord.escaped(history)), ("replicas", "\(replicaCount)")]
             + (address.map { [("address", NodeRecord.escaped($0))] } ?? []) + (witnesses?.fields ?? [])
+            + (shortage.map { [("shortage", $0.text)] } ?? [])
     }
 
     init?(_ fields: RecordFields) {
@@ -15,7 +16,25 @@ extension ReplicaGroup {
             history: history,
             address: fields.text("address"),
             replicaCount: Int(count),
-            witnesses: WitnessList(fields)
+            witnesses: WitnessList(fields),
+            shortage: fields.text("shortage").flatMap(Shortage.init(text:))
+        )
+    }
+}
+
+extension ReplicaGroup.Shortage {
+    fileprivate var text: String {
+        ([serverMicroseconds, Int64(onlineCount)] + (syncs.map { [$0.full, $0.partial] } ?? [])).map { "\($0)" }
+            .joined(separator: "/")
+    }
+
+    fileprivate init?(text: String) {
+        let numbers: [Int64] = text.split(separator: "/").map { Int64($0) ?? -1 }
+        guard [2, 4].contains(numbers.count), numbers.allSatisfy({ (0...1 << 60).contains($0) }) else { return nil }
+        self.init(
+            serverMicroseconds: numbers[0],
+            onlineCount: Int(numbers[1]),
+            syncs: numbers.count == 4 ? ReplicationStatus.SyncCounts(full: numbers[2], partial: numbers[3]) : nil
         )
     }
 }

@@ -10,6 +10,15 @@ package struct ReplicaGroup: Hashable, Sendable {
     package var replicaCount: Int
     /// Nil without acknowledged votes, and until a replica has been identified.
     package var witnesses: WitnessList?
+    var shortage: Shortage?
+
+    /// Since when the primary has had fewer replicas; it is recorded, because most clients exit before it counts.
+    struct Shortage: Hashable, Sendable {
+        let serverMicroseconds: Int64
+        let onlineCount: Int
+        /// While they stay, no replica has returned.
+        let syncs: ReplicationStatus.SyncCounts?
+    }
 }
 
 /// A time without a vote, in milliseconds.

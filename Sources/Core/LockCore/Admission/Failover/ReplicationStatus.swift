@@ -91,6 +91,9 @@ package struct ReplicationStatus: Hashable, Sendable {
         return SyncCounts(full: max(0, fullSyncs - Int64(replicas.count { !$0.isOnline })), partial: partialSyncs)
     }
 
+    /// Whether the backlogs are on their way past an offset, after which they cannot prove that a replica stayed.
+    func isFar(from offset: Int64) -> Bool { self.offset - offset > max(backlogLimit / 4, 4_096) }
+
     /// Whether the server certainly had a full synchronization after its primary was at the offset.
     ///
     /// A backlog that has reached its limit was trimmed, and its start proves nothing.

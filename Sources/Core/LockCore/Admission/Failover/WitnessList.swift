@@ -70,6 +70,7 @@ package struct WitnessList: Hashable, Sendable {
             // A member that was synchronized at this very offset looks as if it had left, until the offset is renewed.
             let isCurrent: Bool =
                 list.members == new.members && list.applies(to: primary)
+                && !primary.replication.isFar(from: list.offset)
                 && !followers.contains { peer in
                     peer.facts.replication.wasResynchronized(after: list.offset)
                         && members.contains { $0.address == peer.address }

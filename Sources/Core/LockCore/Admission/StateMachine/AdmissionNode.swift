@@ -34,8 +34,6 @@ package struct AdmissionNode: Hashable, Sendable {
         var maySurvey: Bool = false
         /// Since when inspections follow each other quickly.
         var pollingSince: Instant?
-        /// Since when the primary has had fewer replicas than its record says.
-        var replicasMissingSince: Instant?
     }
 
     /// When a majority of the Sentinels last named the server behind the connection.

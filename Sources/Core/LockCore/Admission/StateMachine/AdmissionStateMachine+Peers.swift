@@ -22,18 +22,15 @@ extension AdmissionStateMachine {
 
     /// Queries the peers after an inspection, if a proof is outstanding or votes are acknowledged.
     mutating func surveyPeers(of node: Int) {
-        guard let record = nodes[node].record, let group = record.group ?? record.predecessor?.group,
+        guard let record = nodes[node].record, record.group ?? record.predecessor?.group != nil,
             let facts = nodes[node].report?.facts
         else { return }
-        let online: [String] = facts.replication.onlineAddresses
-        let since: Instant = nodes[node].connection?.replicasMissingSince ?? environment.now
-        nodes[node].connection?.replicasMissingSince = online.count < group.replicaCount ? since : nil
         guard enrolsNodes, !environment.isShuttingDown, record.acknowledgesVotes || awaitsProof(node),
             nodes[node].connection?.maySurvey == true
         else { return }
         nodes[node].connection?.maySurvey = false
         let previous: String? = awaitsProof(node) ? record.predecessor?.group.address : nil
-        let addresses: [String] = (previous.map { [$0] } ?? []) + online
+        let addresses: [String] = (previous.map { [$0] } ?? []) + facts.replication.onlineAddresses
         for address in nodes[node].connection?.survey.begin(addresses) ?? [] {
             let query = PeerQuery(
                 node: node,
@@ -82,16 +79,31 @@ extension AdmissionStateMachine {
         guard var new = group(of: node, facts) else { return facts.refusesInformation ? record.group : nil }
         // Clients may reach one server under different addresses.
         new.address = record.group?.address ?? new.address
-        // Had a missing replica been promoted, this primary would no longer accept the write.
-        let bound: Int64 = max(failoverBound(of: node) ?? 0, FailoverBound.assumedMilliseconds)
-        if let since = nodes[node].connection?.replicasMissingSince,
-            since.nanoseconds(until: environment.now) > bound * 1_000_000
-        {
-            new.replicaCount = facts.replication.onlineAddresses.count
-        }
+        if !awaitsProof(node) { forgetMissingReplicas(in: &new, after: record.group?.shortage, of: node, facts) }
         guard record.acknowledgesVotes else { return new }
         guard case .continuous(let list) = witnessRevision(of: node) else { return record.group }
         new.witnesses = list
         return new
+    }
+
+    /// Had a replica been promoted that has been missing for the bound, this primary would no longer accept the write.
+    private func forgetMissingReplicas(
+        in group: inout ReplicaGroup,
+        after known: ReplicaGroup.Shortage?,
+        of node: Int,
+        _ facts: ServerFacts
+    ) {
+        let (online, syncs) = (facts.replication.onlineAddresses.count, facts.replication.syncs)
+        guard online < group.replicaCount, let now = nodes[node].report?.serverMicroseconds else { return }
+        guard let known, known.syncs == syncs, online <= known.onlineCount else {
+            group.shortage = ReplicaGroup.Shortage(serverMicroseconds: now, onlineCount: online, syncs: syncs)
+            return
+        }
+        let bound: Int64 = max(failoverBound(of: node) ?? 0, FailoverBound.assumedMilliseconds)
+        if now - known.serverMicroseconds > bound * 1_000 {
+            group.replicaCount = known.onlineCount
+        } else {
+            group.shortage = known
+        }
     }
 }

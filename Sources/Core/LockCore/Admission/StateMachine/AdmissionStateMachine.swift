@@ -46,7 +46,7 @@ package struct AdmissionStateMachine: Hashable, Sendable {
     /// The nodes that have neither responded nor failed yet.
     package internal(set) var untriedNodes: NodeSet
     package private(set) var enrolsNodes: Bool = false
-    private(set) var partitionCount: Int? = 1
+    package private(set) var partitionCount: Int? = 1
     var hasQueriedFirstPartition: Bool = false
     package private(set) var hadQuorum: Bool = false
     /// The latest end of a prolonged quarantine in this set; it outlasts the loss of the records.

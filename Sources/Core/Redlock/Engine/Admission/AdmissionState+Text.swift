@@ -14,7 +14,7 @@ extension EnrolmentReason {
         case .clockJumped: "its clock jumped"
         case .durabilityLost: "it no longer syncs every write to disk"
         case .writesSkipped: SkippedWrites.reason
-        case .witnessesLost: "every replica that acknowledged its votes was restarted or resynchronized"
+        case .witnessesLost: "every replica that acknowledged its votes may have been restarted or resynchronized"
         case .requested: "an operator enrolled it"
         }
     }

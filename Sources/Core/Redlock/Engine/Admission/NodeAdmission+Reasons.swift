@@ -26,8 +26,8 @@ extension NodeAdmission {
                 + "them vote immediately; otherwise \(enrolment)"
         }
         // `redlock init` refuses a set of which a node has a record.
-        return
-            "has no vote: \(event); nothing to do: \(enrolment)\(proof); to begin now: `redlock run any-name -- sleep 1`"
+        let command: String = machine.partitionCount == 1 ? "run any-name -- sleep 1" : "init --if-needed"
+        return "has no vote: \(event); nothing to do: \(enrolment)\(proof); to begin now: `redlock \(command)`"
     }
 
     func reasonWithoutVote(of node: Int, in state: AdmissionState) -> String? {
@@ -48,8 +48,8 @@ extension NodeAdmission {
             return "has no vote: its votes need a replica's acknowledgement, and no replica is online; start one"
         case .unconfirmed:
             return
-                "has no vote: no majority of the listed Sentinels confirms this primary, and no failover bound is known; "
-                + "restore the Sentinels, or correct their addresses"
+                "has no vote: no majority of the Sentinels confirms this primary, and no failover bound is known; restore them, "
+                + "list all in the URL, allow SENTINEL CKQUORUM, or run SENTINEL RESET if some are retired"
         case .notEnrolled(let reason): return notEnrolledText(reason, node)
         case .enrolling(let reason): return "about to be enrolled: \(reason.text)"
         case .enrolmentFailed(let problem): return "could not be enrolled: \(problem)"

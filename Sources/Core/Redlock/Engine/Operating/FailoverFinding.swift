@@ -41,7 +41,7 @@ struct FailoverFinding: Sendable {
         guard group.witnessCount > 0 else {
             return (.unknown, "votes count only when a replica has them, and none responds", group.unreachable)
         }
-        guard group.replicaCount > 2 else {
+        guard group.replicaCount > 2 || group.isCountUnknown else {
             return (.pass, "votes count only when a replica has them, so no failover bound is needed", nil)
         }
         let (verdict, reason, remedy) = assessmentOfBound
@@ -124,10 +124,16 @@ struct FailoverFinding: Sendable {
             return "let this client run CONFIG GET on all its servers"
         }
         guard group.topology != .cluster else { return nil }
+        guard !group.isCountUnknown else { return "let this client run SENTINEL MASTER (ACL: +sentinel|master)" }
         // A new primary has one replica fewer.
         guard group.replicaCount > 1 else {
             return
                 "run two replicas (with only one, min-replicas-to-write blocks the new primary), and then require one"
+        }
+        guard FailoverBound.replicasNeeded(of: group.replicaCount) <= group.replicasOfSuccessor else {
+            let forget: String = group.sentinels == nil ? "`redlock init --update`" : "SENTINEL RESET on each Sentinel"
+            return
+                "connect all \(group.replicaCount) replicas directly to the primary (run \(forget) if some are retired)"
         }
         return
             "set min-replicas-to-write \(FailoverBound.replicasNeeded(of: group.replicaCount)) and min-replicas-max-lag on all its servers, with Redis 6.2.7 or later"
@@ -155,9 +161,9 @@ struct FailoverFinding: Sendable {
         var notes: [String] = []
         let quarantine: String = "so a switchover costs a quarantine"
         if let unreachable = group.unreachable { notes.append("\(unreachable), \(quarantine)") }
-        if group.replicaCount > group.replicas.count {
+        if group.recordedCount > group.replicas.count {
             notes.append(
-                "\(group.replicas.count) of its \(group.replicaCount) recorded replicas are connected, \(quarantine)"
+                "\(group.replicas.count) of its \(group.recordedCount) recorded replicas are connected, \(quarantine)"
             )
         }
         if group.peers.contains(where: \.facts.replication.isWritableReplica) {
@@ -169,6 +175,8 @@ struct FailoverFinding: Sendable {
         }
         if group.replicaCount == 1, isAcknowledged || group.settings["min-replicas-to-write"] ?? 0 > 0 {
             notes.append("with only one replica, no lock is granted while either server is down")
+        } else if let required = group.settings["min-replicas-to-write"], required > max(0, group.replicasOfSuccessor) {
+            notes.append("after a crash, too few replicas remain for min-replicas-to-write \(required)")
         }
         guard isAcknowledged else { return notes }
         if group.facts.mayEvict { return notes + ["with an eviction policy, a crash costs a quarantine"] }

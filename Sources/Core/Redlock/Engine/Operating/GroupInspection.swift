@@ -24,9 +24,22 @@ struct GroupInspection: Sendable {
     let replicas: [Replica]
     /// With those that are disconnected.
     let replicaCount: Int
-    /// After how long the Sentinels or the cluster consider the primary down.
-    let detectionMilliseconds: Int64?
+    /// How many must follow a successor for a proof.
+    let recordedCount: Int
+    /// Nil without Sentinels.
+    let sentinels: SentinelMonitoring?
     let mayWait: Bool
+
+    /// After how long the Sentinels or the cluster consider the primary down.
+    var detectionMilliseconds: Int64? {
+        topology == .cluster ? settings["cluster-node-timeout"].map { Int64($0) } : sentinels?.detectionMilliseconds
+    }
+
+    /// Whether the Sentinels may know replicas that this client cannot see.
+    var isCountUnknown: Bool { sentinels != nil && sentinels?.replicaCount == nil }
+
+    /// How many replicas a successor has while the primary is down; chained ones do not count for `min-replicas-to-write`.
+    var replicasOfSuccessor: Int { facts.replication.replicas.count - 1 }
 
     var peers: [Peer] { replicas.compactMap { try? $0.peer.get() } }
 
@@ -34,6 +47,7 @@ struct GroupInspection: Sendable {
     var witnessCount: Int { peers.online(at: facts).count { $0.follows(facts) } }
 
     var enforcement: Enforcement {
+        guard !isCountUnknown else { return .gap("the Sentinels do not report how many replicas they know") }
         var longest: Int64 = 0
         for replica in [nil] + replicas.map(Optional.some) {
             let name: String = replica.map { "the replica \($0.address)" } ?? "the primary"
@@ -52,7 +66,9 @@ struct GroupInspection: Sendable {
         return .bound(milliseconds: longest)
     }
 
-    /// What `init` records. Under Sentinel, a bound that is not enforced would only switch off the check of the Sentinels.
+    /// The bound that `init` records.
+    ///
+    /// Under Sentinel, a bound that is not enforced would only switch off the check of the Sentinels.
     var boundToRecord: Int64? {
         if case .bound(let milliseconds) = enforcement { return milliseconds }
         guard case .sentinel = topology else { return bound(of: settings) }

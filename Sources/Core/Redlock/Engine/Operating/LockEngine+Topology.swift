@@ -23,15 +23,18 @@ extension LockEngine {
         }
         let settings: [String: Int32] = Self.settings(in: replies)
         let topology: RedisEndpoint.Topology = context.surroundings.topology(of: node)
+        var sentinels: SentinelMonitoring?
+        if case .sentinel = topology {
+            sentinels = await onLoop { $0.context.surroundings.primary(of: node)?.monitoring }
+        }
         return GroupInspection(
             facts: facts,
             topology: topology,
             settings: settings,
             replicas: replicas,
-            replicaCount: max(addresses.count, recordedCount),
-            detectionMilliseconds: topology == .cluster
-                ? settings["cluster-node-timeout"].map { Int64($0) }
-                : await onLoop { $0.context.surroundings.primary(of: node)?.detectionMilliseconds },
+            replicaCount: max(addresses.count, sentinels?.replicaCount ?? recordedCount),
+            recordedCount: recordedCount,
+            sentinels: sentinels,
             mayWait: replies.last?.integer != nil
         )
     }

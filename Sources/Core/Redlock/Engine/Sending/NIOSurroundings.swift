@@ -144,7 +144,7 @@ final class NIOSurroundings: Surroundings {
 
     func endpoint(of node: Int) -> RedisEndpoint? { endpoints[node] }
 
-    func primary(of node: Int) -> (address: String, detectionMilliseconds: Int64?)? { links[node].primary }
+    func primary(of node: Int) -> (address: String, monitoring: SentinelMonitoring)? { links[node].primary }
 
     func query(peer address: String, of node: Int, _ commands: [[String]], completion: @escaping PeerCompletion) {
         var sent: Instant = now

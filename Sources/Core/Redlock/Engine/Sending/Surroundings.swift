@@ -21,8 +21,8 @@ package protocol Surroundings: AnyObject {
     /// How a node is addressed; nil if it has no address.
     func endpoint(of node: Int) -> RedisEndpoint?
 
-    /// Where the primary of a Sentinel group or cluster was found, and after how long its Sentinels consider it down.
-    func primary(of node: Int) -> (address: String, detectionMilliseconds: Int64?)?
+    /// Where the primary of a Sentinel group or cluster was found, and what its Sentinels report.
+    func primary(of node: Int) -> (address: String, monitoring: SentinelMonitoring)?
 
     /// Sends commands to another server of a replicated node; completes later, with the instant at which they were sent.
     func query(peer address: String, of node: Int, _ commands: [[String]], completion: @escaping PeerCompletion)
@@ -97,7 +97,7 @@ package protocol LoopTimer: AnyObject {
 
 extension Surroundings {
     package func endpoint(of node: Int) -> RedisEndpoint? { nil }
-    package func primary(of node: Int) -> (address: String, detectionMilliseconds: Int64?)? { nil }
+    package func primary(of node: Int) -> (address: String, monitoring: SentinelMonitoring)? { nil }
     package func reconnect(to node: Int, afterNanoseconds interval: Int64) {}
     package func replyDelayNanoseconds(of node: Int) -> Int64 { 0 }
 
