@@ -55,11 +55,14 @@ struct DoctorFailoverTests {
     @Test
     func aLostReplicaStillCountsAndGetsNoAdviceThatBlocksAFailover() async throws {
         try await withGroup { redis in
+            try await expect(0, "is derived from", "init", on: redis)
+            try await expect(0, "no failover bound", "init --prefix acknowledged: --acknowledged-votes", on: redis)
             await redis[2].kill()
-            try await expect(1, "need two replicas", "init --acknowledged-votes", on: redis)
-            try await expect(0, "too few replicas remain", "init", on: redis)
-            try await redis[1].send("CONFIG", "SET", "min-replicas-to-write", "0")
+            try await expect(1, "need two replicas", "init --prefix late: --acknowledged-votes", on: redis)
+            try await expect(0, "only assumed", "init --prefix late:", on: redis)
+            try await expect(0, "too few replicas remain", "init --prefix declared: --failover-bound 9s", on: redis)
             try await expect(69, "SENTINEL RESET", "doctor", on: redis)
+            try await expect(69, "cannot be inspected", "doctor --prefix acknowledged:", on: redis)
         }
     }
 }

@@ -171,7 +171,7 @@ extension RedlockClient {
         var problems = await engine.onLoop { $0.nodes.problems(ofNodesOutside: voting) }
         var counters: [Int64] = []
         for node in voting {
-            switch await engine.ask(node, [command]) {
+            switch await engine.askWithAcknowledgement(node, command) {
             case .success(let replies):
                 if let counter = replies[0].integer {
                     counters.append(counter)

@@ -75,6 +75,17 @@ struct FailoverTests {
         }
     }
 
+    @Test(arguments: [true, false])
+    func aRaisedFenceIsAcknowledgedLikeAVote(acknowledged: Bool) async throws {
+        try await withGroup(acknowledged: acknowledged) { redis, client in
+            _ = try await client.raiseFence(of: "job", toAtLeast: FencingToken(rawValue: 1 << 51))
+            for replica in 1...2 { try await redis[replica].pause() }
+            let fence = try? await client.raiseFence(of: "job", toAtLeast: FencingToken(rawValue: 1 << 52))
+            #expect((fence == nil) == acknowledged)
+            for replica in 1...2 { try await redis[replica].resume() }
+        }
+    }
+
     @Test
     func witnessesRestartInTurnWithoutAQuarantine() async throws {
         try await withGroup(acknowledged: true) { redis, client in

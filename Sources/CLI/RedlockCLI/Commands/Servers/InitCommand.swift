@@ -108,7 +108,7 @@ struct InitCommand: ParsableCommand {
             enrolment.notes = try await settings.finishing(client) {
                 let diagnosis: Diagnosis = try await client.diagnose()
                 let notes: [String] = Self.notes(on: diagnosis, reporter)
-                if ifNeeded { try await Self.waitForVotes(of: client, diagnosis, reporter) }
+                if ifNeeded { try await Self.waitForVotes(of: client, reporter) }
                 return notes
             }
             try StandardOutput.writeResult(output.json ? enrolment.json.text : enrolment.text)
@@ -116,8 +116,16 @@ struct InitCommand: ParsableCommand {
         }
     }
 
-    private static func waitForVotes(of client: RedlockClient, _ before: Diagnosis, _ reporter: Reporter) async throws {
-        if !before.hasQuorum { reporter.report(.warning("waiting for the quarantine: \(MissingVotes(before).text)")) }
+    private static func waitForVotes(of client: RedlockClient, _ reporter: Reporter) async throws {
+        // The proof of a lossless switchover ends the quarantine sooner than this.
+        let warning: Task<Void, any Error> = Task {
+            try await Task.sleep(for: .seconds(1))
+            let diagnosis: Diagnosis = try await client.diagnose()
+            if !diagnosis.hasQuorum, !Task.isCancelled {
+                reporter.report(.warning("waiting for the quarantine: \(MissingVotes(diagnosis).text)"))
+            }
+        }
+        defer { warning.cancel() }
         try await client.waitForQuarantine()
         let after: Diagnosis = try await client.diagnose()
         guard after.hasQuorum else { throw CommandFailure(exitCode: ExitStatus.unavailable, MissingVotes(after).text) }

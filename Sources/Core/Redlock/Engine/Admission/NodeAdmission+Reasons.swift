@@ -42,8 +42,9 @@ extension NodeAdmission {
         case .quarantined(let reason):
             return "in quarantine for another \((waitMilliseconds(of: node) + 999) / 1_000) s: \(reason.text)"
         case .unacknowledged where machine.nodes[node].report?.facts.replication.onlineAddresses.isEmpty == false:
-            return "has no vote: its votes need a replica's acknowledgement, and its replicas cannot be identified; "
-                + "let this client reach the addresses in INFO replication, with the same credentials"
+            return
+                "has no vote: its votes need a replica's acknowledgement, and its replicas were all restarted or cannot be identified; "
+                + "if this lasts, let this client reach the addresses in INFO replication, with the same credentials"
         case .unacknowledged:
             return "has no vote: its votes need a replica's acknowledgement, and no replica is online; start one"
         case .unconfirmed:

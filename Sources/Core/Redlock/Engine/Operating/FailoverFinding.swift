@@ -37,9 +37,13 @@ struct FailoverFinding: Sendable {
     private var isAcknowledged: Bool { record?.acknowledgesVotes == true }
 
     private var assessment: Assessment {
+        // A declared bound is the operator's word for replicas that a provider hides.
+        if let gap = group.uninspected, isAcknowledged || bound != nil && !isDeclared {
+            return (.fail, "\(gap), and a replica that cannot be inspected can still be promoted", reconnection)
+        }
         guard isAcknowledged else { return assessmentOfBound }
         guard group.witnessCount > 0 else {
-            return (.unknown, "votes count only when a replica has them, and none responds", group.unreachable)
+            return (.unknown, "votes count only when a replica has them, and none is online", nil)
         }
         guard group.replicaCount > 2 || group.isCountUnknown else {
             return (.pass, "votes count only when a replica has them, so no failover bound is needed", nil)
@@ -89,7 +93,7 @@ struct FailoverFinding: Sendable {
     }
 
     private var assessmentWithoutBound: Assessment {
-        if group.topology == .direct, group.replicas.isEmpty, group.facts.formerReplicationID == nil {
+        if group.topology == .direct, group.replicaCount == 0, group.facts.formerReplicationID == nil {
             return (
                 .unknown, "it recently had a replica or a backup",
                 "if it can fail over, declare a bound with \(Self.declare)"
@@ -123,6 +127,7 @@ struct FailoverFinding: Sendable {
         if group.settings.isEmpty || group.replicas.contains(where: \.settings.isEmpty) {
             return "let this client run CONFIG GET on all its servers"
         }
+        guard group.uninspected == nil else { return reconnection }
         guard group.topology != .cluster else { return nil }
         guard !group.isCountUnknown else { return "let this client run SENTINEL MASTER (ACL: +sentinel|master)" }
         // A new primary has one replica fewer.
@@ -131,12 +136,16 @@ struct FailoverFinding: Sendable {
                 "run two replicas (with only one, min-replicas-to-write blocks the new primary), and then require one"
         }
         guard FailoverBound.replicasNeeded(of: group.replicaCount) <= group.replicasOfSuccessor else {
-            let forget: String = group.sentinels == nil ? "`redlock init --update`" : "SENTINEL RESET on each Sentinel"
-            return
-                "connect all \(group.replicaCount) replicas directly to the primary (run \(forget) if some are retired)"
+            return reconnection
         }
         return
             "set min-replicas-to-write \(FailoverBound.replicasNeeded(of: group.replicaCount)) and min-replicas-max-lag on all its servers, with Redis 6.2.7 or later"
+    }
+
+    private var reconnection: String {
+        guard group.unreachable == nil else { return "let this client reach all replicas, with the same credentials" }
+        let forget: String = group.sentinels == nil ? "`redlock init --update`" : "SENTINEL RESET on each Sentinel"
+        return "connect all \(group.replicaCount) replicas directly to the primary (run \(forget) if some are retired)"
     }
 
     private func alternatives(_ remedy: String?) -> String {
@@ -160,16 +169,25 @@ struct FailoverFinding: Sendable {
     private var pauses: [String] {
         var notes: [String] = []
         let quarantine: String = "so a switchover costs a quarantine"
-        if let unreachable = group.unreachable { notes.append("\(unreachable), \(quarantine)") }
+        let loss: String = "so a switchover ends the leases"
+        if let unreachable = group.unreachable { notes.append("\(unreachable), \(loss)") }
         if group.recordedCount > group.replicas.count {
             notes.append(
-                "\(group.replicas.count) of its \(group.recordedCount) recorded replicas are connected, \(quarantine)"
+                "\(group.replicas.count) of its \(group.recordedCount) recorded replicas are connected, \(loss)"
             )
         }
         if group.peers.contains(where: \.facts.replication.isWritableReplica) {
             notes.append("replica-read-only is off, \(quarantine)")
         }
+        if group.topology == .cluster, group.replicaCount > 1, group.settings["cluster-allow-replica-migration"] == 1 {
+            notes.append(
+                "cluster-allow-replica-migration is on, and a switchover ends the leases if a replica has just moved"
+            )
+        }
         for peer in group.peers {
+            if peer.facts.evictedKeys ?? 0 > 0 {
+                notes.append("the replica \(peer.address.printable()) has evicted keys, \(quarantine)")
+            }
             let wait: Int64 = ClockDrift.standard.millisecondsToOutlast(clockError: peer.certainClockError) ?? 0
             if wait > 1_000 { notes.append("\(clockText(peer)), which delays grants after a failover") }
         }
@@ -186,6 +204,7 @@ struct FailoverFinding: Sendable {
         let ttl: Int64 = (group.topology == .cluster ? 3 : 2) * detection + 8_000
         return notes + [
             "with \(setting) \(detection), a lease needs a TTL of about \(Self.text(ttl)) to survive a crash"
+                + (ttl > maximumTTLMilliseconds ? ", which exceeds the maximum TTL; lower that setting" : "")
         ]
     }
 

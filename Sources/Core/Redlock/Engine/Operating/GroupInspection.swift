@@ -63,7 +63,7 @@ struct GroupInspection: Sendable {
             }
             longest = max(longest, bound)
         }
-        return .bound(milliseconds: longest)
+        return uninspected.map(Enforcement.gap) ?? .bound(milliseconds: longest)
     }
 
     /// The bound that `init` records.
@@ -81,6 +81,12 @@ struct GroupInspection: Sendable {
         guard witnessCount < 2 else { return nil }
         return "acknowledged votes need two replicas that are online and reachable, and it has \(witnessCount)"
             + (unreachable.map { "; \($0)" } ?? "")
+    }
+
+    /// Why the settings and the clock of a replica that could be promoted are unknown.
+    var uninspected: String? {
+        replicaCount > replicas.count
+            ? "only \(replicas.count) of its \(replicaCount) replicas are connected" : unreachable
     }
 
     /// The first replica that did not respond, and why.

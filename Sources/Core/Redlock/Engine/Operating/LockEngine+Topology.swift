@@ -9,7 +9,9 @@ extension LockEngine {
     /// Inspects the replicas of a node; nil if it has none.
     func inspectGroup(of node: Int, _ facts: ServerFacts, recordedCount: Int = 0) async -> GroupInspection? {
         guard facts.hasReplicas else { return nil }
-        let commands: [[String]] = FailoverBound.settingPatterns.map { ["CONFIG", "GET", $0] }
+        let commands: [[String]] = (FailoverBound.settingPatterns + ["cluster-allow-replica-migration"]).map {
+            ["CONFIG", "GET", $0]
+        }
         // WAIT 0 returns at once.
         let replies: [RESPValue] =
             (try? await ask(node, (commands + [["WAIT", "0", "1"]]).map { .plain($0) }).get()) ?? []
@@ -63,7 +65,9 @@ extension LockEngine {
     private static func settings(in replies: [RESPValue]) -> [String: Int32] {
         let words: [String] = replies.flatMap { $0.array ?? [] }.compactMap(\.string)
         var settings: [String: Int32] = [:]
-        for index in stride(from: 0, to: words.count - 1, by: 2) { settings[words[index]] = Int32(words[index + 1]) }
+        for index in stride(from: 0, to: words.count - 1, by: 2) {
+            settings[words[index]] = words[index + 1] == "yes" ? 1 : Int32(words[index + 1])
+        }
         return settings
     }
 

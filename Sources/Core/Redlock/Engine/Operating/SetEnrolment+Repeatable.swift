@@ -12,10 +12,19 @@ extension RedlockClient {
     package static func enrolIfNeeded(endpoints: [RedisEndpoint], configuration: RedlockConfiguration) async throws
         -> Bool
     {
-        try await enrol(endpoints, configuration, MultiThreadedEventLoopGroup.singleton, nil) { partitions in
-            var isChanged: Bool = false
-            for partition in partitions where try await partition.enrolIfNeeded() { isChanged = true }
-            return isChanged
+        // It follows a switchover, during which the primary is briefly unknown.
+        let tolerance: Duration = endpoints.contains { $0.topology != .direct } ? configuration.outageTolerance : .zero
+        let deadline: ContinuousClock.Instant = .now + tolerance
+        var isChanged: Bool = false
+        while true {
+            do {
+                try await enrol(endpoints, configuration, MultiThreadedEventLoopGroup.singleton, nil) { partitions in
+                    for partition in partitions where try await partition.enrolIfNeeded() { isChanged = true }
+                }
+                return isChanged
+            } catch let error as RedlockError where error.code == .quorumUnavailable && .now < deadline {
+                try await Task.sleep(for: .milliseconds(200))
+            }
         }
     }
 }

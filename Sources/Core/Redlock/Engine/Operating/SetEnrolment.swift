@@ -70,6 +70,13 @@ struct SetEnrolment {
         }
         for node in nodes ?? engine.context.allNodes {
             do {
+                if engine.context.configuration.acknowledgesVotes == true {
+                    // Without a write since their synchronization, the witnesses would look as if they had left.
+                    _ = await engine.ask(
+                        node,
+                        [.plain(["SET", engine.context.profile.acknowledgementKey, "", "PX", "60000"])]
+                    )
+                }
                 let replies = try await engine.ask(node, commands).get()
                 let address: String? = await engine.onLoop { $0.context.surroundings.primary(of: node)?.address }
                 var inspection = try NodeInspection(
@@ -77,6 +84,9 @@ struct SetEnrolment {
                     topology: engine.context.surroundings.topology(of: node),
                     address: address
                 )
+                if inspection.facts.isMaster == false, engine.context.surroundings.topology(of: node) != .direct {
+                    throw NodeFailure(.notServing, "a failover is in progress")
+                }
                 if inspection.facts.runID == nil {
                     let version: [RESPValue] = try await engine.ask(
                         node,

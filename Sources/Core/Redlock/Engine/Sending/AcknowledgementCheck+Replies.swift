@@ -29,3 +29,18 @@ extension AcknowledgementCheck {
         }
     }
 }
+
+extension LockEngine {
+    /// Sends a write that must survive a failover, and so needs a witness where votes do.
+    func askWithAcknowledgement(_ node: Int, _ command: NodeCommand) async -> Result<[RESPValue], NodeFailure> {
+        let (isNeeded, check): (Bool, AcknowledgementCheck?) = await onLoop {
+            ($0.admission.acknowledgedNodes.contains(node), $0.admission.acknowledgement(of: node))
+        }
+        guard let check else {
+            return isNeeded ? .failure(AcknowledgementCheck.replicasChanged) : await ask(node, [command])
+        }
+        return await ask(node, [command] + check.commands(in: context)).flatMap { replies in
+            check.failure(in: Array(replies.dropFirst())).map { .failure($0) } ?? .success(replies)
+        }
+    }
+}
