@@ -62,7 +62,11 @@ struct DoctorFailoverTests {
             try await expect(0, "only assumed", "init --prefix late:", on: redis)
             try await expect(0, "too few replicas remain", "init --prefix declared: --failover-bound 9s", on: redis)
             try await expect(69, "SENTINEL RESET", "doctor", on: redis)
-            try await expect(69, "cannot be inspected", "doctor --prefix acknowledged:", on: redis)
+            try await withLocalRedis(nodes: 1) { chained in
+                try await chained[0].send("REPLICAOF", "127.0.0.1", "\(redis[1].port)")
+                try await eventually { try await redis[1].send("INFO", "replication")?.contains("slave0:") == true }
+                try await expect(69, "disconnected (1 of 3)", "doctor --prefix acknowledged:", on: redis)
+            }
         }
     }
 }

@@ -27,7 +27,7 @@ JOB = 'exec 9>"guard-$0"; flock -n 9 || touch overlap; echo "$0 $REDLOCK_FENCING
 
 
 class Clients:
-    """A long job, three that contend for one name, and one that takes free names."""
+    """A long job, three that contend for one name, and another that takes free names."""
 
     def __init__(self, redlock, options):
         self.command = [redlock, "run", "-q", "-w", "5m", *options]

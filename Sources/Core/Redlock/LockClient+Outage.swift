@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import LockCore
+import RedisTransport
 import Synchronization
 
 extension LockClient {
@@ -79,7 +80,22 @@ extension LockClient {
 
     /// Whether so many servers may have lost writes that an owner token on them proves nothing.
     package func mayHaveLostWrites(of resource: String) async throws -> Bool {
-        try await core.engine(for: .exclusive(named: resource)).onLoop { engine in
+        let engine: LockEngine = try await core.engine(for: .exclusive(named: resource))
+        guard await mayHaveLostWrites(engine) else { return false }
+        guard engine.context.allNodes.contains(where: { engine.context.surroundings.topology(of: $0) != .direct })
+        else { return true }
+        // The proof of a lossless failover takes a few round trips.
+        engine.submit { $0.admission.votesAreWanted() }
+        let end: ContinuousClock.Instant = core.runtime.now() + engine.context.configuration.connectTimeout
+        while await mayHaveLostWrites(engine) {
+            guard core.runtime.now() < end, await engine.onLoop(\.admission.isQuorumNear) else { return true }
+            try await core.runtime.sleep(for: .milliseconds(20))
+        }
+        return false
+    }
+
+    private func mayHaveLostWrites(_ engine: LockEngine) async -> Bool {
+        await engine.onLoop { engine in
             let nodes: [Int] = engine.context.allNodes.filter { node in
                 switch engine.admission.machine.nodes[node].state {
                 case .notEnrolled(let reason), .enrolling(let reason), .quarantined(let reason):

@@ -8,6 +8,8 @@ package struct SentinelMonitoring: Sendable {
     package var detectionMilliseconds: Int64?
     /// How many replicas they could promote, including those that are down.
     package var replicaCount: Int?
+    /// The address and the last `run_id` of each; nil if they refuse `SENTINEL REPLICAS`.
+    package var replicas: [(address: String, runID: String?)]?
 
     package init() {}
 }
@@ -28,7 +30,7 @@ struct PrimaryLocation {
     /// The last one returns the address.
     static func queries(for topology: RedisEndpoint.Topology, confirming: Bool) -> [[String]] {
         guard case .sentinel(let service) = topology else { return [["CLUSTER", "SLOTS"]] }
-        return ((confirming ? ["ckquorum", "master"] : []) + ["get-master-addr-by-name"]).map {
+        return ((confirming ? ["ckquorum", "master", "replicas"] : []) + ["get-master-addr-by-name"]).map {
             ["SENTINEL", $0, service]
         }
     }
@@ -51,11 +53,13 @@ struct PrimaryLocation {
             }
             address = primary
             guard replies.count > 2 else { return }
-            let fields: [RESPValue] = replies[1].array ?? []
-            func number(_ name: String) -> Int? {
-                zip(fields, fields.dropFirst()).first { $0.0.string == name }?.1.string.flatMap { Int32($0) }.map {
-                    Int($0)
-                }
+            func field(_ name: String, of reply: RESPValue) -> String? {
+                let fields: [RESPValue] = reply.array ?? []
+                return zip(fields, fields.dropFirst()).first { $0.0.string == name }?.1.string
+            }
+            func number(_ name: String) -> Int? { field(name, of: replies[1]).flatMap { Int32($0) }.map { Int($0) } }
+            monitoring.replicas = replies.dropLast().dropFirst(2).first?.array?.map {
+                (field("name", of: $0) ?? "", field("runid", of: $0))
             }
             monitoring.detectionMilliseconds = number("down-after-milliseconds").map { Int64($0) }
             monitoring.replicaCount = number("num-slaves")

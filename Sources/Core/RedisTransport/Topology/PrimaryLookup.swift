@@ -95,6 +95,7 @@ final class PrimaryLookup: NodeLinkDelegate {
             }
             best.isConfirmed = confirmations > links.count / 2
             best.monitoring.replicaCount = locations.compactMap(\.monitoring.replicaCount).max()
+            best.monitoring.replicas = locations.compactMap(\.monitoring.replicas).max { $0.count < $1.count }
             return completion(.success(best))
         }
         let kind: NodeFailure.Kind = (failures.first { !$0.isPermanent } ?? failures[0]).kind

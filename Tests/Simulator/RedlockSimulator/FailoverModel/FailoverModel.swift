@@ -3,10 +3,10 @@
 import LockCore
 import RedlockSimulation
 
-/// The servers of one replicated node, which anyone may promote, restart and make follow each other in any order.
+/// The servers of one replicated node, which an operator may promote, restart and make follow each other in any order.
 ///
 /// The holder acquires and extends one lock. While its lease is valid, no client may be able to acquire it on any primary.
-/// Clients run `AdmissionStateMachine`; they keep no memory, except one that goes on with what it once saw.
+/// Clients run `AdmissionStateMachine`; they keep no memory, except a stale client that goes on with what it once saw.
 struct FailoverModel: SearchState {
     enum Step {
         case tick

@@ -51,6 +51,13 @@ struct FailoverRun {
     }
 
     private static let switchover = FailoverBounds(hasUnreachablePeers: true)
+    private static let silentPrimary = FailoverBounds(
+        servers: 2,
+        replicas: 1,
+        ticks: 4,
+        follows: 0,
+        hasUnreachablePeers: true
+    )
     private static let chains = FailoverBounds(servers: 2, replicas: 1, follows: 2, hasChains: true)
     private static let restart = FailoverBounds(restarts: 1)
     private static let clock = FailoverBounds(servers: 2, replicas: 1, ticks: 2, follows: 1, fastServer: 1)
@@ -75,6 +82,7 @@ struct FailoverRun {
     static let quick: [FailoverRun] = [
         FailoverRun(name: "a switchover", bounds: switchover),
         FailoverRun(name: "a primary that is demoted first", bounds: chains),
+        FailoverRun(name: "an unreachable old primary", bounds: silentPrimary),
         FailoverRun(name: "a successor whose clock is ahead", bounds: clock),
         FailoverRun(name: "an assumed bound with Sentinels", bounds: sentinels),
         FailoverRun(
@@ -120,7 +128,7 @@ struct FailoverRun {
     static let mutated: [FailoverRun] = [
         (PlantedBug.formerHistoryTrusted, switchover), (.fullResynchronizationTrusted, switchover),
         (.anyFollowerTakenForOldPrimary, restart), (.restartedBacklogTrusted, chains), (.successorClockIgnored, clock),
-        (.movedSlotTrusted, slot), (.unreachablePrimaryFenced, switchover), (.otherReplicasIgnored, twoPromotions),
+        (.movedSlotTrusted, slot), (.unreachablePrimaryFenced, silentPrimary), (.otherReplicasIgnored, twoPromotions),
         (.earlierQuarantineDropped, twoSwitchovers), (.confirmationNeverExpires, sentinels),
         (.oneWitnessSuffices, crash), (.witnessProcessIgnored, restartedWitness),
         (.noReplicaAwaited, crash), (.acknowledgementSkipped, crash),

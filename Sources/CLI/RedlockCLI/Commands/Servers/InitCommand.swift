@@ -108,7 +108,9 @@ struct InitCommand: ParsableCommand {
             enrolment.notes = try await settings.finishing(client) {
                 let diagnosis: Diagnosis = try await client.diagnose()
                 let notes: [String] = Self.notes(on: diagnosis, reporter)
-                if ifNeeded { try await Self.waitForVotes(of: client, reporter) }
+                if ifNeeded {
+                    try await Self.waitForVotes(of: client, within: settings.configuration.outageTolerance, reporter)
+                }
                 return notes
             }
             try StandardOutput.writeResult(output.json ? enrolment.json.text : enrolment.text)
@@ -116,7 +118,9 @@ struct InitCommand: ParsableCommand {
         }
     }
 
-    private static func waitForVotes(of client: RedlockClient, _ reporter: Reporter) async throws {
+    private static func waitForVotes(of client: RedlockClient, within tolerance: Duration, _ reporter: Reporter)
+        async throws
+    {
         // The proof of a lossless switchover ends the quarantine sooner than this.
         let warning: Task<Void, any Error> = Task {
             try await Task.sleep(for: .seconds(1))
@@ -126,9 +130,16 @@ struct InitCommand: ParsableCommand {
             }
         }
         defer { warning.cancel() }
-        try await client.waitForQuarantine()
-        let after: Diagnosis = try await client.diagnose()
-        guard after.hasQuorum else { throw CommandFailure(exitCode: ExitStatus.unavailable, MissingVotes(after).text) }
+        let deadline: ContinuousClock.Instant = .now + tolerance
+        while true {
+            try await client.waitForQuarantine()
+            let after: Diagnosis = try await client.diagnose()
+            if after.hasQuorum { return }
+            guard .now < deadline else {
+                throw CommandFailure(exitCode: ExitStatus.unavailable, MissingVotes(after).text)
+            }
+            try await Task.sleep(for: .milliseconds(200))
+        }
     }
 
     /// Returns what each replicated node guarantees, and warns of nodes that guarantee nothing or evict keys.

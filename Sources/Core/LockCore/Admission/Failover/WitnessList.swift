@@ -83,7 +83,7 @@ package struct WitnessList: Hashable, Sendable {
         return isMemberSilent ? .unavailable : .broken(new)
     }
 
-    /// The members that are online, and have had no full synchronization: one that returns from another primary needs that.
+    /// The members that are online, and have had no full synchronization: a replica that returns from another primary needs that.
     private func continuousMembers(primary: ServerFacts, online: [Peer]) -> [Member] {
         guard let current = primary.replication.syncs else { return [] }
         guard current != syncs else {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Replaces the quarantine after a failover with the one that the evidence requires.
+/// Replaces the quarantine after a failover with what the evidence requires.
 extension AdmissionStateMachine {
     /// A smaller gain is not worth a new record, and a shorter quarantine is awaited even by a call that does not wait.
     private static let slackMilliseconds: Int64 = 200

@@ -144,8 +144,11 @@ struct FailoverFinding: Sendable {
 
     private var reconnection: String {
         guard group.unreachable == nil else { return "let this client reach all replicas, with the same credentials" }
-        let forget: String = group.sentinels == nil ? "`redlock init --update`" : "SENTINEL RESET on each Sentinel"
-        return "connect all \(group.replicaCount) replicas directly to the primary (run \(forget) if some are retired)"
+        let forget: String =
+            group.sentinels != nil
+            ? "SENTINEL RESET on each Sentinel"
+            : group.topology == .cluster ? "CLUSTER FORGET" : "`redlock init --update`"
+        return "connect every replica directly to the primary (run \(forget) if some are retired)"
     }
 
     private func alternatives(_ remedy: String?) -> String {

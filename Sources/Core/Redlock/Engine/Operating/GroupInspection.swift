@@ -86,7 +86,7 @@ struct GroupInspection: Sendable {
     /// Why the settings and the clock of a replica that could be promoted are unknown.
     var uninspected: String? {
         replicaCount > replicas.count
-            ? "only \(replicas.count) of its \(replicaCount) replicas are connected" : unreachable
+            ? "a replica is disconnected (\(replicaCount - replicas.count) of \(replicaCount))" : unreachable
     }
 
     /// The first replica that did not respond, and why.

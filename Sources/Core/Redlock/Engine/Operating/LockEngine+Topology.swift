@@ -29,16 +29,28 @@ extension LockEngine {
         if case .sentinel = topology {
             sentinels = await onLoop { $0.context.surroundings.primary(of: node)?.monitoring }
         }
+        // A chained or new replica must not stand in for a missing replica.
+        let runIDs: [String?] = replicas.compactMap { try? $0.peer.get().facts.runID }
+        let unseen: Int? = sentinels?.replicas?.count { !addresses.contains($0.address) && !runIDs.contains($0.runID) }
+        let known: Int? = topology == .cluster ? await clusterReplicaCount(of: node) : sentinels?.replicaCount
         return GroupInspection(
             facts: facts,
             topology: topology,
             settings: settings,
             replicas: replicas,
-            replicaCount: max(addresses.count, sentinels?.replicaCount ?? recordedCount),
+            replicaCount: addresses.count
+                + (unseen ?? max(0, (known ?? recordedCount) - facts.replication.replicas.count)),
             recordedCount: recordedCount,
             sentinels: sentinels,
             mayWait: replies.last?.integer != nil
         )
+    }
+
+    /// With those that are disconnected; nil without `CLUSTER NODES`.
+    private func clusterReplicaCount(of node: Int) async -> Int? {
+        let text: String = (try? await ask(node, [.plain(["CLUSTER", "NODES"])]).get())?[0].string ?? ""
+        let rows: [[Substring]] = text.split(separator: "\n").map { $0.split(separator: " ") }.filter { $0.count > 3 }
+        return rows.first { $0[2].hasPrefix("myself") }.map { own in rows.count { $0[3] == own[0] } }
     }
 
     private func inspect(replica address: String, of node: Int, settings commands: [[String]]) async
