@@ -13,6 +13,7 @@ package final class WorkerMonitor: Sendable {
         /// By task, and by outcome or reason.
         var runs: [[String]: Int] = [:]
         var omissions: [[String]: Int] = [:]
+        var incidents: [ScheduleIncident.Kind: Int] = [:]
     }
 
     private let scheduler: String
@@ -22,9 +23,13 @@ package final class WorkerMonitor: Sendable {
 
     package func drain() { state.withLock { $0.isDraining = true } }
 
-    /// - Parameter taskCount: nil if the files were rejected.
-    package func loaded(taskCount: Int?) {
-        state.withLock { ($0.taskCount, $0.isReloadOK) = (taskCount ?? $0.taskCount, taskCount != nil) }
+    /// - Parameter taskCount: nil if the tasks are unchanged.
+    package func loaded(taskCount: Int?, isComplete: Bool) {
+        state.withLock { ($0.taskCount, $0.isReloadOK) = (taskCount ?? $0.taskCount, isComplete) }
+    }
+
+    package func record(_ incident: ScheduleIncident) {
+        state.withLock { $0.incidents[incident.kind, default: 0] += 1 }
     }
 
     package func record(_ event: ScheduleEvent) {
@@ -63,7 +68,7 @@ package final class WorkerMonitor: Sendable {
             ),
             Gauge(
                 "schedule_reload_ok",
-                "Whether the last reload succeeded.",
+                "Whether all files could be loaded.",
                 ["scheduler": scheduler],
                 state.isReloadOK
             ),
@@ -71,6 +76,14 @@ package final class WorkerMonitor: Sendable {
         let totals: [Gauge] =
             counters("schedule_runs", "Finished runs.", by: "outcome", state.runs)
             + counters("schedule_omissions", "Skipped occurrences.", by: "reason", state.omissions)
-        return gauges.exposition(type: "gauge") + totals.exposition(type: "counter")
+        let incidents: [Gauge] = ScheduleIncident.Kind.allCases.map {
+            Gauge(
+                "schedule_incidents",
+                "Incidents that this worker has reported.",
+                ["scheduler": scheduler, "kind": $0.rawValue],
+                state.incidents[$0] ?? 0
+            )
+        }
+        return gauges.exposition(type: "gauge") + (totals + incidents).exposition(type: "counter")
     }
 }

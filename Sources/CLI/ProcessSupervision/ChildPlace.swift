@@ -13,7 +13,15 @@ package struct ChildPlace: Sendable {
     /// Whether it can have the terminal; if not, it has a session of its own, as under cron.
     var hasTerminal: Bool
     /// Nil for the user of this process.
-    package var user: UserAccount?
+    package private(set) var user: UserAccount?
+    /// Whether it ignores the signals that this process was started with ignored.
+    private(set) var inheritsSignals: Bool = true
+
+    package static func cronJob(of user: UserAccount?, in folder: String?) -> ChildPlace {
+        var place: ChildPlace = ChildPlace(folder: folder, hasTerminal: false)
+        (place.user, place.inheritsSignals) = (user, false)
+        return place
+    }
 
     package init(
         folder: String? = nil,

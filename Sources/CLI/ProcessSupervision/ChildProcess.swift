@@ -36,7 +36,10 @@ enum ChildProcess {
         let error = withCStrings(arguments) { arguments in
             withCStrings(environment) { environment in
                 withCStrings(folder) { folder in
-                    InheritedState.ofThisProcess.withInheritance(and: descriptors) { inheritance in
+                    InheritedState.ofThisProcess.withInheritance(
+                        and: descriptors,
+                        keepingSignals: place.inheritsSignals
+                    ) { inheritance in
                         var request = cspawn_request()
                         request.inheritance = inheritance
                         request.program = UnsafePointer(arguments[0])
@@ -52,7 +55,7 @@ enum ChildProcess {
                         return withUnsafeMutablePointer(to: &guardian) { guardian in
                             request.guardian = guardian
                             request.guardian_deadline = Job.guardianTime(of: deadline)
-                            guard let user = place.user, !user.isCurrent else { return cspawn(&request, &processID) }
+                            guard let user = place.user, user.needsSwitch else { return cspawn(&request, &processID) }
                             return user.groups.withUnsafeBufferPointer { groups in
                                 (request.user, request.groups, request.group_count) = (
                                     user.id, groups.baseAddress, groups.count

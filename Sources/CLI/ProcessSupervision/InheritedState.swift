@@ -35,13 +35,15 @@ package final class InheritedState: @unchecked Sendable {
     /// - Parameter descriptors: what a command gets besides: open files of this process.
     func withInheritance<Value>(
         and descriptors: [Int32],
+        keepingSignals: Bool = true,
         _ body: (UnsafePointer<cinheritance>) -> Value
     ) -> Value {
+        var inheritance: cinheritance = inheritance
+        if !keepingSignals { sigemptyset(&inheritance.ignored_signals) }
         guard !descriptors.isEmpty else { return withUnsafePointer(to: inheritance, body) }
         for descriptor in descriptors { _ = fcntl(descriptor, F_SETFD, 0) }
         var all = (self.descriptors + descriptors).sorted()
         return all.withUnsafeMutableBufferPointer { all in
-            var inheritance = inheritance
             (inheritance.descriptors, inheritance.descriptor_count) = (all.baseAddress, all.count)
             return withUnsafePointer(to: inheritance, body)
         }

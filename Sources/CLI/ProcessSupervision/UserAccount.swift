@@ -6,11 +6,28 @@ import Foundation
 package struct UserAccount: Sendable {
     package let name: String
     package let home: String
-    let id: uid_t
+    package let id: uid_t
     /// The primary group first.
     let groups: [gid_t]
 
     package var isCurrent: Bool { id == geteuid() }
+
+    package static var current: UserAccount? { fixed[0] }
+    /// The conventional account without rights.
+    package static var unprivileged: UserAccount? { fixed[1] }
+
+    /// Looked up together, because `getpwuid` is not reentrant.
+    private static let fixed: [UserAccount?] = [geteuid(), 65_534].map { id in
+        getpwuid(id).flatMap { UserAccount(named: String(cString: $0.pointee.pw_name)) }
+    }
+
+    /// Whether a command needs other credentials than those of this process; a container may forbid a needless change.
+    var needsSwitch: Bool {
+        guard isCurrent, id == 0 else { return !isCurrent }
+        var own: [gid_t] = Array(repeating: getegid(), count: Int(max(0, getgroups(0, nil))) + 1)
+        _ = getgroups(Int32(own.count - 1), &own)
+        return !Set(groups).isSubset(of: own)
+    }
 
     package init?(named name: String) {
         var entry: passwd = passwd()

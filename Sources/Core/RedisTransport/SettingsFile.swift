@@ -20,12 +20,18 @@ package enum SettingsFile {
     /// It is read once and to its end: a pipe gives its bytes only once, and has no size.
     package static func contents(path: String, mebibytes: Int = 1, mayBeEmpty: Bool = false) throws(Failure) -> [UInt8]
     {
-        let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0 else { throw failure(errno) }
+        let descriptor: CInt = try descriptor(of: path)
         defer { close(descriptor) }
         let contents: [UInt8] = try contents(descriptor: descriptor, mebibytes: mebibytes)
         guard mayBeEmpty || !contents.isEmpty else { throw Failure(description: "it is empty") }
         return contents
+    }
+
+    /// Opens a file for reading.
+    package static func descriptor(of path: String, flags: CInt = 0) throws(Failure) -> CInt {
+        let descriptor: CInt = open(path, O_RDONLY | O_CLOEXEC | flags)
+        guard descriptor >= 0 else { throw failure(errno) }
+        return descriptor
     }
 
     /// Reads an open file to its end.

@@ -66,6 +66,11 @@ package struct ScheduleEventText {
         }
     }
 
+    package init(_ incident: ScheduleIncident) {
+        let text: ScheduleIncidentText = ScheduleIncidentText(incident)
+        self.init(.quiet, "incident", task: incident.subject, text.sentence, [("incident", text.json)])
+    }
+
     private static func fields(_ run: RunRecord) -> [(String, JSONLine)] { [("run", ScheduleRunText(run).json)] }
 
     /// The first time that tasks can start on this worker.
@@ -105,7 +110,7 @@ extension ScheduleEventText {
         ScheduleEventText(
             .quiet,
             "reloadFailed",
-            "the reload failed, and the previous tasks continue: \(reason)",
+            "the reload failed for these files, whose previous tasks continue unless the file is unsafe: \(reason)",
             [("reason", .string(reason))]
         )
     }

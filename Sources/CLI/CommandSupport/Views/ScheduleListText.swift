@@ -53,7 +53,7 @@ package struct ScheduleListText {
         let last = task.last.map(ScheduleRunText.init)
         return [
             task.name,
-            task.pausedSince == nil ? next ?? "-" : "paused",
+            task.pausedSince == nil ? next ?? "-" : task.isRetired ? "-" : "paused",
             task.last.map { ClockText.brief(of: $0.occurrence.scheduledFor, seenAt: time) } ?? "",
             last?.lateness ?? "",
             last?.outcome ?? (task.running.isEmpty ? "has not run yet" : "runs for the first time"),
@@ -68,6 +68,9 @@ package struct ScheduleListText {
 
     package func remarks(on task: TaskStatus) -> [String] {
         var remarks: [String] = []
+        if let source = task.source, tellsSchedules || Crontab.showsSource(of: task.name) {
+            remarks.append(source.text)
+        }
         if tellsSchedules {
             remarks.append("\(task.schedule)" + (task.revision.map { ", revision \($0)" } ?? ""))
         }
@@ -88,7 +91,9 @@ package struct ScheduleListText {
             let times = task.backfillCount == 1 ? "1 time" : "\(task.backfillCount) times"
             remarks.append("backfill: \(times) still to run again")
         }
-        if let since = task.pausedSince {
+        if let successor = task.successor {
+            remarks.append("edited; continues as \(successor)")
+        } else if let since = task.pausedSince {
             let note = task.pauseNote.map { ": \"\($0)\"" } ?? ""
             remarks.append("paused since \(ClockText.brief(of: since, seenAt: time))\(note)")
         }
@@ -103,6 +108,7 @@ package struct ScheduleListText {
 
     /// Why a task does not start, as far as the ledger shows it; the last line tells if there is no worker at all.
     package func remarkOnDelay(of task: TaskStatus) -> String? {
+        guard task.successor == nil else { return nil }
         let present = workers.filter(\.isThere)
         guard present.isEmpty || present.contains(where: { $0.tasks.contains(task.name) }) else {
             return "no worker defines it: `redlock schedule forget \(task.name)` deletes it"
@@ -133,6 +139,10 @@ package struct ScheduleListText {
         return .object([
             ("name", .string(task.name)),
             ("schedule", .string("\(task.schedule)")),
+            ("file", .optional(task.source?.file)),
+            ("line", .optional(task.source?.line)),
+            ("command", .optional(task.source?.command)),
+            ("successor", .optional(task.successor)),
             ("revision", .optional(task.revision)),
             ("nextMilliseconds", .time(task.next)),
             ("pausedSinceMilliseconds", .time(task.pausedSince)),

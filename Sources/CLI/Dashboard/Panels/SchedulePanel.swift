@@ -13,6 +13,7 @@ struct SchedulePanel: Panel {
     private let strips: [String: TaskStrip]
     /// Why records of tasks cannot be read, by the names of the tasks.
     private let problems: [String: ScheduleError]
+    private let openIncidents: [ScheduleIncident]
 
     static func all(in store: WatchedStore, after former: Reading?) async throws -> [SchedulePanel] {
         guard let ledger = try await store.ledger() else { return [] }
@@ -44,7 +45,8 @@ struct SchedulePanel: Panel {
                     store: store.name,
                     list: list,
                     strips: strips,
-                    problems: try await ledger.problems(of: scheduler)
+                    problems: try await ledger.problems(of: scheduler),
+                    openIncidents: try await ledger.incidents(of: scheduler).filter(\.isOpen).map(\.incident)
                 )
             )
         }
@@ -75,7 +77,14 @@ struct SchedulePanel: Panel {
         for (task, problem) in problems.sorted(by: { $0.key < $1.key }) {
             add(.failure, "record \(task)", "\(problem)")
         }
-        for task in list.tasks {
+        var subjects: Set<String> = []
+        for incident in openIncidents.reversed() {
+            let subject: String = "\(incident.kind) \(incident.subject)"
+            if subjects.insert(subject).inserted {
+                add(incident.kind == .timeZone ? .warning : .failure, subject, ScheduleIncidentText(incident).sentence)
+            }
+        }
+        for task in list.tasks where !task.isRetired {
             if task.failuresInARow > 0 {
                 add(.warning, "failure \(task.name)", task.last.map(ScheduleRunText.init)?.sentence(about: task.name))
             }
@@ -96,7 +105,16 @@ struct SchedulePanel: Panel {
     }
 
     var gauges: [Gauge] {
-        [Gauge("scheduler_workers", "How many workers are alive.", ["scheduler": list.scheduler], workerCount)]
+        let incidents: [Gauge] = ScheduleIncident.Kind.allCases.map { kind in
+            Gauge(
+                "scheduler_open_incidents",
+                "How many incidents are open.",
+                ["scheduler": list.scheduler, "kind": kind.rawValue],
+                openIncidents.count { $0.kind == kind }
+            )
+        }
+        return [Gauge("scheduler_workers", "How many workers are alive.", ["scheduler": list.scheduler], workerCount)]
+            + incidents
             + list.tasks.flatMap { task in
                 let labels: KeyValuePairs = ["scheduler": list.scheduler, "task": task.name]
                 let overdue = task.next.map { max(0, list.time.timeIntervalSince($0)) } ?? 0

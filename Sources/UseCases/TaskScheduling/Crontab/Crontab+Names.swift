@@ -30,8 +30,20 @@ extension Crontab {
         return "\(stem.prefix(28))~\(String(digest + 1 << 32, radix: 16).dropFirst())"
     }
 
+    /// Whether people need the line to recognise a task, because its name is derived.
+    package static func showsSource(of name: String) -> Bool { isDerived(String(name.prefix { $0 != "@" })) }
+
     static func isDerived(_ name: String) -> Bool {
         name.dropLast(8).last == "~" && name.suffix(8).allSatisfy(\.isHexDigit)
+    }
+
+    /// The names that the comments of a file give, also to lines that are commented out.
+    package static func namesInComments(of text: String) -> [String] {
+        lines(of: text).map { $0.drop(while: \.isBlank) }.filter { $0.first == "#" }.compactMap { line in
+            guard let options = line.firstRange(of: CrontabOptions.opening) else { return ansibleName(in: line) }
+            return line[options.upperBound...].split(whereSeparator: \.isBlank).first { $0.hasPrefix("name=") }
+                .map { String($0.dropFirst("name=".count)) }
+        }
     }
 
     /// The name in an `#Ansible:` comment, with dashes for what a name cannot contain.

@@ -13,6 +13,8 @@ package struct Crontab: Sendable {
         package let timing: CrontabTiming
         package let dialect: CronDialect
         package let timeZone: String
+        /// Whether that is the zone of this machine, because the file names none.
+        let hasLocalZone: Bool
         /// The user column of a system crontab.
         package let user: String?
         package let command: CrontabCommand
@@ -44,6 +46,8 @@ package struct Crontab: Sendable {
     /// All mistakes of a file.
     package struct Problems: Error {
         package let problems: [Problem]
+        /// The lines without an error.
+        package let entries: [Entry]
     }
 
     /// What the file is read with besides its text.
@@ -69,7 +73,9 @@ package struct Crontab: Sendable {
     /// - Throws: `Problems`, which has all mistakes: a file with one of them is of no use.
     package init(_ text: String, _ surroundings: Surroundings, format: Format = Format()) throws(Problems) {
         let reader = CrontabReader(Self.lines(of: text), surroundings, format)
-        guard reader.problems.isEmpty else { throw Problems(problems: reader.problems.sorted { $0.line < $1.line }) }
+        guard reader.problems.isEmpty else {
+            throw Problems(problems: reader.problems.sorted { $0.line < $1.line }, entries: reader.entries)
+        }
         entries = reader.entries
         warnings = reader.warnings
     }

@@ -77,15 +77,34 @@ extension CrontabCommand {
         "cd", "test", "[", "sleep", "export", "source", ".", "if", "command",
     ]
     /// Programs that run another program, which gives the task its name.
-    private static let wrappers: Set<String> = [
+    static let wrappers: Set<String> = [
         "bash", "env", "exec", "flock", "ionice", "java", "nice", "node", "perl", "php", "python", "python3", "ruby",
         "sh",
         "sudo", "timeout",
     ]
 
+    /// Empties the values that have quotes or escapes, whose words would be taken for programs, and may be secret.
+    private var lineWithoutQuotedValues: String {
+        var (text, rest): (String, Substring) = ("", line[...])
+        var isValue: Bool = false
+        while let character = rest.popFirst() {
+            if isValue, character == "\\" {
+                rest = rest.dropFirst()
+            } else if isValue, "\"'".contains(character) {
+                while let next = rest.popFirst(), next != character {
+                    if next == "\\", character == "\"" { rest = rest.dropFirst() }
+                }
+            } else {
+                isValue = character == "=" || isValue && !" \t&|;".contains(character)
+                text.append(character)
+            }
+        }
+        return text
+    }
+
     /// What the task could be called: as the program, or the script that an interpreter runs.
     var proposedName: String {
-        let commands = line.split { "&|;".contains($0) }.map {
+        let commands = lineWithoutQuotedValues.split { "&|;".contains($0) }.map {
             $0.split { " \t\"'{(".contains($0) }.drop { $0 == "then" }
         }
         let command =

@@ -20,6 +20,7 @@ struct CrontabReader {
     private struct PendingOptions {
         let line: Line
         var options = CrontabOptions()
+        var isBeforeComment: Bool = false
     }
 
     /// A line of the file.
@@ -50,11 +51,20 @@ struct CrontabReader {
                 in: line
             )
         }
+        if pending?.isBeforeComment == true, content.first != "#" || content.hasPrefix(CrontabOptions.opening) {
+            refusePendingOptions()
+        }
         if content.hasPrefix(CrontabOptions.opening) { return readOptions(content, in: line) }
         let name: String? = exchange(&ansibleName, with: Crontab.ansibleName(in: content))
         if ansibleName != nil { return }
+        if content.first == "#" {
+            pending?.isBeforeComment = true
+            // The options of a task that is commented out go with it.
+            if pending != nil, containsTask(content) { pending = nil }
+            return
+        }
         defer { refusePendingOptions() }
-        guard let first = content.first, first != "#" else { return }
+        guard !content.isEmpty else { return }
         do {
             if inlineZone(in: content) == nil, let variable = try CrontabVariable(content) {
                 return take(variable, from: content, in: line)
@@ -62,6 +72,14 @@ struct CrontabReader {
             taskLines.append((line, pending.take()?.options ?? CrontabOptions(), name))
         } catch {
             report(error.message, at: error.place, in: line)
+        }
+    }
+
+    /// Whether a schedule begins among the first words of a comment.
+    private func containsTask(_ comment: Substring) -> Bool {
+        comment.split(maxSplits: 12) { $0.isBlank || $0 == "#" }.contains { word in
+            var rest: Substring = comment[word.startIndex...].drop { $0 == "-" }
+            return (try? CrontabTiming(takingFrom: &rest, dialect: format.dialect)) != nil
         }
     }
 
@@ -96,8 +114,7 @@ struct CrontabReader {
         guard let pending else { return }
         self.pending = nil
         report(
-            "the next line has no task for these options: move them to the line above it; or, if it has become a comment, "
-                + "write `# #:` here as well",
+            "the next line has no task for these options: move them to the line above it, or delete them",
             at: pending.line.text.drop(while: \.isBlank),
             in: pending.line
         )
@@ -189,6 +206,7 @@ struct CrontabReader {
             timing: timing,
             dialect: format.dialect,
             timeZone: timeZone,
+            hasLocalZone: zone == nil && options.timeZone == nil && value(of: "CRON_TZ", at: line.number) == nil,
             user: user,
             command: command,
             mailsOnlyFailures: mailsOnlyFailures,

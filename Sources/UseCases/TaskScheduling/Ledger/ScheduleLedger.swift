@@ -77,7 +77,7 @@ extension ScheduleLedger {
     /// - Throws: `StorageError`.
     public func status(of scheduler: String) async throws -> [TaskStatus] {
         let tasks = try await storage.tasks(of: scheduler, named: nil)
-        return tasks.records.map { name, record in
+        return tasks.records.filter { $0.key != WorkerProblem.recordName }.map { name, record in
             TaskStatus(name, record, at: tasks.now, by: try? timetables.timetable(of: name, by: record.definition))
         }.sorted { $0.name < $1.name }
     }
@@ -309,7 +309,7 @@ extension ScheduleLedger {
 
     /// - Parameter decision: is given the record, and what makes its timetable, which this host may be unable to.
     @discardableResult
-    private func decide<Answer: Sendable>(
+    func decide<Answer: Sendable>(
         _ task: String,
         _ scheduler: String,
         lookingUp identifier: String? = nil,

@@ -41,8 +41,15 @@ public struct TaskStatus: Hashable, Sendable {
     /// How many attempts have failed since then.
     public let failuresInARow: Int
 
+    package let source: TaskSource?
+    /// Whether its crontab line is gone.
+    package let isRetired: Bool
+    /// The name that the line has now.
+    package let successor: String?
+
     init(_ name: String, _ record: TaskRecord, at now: UnixTime, by timetable: Timetable?) {
         self.name = name
+        (source, isRetired, successor) = (record.source, record.isRetired, record.currentName)
         schedule = record.definition.schedule
         revision = record.revision
         doneThrough = record.cursor.time.date

@@ -27,6 +27,6 @@ public struct WorkerStatus: Hashable, Sendable {
         self.seen = seen.date
         silence = now - seen
         clockOffset = .milliseconds(report.clockOffset)
-        tasks = report.definitions.keys.sorted()
+        tasks = report.definitions.keys.filter { $0 != WorkerProblem.recordName }.sorted()
     }
 }

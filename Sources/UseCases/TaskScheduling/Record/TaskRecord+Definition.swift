@@ -43,10 +43,13 @@ extension TaskRecord {
     /// A higher revision is newer, and any is newer than none. Without revisions, a definition is newer once all workers have
     /// it. What no worker has any more is given up after some time, also for a lower revision: the deploy was rolled back. If an
     /// operator wants it, that happens as soon as all live workers have the same one.
+    ///
+    /// - Parameter edit: when a crontab line got this schedule; nil for other tasks.
     mutating func register(
         _ code: TaskDefinition,
         revision codeRevision: Int?,
         support: DefinitionSupport,
+        editedAt edit: UnixTime? = nil,
         at now: UnixTime,
         by timetable: Timetable?,
         replacedBy newTimetable: Timetable
@@ -64,8 +67,27 @@ extension TaskRecord {
             default: break
             }
         }
-        adopt(code, revision: codeRevision, at: now, by: timetable, replacedBy: newTimetable)
+        guard let edit, let timetable, code.schedule != definition.schedule, code.schedule != .never, pause == nil
+        else {
+            adopt(code, revision: codeRevision, at: now, by: timetable, replacedBy: newTimetable)
+            return .adopted
+        }
+        // The edit applies from its own time, unless other workers have followed the old schedule since.
+        let time: UnixTime = cursor.time <= edit ? min(edit, now) : now
+        let due: [RunRecord] = removeDue(at: time, by: timetable)
+        adopt(code, revision: codeRevision, at: time, by: timetable, replacedBy: newTimetable)
+        open += due
         return .adopted
+    }
+
+    /// Takes out the occurrences up to a time that the task's rules would still run.
+    private mutating func removeDue(at time: UnixTime, by timetable: Timetable) -> [RunRecord] {
+        if isFull { takeOverlapped(by: nil, at: time, by: timetable) } else { takeDue(at: time, by: timetable) }
+        if let next = timetable.next(after: cursor), next.time <= time {
+            decide(through: next, keeping: [next], leavingOutBecause: .missed, by: timetable)
+        }
+        defer { open.removeAll(where: \.canBeOmitted) }
+        return open.filter(\.canBeOmitted)
     }
 
     /// Takes another definition.

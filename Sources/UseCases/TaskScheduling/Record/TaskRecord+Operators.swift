@@ -35,7 +35,8 @@ extension TaskRecord {
 
     /// Has nothing start any more but what an operator asks for; what runs goes on.
     mutating func pause(note: String?, at now: UnixTime) {
-        pause = Pause(since: pause?.since ?? now, note: note ?? pause?.note)
+        if isRetired { retirement = retirement ?? Retirement(time: now) }
+        pause = Pause(since: operatorPause?.since ?? now, note: note ?? operatorPause?.note)
     }
 
     /// Ends the pause.
@@ -44,8 +45,8 @@ extension TaskRecord {
     ///   otherwise they are left out.
     mutating func resume(isCatchingUp: Bool, at now: UnixTime, by timetable: Timetable) {
         guard let former = pause else { return }
-        pause = nil
-        guard !isCatchingUp else { return }
+        pause = isRetired ? Pause(since: former.since, note: Self.retirementNote) : nil
+        guard !isCatchingUp, pause == nil else { return }
         // What was due before the pause has nothing to do with it.
         if isFull {
             takeOverlapped(by: nil, at: former.since, by: timetable)

@@ -56,13 +56,20 @@ package struct TaskRecord: Hashable, Sendable, Codable {
     /// How many attempts have failed since the last success.
     var failuresInARow = 0
 
+    // Versions up to 0.3.0 drop these when they write the record.
+    var source: TaskSource?
+    var retirement: Retirement?
+    /// The names that its line had before, which have the earlier history.
+    var formerNames: [String]?
+    var incidents: [ScheduleIncident]?
+
     /// What the changes since the ledger read the record add to the account; not a part of what it keeps.
     package var news: [AccountEntry] = []
 
     private enum CodingKeys: String, CodingKey {
         case definition, revision, adoptionWish, cursor, open, tokens, pause, backfills, previousSuccess
         case boxedLast = "last"
-        case failuresInARow
+        case failuresInARow, source, retirement, formerNames, incidents
     }
 
     /// A task that no worker knew before: nothing of its past is due.

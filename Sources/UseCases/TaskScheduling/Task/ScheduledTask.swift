@@ -20,11 +20,18 @@ public struct ScheduledTask: Sendable {
     /// The number of this definition; nil if the workers find out by themselves which one is the newest.
     public let revision: Int?
 
-    let definition: TaskDefinition
+    private(set) var definition: TaskDefinition
     /// What workers tell of the definition every few seconds.
-    let announcement: WorkerReport.Definition
-    let timetable: Timetable
+    private(set) var announcement: WorkerReport.Definition
+    private(set) var timetable: Timetable
     let body: @Sendable (Run) async throws -> Void
+
+    /// Nil unless it is a crontab line.
+    package var source: TaskSource?
+    /// Since when this worker has had the line with this schedule.
+    var scheduledSince: UnixTime?
+    /// When a reload had removed the line before that.
+    var removal: UnixTime?
 
     /// A task.
     ///
@@ -67,5 +74,13 @@ public struct ScheduledTask: Sendable {
         self.definition = definition
         announcement = WorkerReport.Definition(digest: definition.digest, revision: revision)
         self.body = body
+    }
+
+    func inZone(_ zone: String) throws(ScheduleError) -> ScheduledTask {
+        var task: ScheduledTask = self
+        task.definition.schedule = definition.schedule.inZone(zone)
+        task.timetable = try task.definition.validated(as: name)
+        task.announcement.digest = task.definition.digest
+        return task
     }
 }

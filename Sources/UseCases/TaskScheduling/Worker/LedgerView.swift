@@ -171,7 +171,9 @@ final class LedgerView: Sendable {
         state.withLock { $0.clock.delay(until: time, from: moment) }
     }
 
-    var records: [String: TaskRecord] { state.withLock { $0.records }.mapValues(\.record) }
+    var incidents: [ScheduleIncident] { state.withLock { $0.records.values.flatMap { $0.record.incidents ?? [] } } }
+
+    var ownAttempts: Set<String> { state.withLock { $0.ownAttempts } }
 
     func record(of task: String) -> TaskRecord? { state.withLock { $0.records[task]?.record } }
 

@@ -33,6 +33,11 @@ struct ScheduleMetrics: Sendable {
         count("redlock_schedule_omissions", task, ("reason", omission.reason.rawValue), by: omission.count)
     }
 
+    func count(_ incident: ScheduleIncident) {
+        let dimensions: [(String, String)] = [("scheduler", scheduler), ("kind", incident.kind.rawValue)]
+        Counter(label: "redlock_schedule_incidents", dimensions: dimensions).increment()
+    }
+
     func clockIsAhead(by offset: Duration) {
         clockOffset.record(offset / .seconds(1))
     }

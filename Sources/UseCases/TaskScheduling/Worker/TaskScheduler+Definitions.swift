@@ -3,49 +3,44 @@
 import FencedStorage
 import Logging
 import Redlock
+import Synchronization
 
 /// Which definition of a task counts, where workers have different ones.
 extension TaskScheduler {
     /// Compares the definitions of this worker's code with those of the ledger.
-    func compareDefinitions(
-        of tasks: [ScheduledTask],
-        with records: [String: TaskRecord],
-        beside workers: LedgerWorkers,
-        live: [WorkerReport]
-    ) async throws {
+    func compareDefinitions(_ heartbeat: Heartbeat) async throws {
+        let workers: LedgerWorkers = heartbeat.workers
+        let active: [WorkerReport] = heartbeat.live.filter { $0.isDraining != true }
         let rollout: CrontabRollout = CrontabRollout(
-            tasks,
-            records,
-            others: live.filter { $0.worker != worker && $0.isDraining != true }
+            heartbeat.tasks,
+            heartbeat.records,
+            heartbeat.scope,
+            others: active.filter { $0.worker != worker }
         )
-        // A draining worker has no say, and retirement comes first so that old and new never overlap.
-        for name in rollout.retired where !isDraining {
-            _ = try await decide(about: name) { record, now, timetable in record.retire(at: now, by: try? timetable()) }
-        }
-        for task in tasks {
-            if rollout.arriving.contains(task.name) {
-                if isDraining { continue }
-                if let reason = rollout.obstacle {
-                    note((.awaitingOthers, reason), of: task)
-                    continue
-                }
-                if records[task.name] != nil {
-                    _ = try await decide(about: task.name) { record, now, timetable in
-                        record.reinstate(at: now, by: try timetable())
-                    }
-                }
-            } else if let reason = rollout.conflicts[task.name] {
-                note((.awaitingOthers, reason), of: task)
-                continue
+        let waiting: Set<String> = try await apply(rollout, heartbeat)
+        // A reload since the heartbeat holds its tasks until the next one.
+        for task in heartbeat.tasks where taskSet[task.name]?.scheduledSince == task.scheduledSince {
+            if let obstacle = rollout.obstacles[task.name] {
+                note((.awaitingOthers, "it waits, because \(obstacle)"), of: task, isHeld: true)
             }
-            let seen = records[task.name]
-            let support = DefinitionSupport(of: task, workers, live: live, ledger: seen)
+            guard !waiting.contains(task.name), task.source == nil || !isDraining else { continue }
+            let seen = heartbeat.records[task.name]
+            // A draining worker would delay an edit for its whole grace period.
+            let support = DefinitionSupport(
+                of: task,
+                workers,
+                live: task.source == nil ? heartbeat.live : active,
+                ledger: seen
+            )
             // Most of the time there is nothing to write, which shows here.
             if let kept = seen {
                 var known = kept
                 let registration = try register(task, in: &known, support, at: workers.now)
                 guard known != kept else {
-                    note(registration, of: task)
+                    let conflict: (DefinitionDifference, String)? = rollout.conflicts[task.name].map {
+                        (.awaitingOthers, "it can run twice, because \($0)")
+                    }
+                    note(difference(registration, of: task) ?? conflict, of: task)
                     continue
                 }
             }
@@ -64,16 +59,24 @@ extension TaskScheduler {
         _ seen: TaskRecord?
     ) async throws -> Registration {
         let asked = runtime.now()
+        let added: UnixTime? = crontabs.withLock { $0.unregistered.contains(task.name) } ? task.scheduledSince : nil
         let (registration, record, reading) = try await storage.decide(about: key(of: task.name), lookingUp: nil) {
             [self] record, reading in
             guard var known = record else {
-                let new = TaskRecord(task.definition, revision: task.revision, at: reading.now, by: task.timetable)
+                var new = TaskRecord(
+                    task.definition,
+                    revision: task.revision,
+                    at: min(added ?? reading.now, reading.now),
+                    by: task.timetable
+                )
+                new.source = task.source?.replacing(nil)
                 record = new
                 return (Registration.adopted, new, reading)
             }
             // How many workers have a definition was found out for the definition that the ledger had then.
             let isSame = known.definition == seen?.definition && known.revision == seen?.revision
             let registration = try register(task, in: &known, isSame ? support : .some, at: reading.now)
+            Self.noteMisses(in: &known, of: task.name, at: reading.now, timetables)
             record = known
             return (registration, known, reading)
         }
@@ -87,15 +90,24 @@ extension TaskScheduler {
         _ support: DefinitionSupport,
         at now: UnixTime
     ) throws -> Registration {
-        record.register(
+        // Where this host cannot tell the old times, there are none to account for.
+        let timetable: Timetable? = try? timetables.timetable(of: task.name, by: record.definition)
+        if let start = task.removal, let end = task.scheduledSince, let timetable {
+            record.skipAbsence(from: start, until: end, by: timetable)
+        }
+        let registration: Registration = record.register(
             task.definition,
             revision: task.revision,
             support: support,
+            editedAt: task.scheduledSince,
             at: now,
-            // Where this host cannot tell the old times, there are none to account for.
-            by: try? timetables.timetable(of: task.name, by: record.definition),
+            by: timetable,
             replacedBy: task.timetable
         )
+        if let source = task.source, [.current, .adopted].contains(registration) {
+            record.source = source.replacing(record.source)
+        }
+        return registration
     }
 
     func note(_ registration: Registration, of task: ScheduledTask) {
@@ -121,9 +133,14 @@ extension TaskScheduler {
     }
 
     /// Tells why the definition that counts is not that of this worker, if that is news.
-    private func note(_ difference: (kind: DefinitionDifference, reason: String)?, of task: ScheduledTask) {
+    private func note(
+        _ difference: (kind: DefinitionDifference, reason: String)?,
+        of task: ScheduledTask,
+        isHeld: Bool = false
+    ) {
         let isLeftToOthers = difference.map { [.newerRevision, .unusable].contains($0.kind) } ?? false
-        guard view.note(difference?.reason, of: task.name, isOutdated: isLeftToOthers), let (kind, reason) = difference
+        guard view.note(difference?.reason, of: task.name, isOutdated: isHeld || isLeftToOthers),
+            let (kind, reason) = difference
         else { return }
         // The others end with the deploy.
         let level: Logger.Level = kind == .sameRevision ? .error : .notice

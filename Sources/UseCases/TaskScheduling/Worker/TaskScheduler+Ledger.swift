@@ -3,6 +3,7 @@
 import FencedStorage
 import Logging
 import Redlock
+import Synchronization
 
 /// What a worker hears from its ledger, and tells it.
 extension TaskScheduler {
@@ -25,6 +26,7 @@ extension TaskScheduler {
             guard var kept = record else { return nil as (Answer, TaskRecord, LedgerReading)? }
             let definition = kept.definition
             let answer = try decision(&kept, reading.now) { try timetables.timetable(of: task, by: definition) }
+            Self.noteMisses(in: &kept, of: task, at: reading.now, timetables)
             record = kept
             return (answer, kept, reading)
         }
@@ -34,6 +36,14 @@ extension TaskScheduler {
         }
         take(record, of: task, reading, asked: asked)
         return answer
+    }
+
+    /// Records an incident in the same step as its omissions.
+    static func noteMisses(in record: inout TaskRecord, of task: String, at now: UnixTime, _ timetables: Timetables) {
+        guard record.news.contains(where: { $0.attempt == nil }),
+            let timetable = try? timetables.timetable(of: task, by: record.definition)
+        else { return }
+        record.noteMisses(among: record.news, of: task, at: now, by: timetable)
     }
 
     /// Takes what a decision left, and tells what is new in the account.
@@ -96,16 +106,19 @@ extension TaskScheduler {
         }
     }
 
-    /// - Parameter isReadBefore: whether the records were read a moment ago.
-    func report(isReadBefore: Bool = false) async throws {
-        if !isReadBefore { try await read(nil) }
+    /// - Parameter recent: all records, if they were read a moment ago.
+    func report(after recent: [String: TaskRecord]? = nil) async throws {
         // As they were before the workers are asked: a worker tells what its code has before it has that adopted. Of a definition
         // that came later, it would seem that no worker has it any more.
-        let (tasks, records) = (tasks, view.records)
+        let records: [String: TaskRecord] = if let recent { recent } else { try await read(nil) }
+        let (loaded, state): ([ScheduledTask], CrontabState) = crontabs.withLock { (tasks, $0) }
+        let zone: SharedTimeZone = SharedTimeZone(loaded, records, worker: worker)
+        let problems: [WorkerProblem] = state.problems(at: runtime.now()) + (zone.problem.map { [$0] } ?? [])
         let asked = runtime.now()
         let offset = view.time(at: asked).map(clockOffset) ?? .zero
         var report = WorkerReport(worker: worker, clockOffset: offset.milliseconds, definitions: [:])
-        for task in tasks { report.definitions[task.name] = task.announcement }
+        for task in zone.tasks { report.definitions[task.name] = task.announcement }
+        report.problemKeys = problems.map(\.key)
         if isDraining { report.isDraining = true }
         let workers = try await storage.report(report, of: name)
         let live = workers.reports.filter { isAlive($0, at: workers.now) }
@@ -116,7 +129,18 @@ extension TaskScheduler {
         view.take(able, at: workers.now, asked: asked, answered: runtime.now())
         let verdict = judgeClocks(own: offset, live)
         // A definition that came by a wrong clock would have no times until then.
-        if verdict == .fit { try await compareDefinitions(of: tasks, with: records, beside: workers, live: live) }
+        if verdict == .fit {
+            let heartbeat: Heartbeat = Heartbeat(
+                tasks: zone.tasks,
+                scope: state.scope,
+                problems: problems,
+                records: records,
+                workers: workers,
+                live: live
+            )
+            try await compareDefinitions(heartbeat)
+            heartbeats.tell(heartbeat)
+        }
         follow(verdict)
     }
 
@@ -191,10 +215,10 @@ extension TaskScheduler {
         var known: [String: TaskRecord.DefinitionState] = [:]
         try await ChangeWatcher().run(on: storage.changes(of: name), runtime) {
             let asked = runtime.now()
-            try await read(nil)
+            let records: [String: TaskRecord] = try await read(nil)
             let current = tasks.reduce(into: [:]) { $0[$1.name] = view.record(of: $1.name)?.definitionState }
             // Another definition counts, or an operator wants that of the workers to: this one has its say at once.
-            if !known.isEmpty, current != known { try await report(isReadBefore: true) }
+            if !known.isEmpty, current != known { try await report(after: records) }
             known = current
             // In a deploy, changes come one after the other: reading them all is to take a small part of the time.
             // SQLite reports every commit, hence the minimum.
@@ -208,10 +232,12 @@ extension TaskScheduler {
         throw CancellationError()
     }
 
-    private func read(_ names: Set<String>?) async throws {
+    @discardableResult
+    private func read(_ names: Set<String>?) async throws -> [String: TaskRecord] {
         let asked = runtime.now()
         let tasks = try await storage.tasks(of: name, named: names)
         view.take(tasks, named: names, asked: asked, answered: runtime.now())
+        return tasks.records
     }
 }
 

@@ -80,7 +80,7 @@ extension TaskScheduler {
 
     private static let ledgerBackoff: ClosedRange<Duration> = .milliseconds(50) ... .milliseconds(250)
 
-    private func lockName(of task: String, slot: Int?) -> String {
+    func lockName(of task: String, slot: Int?) -> String {
         "schedule/\(name)/\(task)" + (slot.map { "/\($0)" } ?? "")
     }
 
@@ -173,10 +173,15 @@ extension TaskScheduler {
 
     /// Takes a lock that no task has, and gives it back.
     package func tryLocks() async throws {
+        // If it is not free, another worker tries it at the same time.
+        _ = try await isFree("schedule/\(name)")
+    }
+
+    func isFree(_ lock: String) async throws -> Bool {
         let options = LockOptions(ttl: configuration.lockTTL, label: worker)
-        // Without a lease, another worker tries it at the same time.
-        let lease = try await redlock.tryAcquire("schedule/\(name)", options: options)
+        let lease = try await redlock.tryAcquire(lock, options: options)
         await lease?.release()
+        return lease != nil
     }
 
     private func run(_ task: ScheduledTask, slot: Int?, under lease: Lease<Fenced>) async throws {
@@ -224,6 +229,8 @@ extension TaskScheduler {
             eventHub.tell(.started(task: task.name, record))
             let ending = await perform(task, run, record)
             await finish(task, record, as: ending, clock, under: lease)
+            // An edited line may be waiting for this run.
+            if taskSet[task.name] == nil { taskSet.changes.tell(()) }
         }
     }
 

@@ -37,6 +37,9 @@ public final class TaskScheduler: Sendable {
     let logger: Logger
     let metrics: ScheduleMetrics
     package let eventHub = EventHub<ScheduleEvent>()
+    package let incidentHub: EventHub<ScheduleIncident> = EventHub()
+    let heartbeats: EventHub<Heartbeat> = EventHub()
+    let crontabs: Mutex<CrontabState> = Mutex(CrontabState())
     let runLimit: RunLimit
     let taskSet: TaskSet = TaskSet()
     var runtime: Runtime { redlock.runtime }
@@ -117,7 +120,9 @@ public final class TaskScheduler: Sendable {
             throw ScheduleError(.runsAlready, "the scheduler \"\(name)\" runs already on \"\(worker)\"")
         }
         defer { state.withLock { $0.isRunning = false } }
+        let heartbeats: AsyncStream<Heartbeat> = heartbeats.listen(keepingNewest: 1)
         try await withThrowingTaskGroup(of: Void.self) { group in
+            group.addTask { try await self.watchForIncidents(heartbeats) }
             group.addTask { try await self.keepInTouch() }
             group.addTask { try await self.readOnRequest() }
             group.addTask { try await self.followChanges() }

@@ -76,6 +76,11 @@ struct OpenLedger: Sendable {
         try TaskScheduler(client, name: scheduler, ledger: ledger, worker: worker, configuration: configuration)
     }
 
+    /// The name that a crontab line has after its edits.
+    func currentName(of task: String) async throws -> String {
+        try await ask { try await $0.currentName(of: task, in: $1) }
+    }
+
     /// The tasks of the scheduler, as the ledger has them.
     func tasks() async throws -> [TaskStatus] { try await ask { try await $0.status(of: $1) } }
 }

@@ -36,6 +36,7 @@ struct ScheduleCancelCommand: ResourceCommand {
 
     func run() throws {
         try common.change(task) { [task, occurrence] ledger in
+            let task: String = try await ledger.currentName(of: task)
             let runs: [RunRecord] = try await ledger.ask { try await $0.cancel(task, in: $1, occurrence: occurrence) }
             let list: String = runs.map { "\($0.occurrence)" + ($0.worker.map { " on \($0)" } ?? "") }.joined(
                 separator: ", "

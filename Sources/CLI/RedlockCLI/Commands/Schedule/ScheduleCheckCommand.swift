@@ -12,10 +12,10 @@ struct ScheduleCheckCommand: ParsableCommand {
         abstract: "Validate a crontab, and show when its tasks are due.",
         discussion: """
             Parses FILE as `redlock schedule run` does, without servers or a ledger. Exits with 64 if it has an \
-            error. Users, shells and programs that this machine lacks are warnings.
+            error. Users, shells and programs that this machine lacks are warnings, and so are unsafe owners and modes.
 
             With --json prints {"tasks": [{"name", "expression", "timeZone", "meaning", "surprises", \
-            "nextMilliseconds", "line", "user", "command"}], "warnings"}.
+            "nextMilliseconds", "file", "line", "user", "command"}], "warnings"}.
 
             EXAMPLES
               redlock schedule check crontab.txt
@@ -28,9 +28,12 @@ struct ScheduleCheckCommand: ParsableCommand {
     @OptionGroup var files: CrontabFiles
 
     func run() throws {
-        let audit: CrontabAudit = try files.load(printsErrors: !output.json)
-        let warnings: [String] = audit.warnings + audit.obstacles.map { "\($0); a worker would not start here" }
-        let text = try ScheduleCheckText(audit.commands, warnings: warnings, at: Date())
+        let crontabs: CrontabSet = files.load(for: .check)
+        try CrontabSet.refuse(crontabs.rejected.filter { $0.rejection?.kind == .invalid }, printsErrors: !output.json)
+        let refusals: [String] = crontabs.rejected.compactMap(\.message).map {
+            "\($0); a worker here would refuse the file"
+        }
+        let text = try ScheduleCheckText(crontabs.commands, warnings: crontabs.warnings + refusals, at: Date())
         if !output.json {
             let reporter = output.reporter(resource: nil)
             for warning in text.warnings { reporter.report(.warning(warning)) }

@@ -73,7 +73,10 @@ struct ScheduleCheckText {
         let table = ([["TASK", "NEXT (\(ClockText.zone(at: time)))", "DUE"]] + rows).linesInColumns
         return [table[0]]
             + zip(table.dropFirst(), tasks).flatMap { row, task in
-                [row] + task.reading.surprises.map { "  note: \($0)" }
+                let source: [String] =
+                    Crontab.showsSource(of: task.command.name)
+                    ? ["  " + Reporter.inOneLine(task.command.source.text)] : []
+                return [row] + source + task.reading.surprises.map { "  note: \($0)" }
             }
     }
 
@@ -87,6 +90,7 @@ struct ScheduleCheckText {
                 ("meaning", .string(reading.meaning)),
                 ("surprises", .array(reading.surprises.map { .string($0) })),
                 ("nextMilliseconds", .time(reading.next)),
+                ("file", .string(command.source.file)),
                 ("line", .integer(Int64(command.entry.line))),
                 ("user", .optional(command.entry.user)),
                 ("command", .string(command.entry.command.line)),

@@ -34,6 +34,7 @@ struct ScheduleCommand: ParsableCommand {
             ScheduleCancelCommand.self, SchedulePauseCommand.self, ScheduleResumeCommand.self,
             ScheduleTriggerCommand.self,
             ScheduleBackfillCommand.self, ScheduleAdoptCommand.self, ScheduleForgetCommand.self,
+            ScheduleAfterRestoreCommand.self,
         ]
     )
 }

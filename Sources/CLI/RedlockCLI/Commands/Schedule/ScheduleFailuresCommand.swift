@@ -3,16 +3,20 @@
 import ArgumentParser
 import CommandSupport
 import Foundation
+import Redlock
 import TaskScheduling
 
 struct ScheduleFailuresCommand: ParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "failures",
-        abstract: "List the failed and lost runs of all tasks.",
+        abstract: "List failed runs, and jobs that did not run.",
         discussion: """
-            Includes runs that a shutdown or a lost lock interrupted. Oldest first. Read-only.
+            Includes runs that a shutdown or a lost lock interrupted, and incidents: hung runs, missed occurrences \
+            and rejected files. Oldest first. Read-only.
 
-            With --json prints {"scheduler", "runs": [runs]}, each with its "task".
+            With --json prints {"scheduler", "runs": [runs, each with its "task"], "incidents": [{"kind": \
+            "hung" | "missed" | "rejected" | "blocked" | "timeZone", "subject", "reason", "occurrence", \
+            "timeMilliseconds", "isOpen"}]}.
 
             EXAMPLES
               redlock schedule failures --since 12h
@@ -49,13 +53,21 @@ struct ScheduleFailuresCommand: ParsableCommand {
                     run.worker ?? "", "\(run.state): \(run.detail ?? "")",
                 ].map(Reporter.inOneLine)
             }
-            let lines: [String] =
+            let incidents: [ScheduleIncidentText] = try await ledger.ask { try await $0.incidents(of: $1) }
+                .filter { $0.isOpen || $0.incident.time.date >= start }.suffix(last).map {
+                    ScheduleIncidentText($0, isOpen: $1)
+                }
+            var lines: [String] =
                 rows.isEmpty
                 ? ["no run has failed since \(ClockText.brief(of: start, seenAt: now))"]
                 : ([["ENDED", "TASK", "OCCURRENCE", "WORKER", "OUTCOME"]] + rows).linesInColumns
+            if !incidents.isEmpty { lines += [""] + ScheduleIncidentText.table(incidents, seenAt: now) }
             try StandardOutput.writeResult(
                 printsJSON
-                    ? JSONLine.object([("scheduler", .string(ledger.scheduler)), ("runs", .array(runs))]).text
+                    ? JSONLine.object([
+                        ("scheduler", .string(ledger.scheduler)), ("runs", .array(runs)),
+                        ("incidents", .array(incidents.map(\.json))),
+                    ]).text
                     : lines.joined(separator: "\n")
             )
             return ExitStatus.success

@@ -15,7 +15,8 @@ struct ScheduleListCommand: ParsableCommand {
             Also shows running and queued runs, pauses, consecutive failures and live workers; with --verbose, the \
             schedule in the ledger. Read-only.
 
-            With --json prints {"scheduler", "tasks": [{"name", "schedule", "revision", "nextMilliseconds", \
+            With --json prints {"scheduler", "tasks": [{"name", "schedule", "file", "line", "command", "successor", \
+            "revision", "nextMilliseconds", \
             "pausedSinceMilliseconds", "pauseNote", "running": [runs], "waiting": [runs], "backfillCount", "last": \
             run, "omission", "previousSuccessMilliseconds", "failuresInARow"}], "workers": [{"name", "isThere", \
             "seenMilliseconds", "clockOffsetMilliseconds"}]}; workers of the last day.
@@ -121,12 +122,16 @@ extension OpenLedger {
     fileprivate func entries(about task: String, since start: Date?, limit: Int) async throws -> [AccountEntry] {
         // Asked first: what is decided meanwhile is in the account then, and left out here.
         var undecided: [AccountEntry] = []
+        let names: [String] = try await ask { try await $0.names(of: task, in: $1) }
         do {
-            undecided = try await ask { try await $0.undecided(of: task, in: $1) }
+            undecided = try await ask { try await $0.undecided(of: names.last ?? task, in: $1) }
         } catch let error as ScheduleError where [.unknownTask, .unknownTimeZone].contains(error.code) {
             // An account is told also where the task is gone, or where this machine does not know its times.
         }
-        let account = try await ask { try await $0.account(of: task, in: $1, since: start, limit: limit) }
+        var account: [AccountEntry] = []
+        for name in names {
+            account += try await ask { try await $0.account(of: name, in: $1, since: start, limit: limit) }
+        }
         let known = Set(account.map(\.lastOccurrence))
         let news = undecided.filter { !known.contains($0.lastOccurrence) }
         return (news + account).newest(limit, since: start.map(UnixTime.init))

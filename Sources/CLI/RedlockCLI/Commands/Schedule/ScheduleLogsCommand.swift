@@ -44,7 +44,11 @@ struct ScheduleLogsCommand: ResourceCommand {
 
     func run() throws {
         try common.run(about: task) { [task, occurrence, last, printsJSON = common.output.json] ledger in
-            let outputs: [RunOutput] = try await ledger.ask { try await $0.outputs(of: task, in: $1) }.filter {
+            var all: [RunOutput] = []
+            for name in try await ledger.ask({ try await $0.names(of: task, in: $1) }) {
+                all += try await ledger.ask { try await $0.outputs(of: name, in: $1) }
+            }
+            let outputs: [RunOutput] = all.filter {
                 occurrence == nil || $0.occurrence == occurrence
             }.suffix(last)
             if outputs.isEmpty { try await ledger.requireTask(task) }

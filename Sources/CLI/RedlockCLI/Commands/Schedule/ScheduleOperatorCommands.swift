@@ -35,6 +35,7 @@ struct SchedulePauseCommand: ResourceCommand {
     func run() throws {
         let (task, note) = (task, note)
         try common.change(task) { ledger in
+            let task: String = try await ledger.currentName(of: task)
             try await ledger.ask { try await $0.pause(task, in: $1, note: note) }
             return ChangeAnswer(
                 text: "\(task) is paused until `redlock schedule resume \(task)`",
@@ -72,12 +73,14 @@ struct ScheduleResumeCommand: ResourceCommand {
     func run() throws {
         let (task, catchUp) = (task, catchUp)
         try common.change(task) { ledger in
+            let task: String = try await ledger.currentName(of: task)
             func status() async throws -> TaskStatus? { try await ledger.tasks().first { $0.name == task } }
             let wasPaused = try await status()?.pausedSince != nil
             try await ledger.ask { try await $0.resume(task, in: $1, isCatchingUp: catchUp) }
             let next = try await status()?.next.map { "; next is \(ClockText.brief(of: $0, seenAt: Date()))" } ?? ""
+            let absence: String = try await status()?.isRetired == true ? ", but no crontab has it" : ""
             return ChangeAnswer(
-                text: (wasPaused ? "\(task) is resumed" : "\(task) was not paused") + next,
+                text: (wasPaused ? "\(task) is resumed" : "\(task) was not paused") + absence + next,
                 fields: [("paused", .boolean(false))]
             )
         }

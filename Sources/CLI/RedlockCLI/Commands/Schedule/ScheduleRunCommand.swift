@@ -15,7 +15,7 @@ struct ScheduleRunCommand: ParsableCommand {
         abstract: "Run a worker for a crontab.",
         discussion: """
             Run it with the same files on each host. Options go in a #: comment above the task. Without name=, the \
-            name comes from Ansible's comment or from the command, and editing that starts a new history.
+            name comes from Ansible's comment or from the command; the history follows an edit.
 
               CRON_TZ=Europe/Berlin
               #: name=backup catch-up=6h time-limit=1h
@@ -26,8 +26,8 @@ struct ScheduleRunCommand: ParsableCommand {
             cannot be renewed, a command gets --signal and then KILL before another worker can start it.
 
             INT, TERM and HUP drain the worker: running commands have --grace to finish, unless a second signal \
-            arrives. USR2 reloads the files. An error in a file is exit code 64 at startup; a reload then keeps \
-            the previous tasks.
+            arrives. USR2 reloads the files. A file with an error is skipped at startup (exit code 64 if no task \
+            remains), and keeps its previous tasks at a reload.
 
             TASK OPTIONS
               name=TEXT           the task name, without spaces
@@ -55,6 +55,7 @@ struct ScheduleRunCommand: ParsableCommand {
               ready              this worker can start tasks
               started, ended     run: see `redlock help schedule`
               omitted            omission: see `redlock help schedule runs`
+              incident           incident: see `redlock help schedule failures`
               overdue            run: it was cancelled but has not exited
               definitionDiffers  difference (newerRevision, sameRevision, awaitingOthers, unusable), reason
               standingAside      obstacle (clock, ledger, locks), reason
@@ -139,7 +140,7 @@ struct ScheduleRunCommand: ParsableCommand {
         name: .long,
         parsing: .unconditional,
         help: ArgumentHelp(
-            "A shell command to run after each failed, lost or interrupted run.",
+            "A shell command to run after each failed, lost or interrupted run, and each incident.",
             discussion: "It receives the output as input, and REDLOCK_TASK, REDLOCK_OUTCOME and REDLOCK_REASON.",
             valueName: "command"
         )
@@ -187,11 +188,16 @@ struct ScheduleRunCommand: ParsableCommand {
         let mailbox = try CommandFleet.startWatchingSignals()
         let reporter = output.reporter(resource: nil)
         let fingerprint: [String] = watch ? files.fingerprint : []
-        let audit: CrontabAudit = try files.load(printsErrors: !output.json)
-        try audit.requireRunnable()
+        let crontabs: CrontabSet = files.load(for: .run(previous: nil))
+        // A worker that watches a directory stays, to report its files and load their corrections.
+        if crontabs.commands.isEmpty, !watch || crontabs.rejected.contains(where: { files.paths.contains($0.path) }) {
+            try CrontabSet.refuse(crontabs.rejected, printsErrors: !output.json)
+        }
         let settings = try settings()
         let client = try settings.makeStandardClient(for: "schedule run", reporter)
-        for warning in audit.warnings { reporter.report(.warning(warning)) }
+        for warning in crontabs.warnings
+            + crontabs.rejected.compactMap(\.message).map({ "\($0); none of its tasks runs" })
+        { reporter.report(.warning(warning)) }
         let options: WorkerOptions = WorkerOptions(
             settings: settings,
             files: files,
@@ -212,7 +218,7 @@ struct ScheduleRunCommand: ParsableCommand {
             options,
             RunNotifier(hook: onFailure, mailbox: mailbox, reporter: reporter)
         )
-        let work = Task { mailbox.post(.finished(await session.run(audit.commands, fingerprint: fingerprint))) }
+        let work = Task { mailbox.post(.finished(await session.run(crontabs, fingerprint: fingerprint))) }
         let fleet = CommandFleet(
             mailbox,
             reporter,

@@ -14,7 +14,22 @@ final class CommandOutput: Sendable {
     private let capacity: Int
     private let kept: Mutex<(bytes: [UInt8], total: Int)> = Mutex(([], 0))
 
-    init(prefix: String?, keeping capacity: Int) { (self.prefix, self.capacity) = (prefix, capacity) }
+    /// Whether output and errors share a pipe, which alone keeps their order.
+    let isMerged: Bool
+
+    /// Whether the streams of this process lead to one place, and whether one is a socket, which cannot be opened by name.
+    static let destination: (isShared: Bool, isSocket: Bool) = {
+        var (output, errors): (stat, stat) = (stat(), stat())
+        _ = (fstat(STDOUT_FILENO, &output), fstat(STDERR_FILENO, &errors))
+        return (
+            (output.st_dev, output.st_ino) == (errors.st_dev, errors.st_ino),
+            [output, errors].contains { $0.st_mode & S_IFMT == S_IFSOCK }
+        )
+    }()
+
+    init(prefix: String?, keeping capacity: Int, isMailed: Bool = false) {
+        (self.prefix, self.capacity, isMerged) = (prefix, capacity, isMailed || Self.destination.isShared)
+    }
 
     var byteCount: Int { kept.withLock { $0.total } }
 

@@ -21,48 +21,61 @@ final class CommandRunner: Sendable {
     func tasks(for commands: [ScheduledCommand]) throws -> [ScheduledTask] {
         let width: Int = commands.map(\.name.count).max() ?? 0
         return try commands.map { command in
-            try command.entry.scheduled { try await self.perform(command, $0, nameWidth: width) }
+            var task: ScheduledTask = try command.entry.scheduled {
+                try await self.perform(command, $0, nameWidth: width)
+            }
+            task.source = command.source
+            return task
         }
     }
 
     private func perform(_ command: ScheduledCommand, _ run: Run, nameWidth: Int) async throws {
         let output: CommandOutput = CommandOutput(
             prefix: options.prefixesLines ? command.name.padded(to: nameWidth) + " | " : nil,
-            keeping: command.recipients == nil ? RunOutput.maximumByteCount : RunNotification.maximumOutputBytes
+            keeping: command.hasRecipients ? RunNotification.maximumOutputBytes : RunOutput.maximumByteCount,
+            isMailed: command.hasRecipients
         )
-        let isCaptured: Bool =
-            options.prefixesLines || options.storesOutput || command.recipients != nil || notifier.hook != nil
-        var plan: Supervisor.Plan = command.plan(
-            for: run,
-            deadlines: options.deadlines(timeLimit: command.entry.options.timeLimit),
-            signal: options.settings.values.signal ?? SignalName(number: SIGTERM)
-        )
-        plan.endsGroup = options.killsBackground
-        let process: CommandRun = CommandRun(
-            command.name,
-            plan,
-            input: command.entry.command.input,
-            output: isCaptured ? output : nil,
-            worker: options.worker,
-            run: run
-        ) { run.endOfValidity ?? .now }
         let saving: Task<Void, any Error> = Task { try await savePeriodically(output, of: run) }
-        let result: Result<Void, any Error> = await Result(awaiting: { try await process.perform(notifier.mailbox) })
+        let result: Result<Void, any Error> = await Result(awaiting: {
+            try await execute(command.withCurrentAccount(), run, output)
+        })
         saving.cancel()
         // Shielded from cancellation.
         await Task { await save(output, of: run, hasSucceeded: (try? result.get()) != nil) }.value
         let (text, isTruncated): (String, Bool) = output.tail()
         notifier.send(
             RunNotification(
+                task: command.name,
                 command: command,
                 occurrence: run.occurrence,
                 attempt: run.attempt,
                 worker: options.worker,
-                failure: Self.failure(of: run, result),
+                failure: Self.failure(of: run, result).map { ($0.rawValue, $1) },
                 output: (isTruncated ? "[earlier output omitted]\n" : "") + text
             )
         )
         try result.get()
+    }
+
+    private func execute(_ command: ScheduledCommand, _ run: Run, _ output: CommandOutput) async throws {
+        // Another user must not get the terminal or the log file of the worker.
+        let isCaptured: Bool =
+            options.prefixesLines || options.storesOutput || command.hasRecipients || notifier.hook != nil
+            || command.user?.isCurrent == false || CommandOutput.destination.isSocket
+        var plan: Supervisor.Plan = command.plan(
+            for: run,
+            deadlines: options.deadlines(timeLimit: command.entry.options.timeLimit),
+            signal: options.settings.values.signal ?? SignalName(number: SIGTERM)
+        )
+        plan.endsGroup = options.killsBackground
+        try await CommandRun(
+            command.name,
+            plan,
+            input: command.entry.command.input,
+            output: isCaptured ? output : nil,
+            worker: options.worker,
+            run: run
+        ) { run.endOfValidity ?? .now }.perform(notifier.mailbox)
     }
 
     private static func failure(of run: Run, _ result: Result<Void, any Error>) -> (RunRecord.State, String)? {

@@ -8,13 +8,15 @@ import ProcessSupervision
 final class CommandStreams {
     /// What this process has open for it, until it has started.
     private var descriptors: [Int32] = []
+    private var owner: uid_t?
 
     /// - Throws: `CommandFailure` if the system refuses a pipe.
     func open(for run: CommandRun, _ place: inout ChildPlace) throws {
+        owner = place.user?.id
         place.input = try input(run.input)
         guard let output = run.output else { return }
         place.output = try pipe(to: output, STDOUT_FILENO)
-        place.error = try pipe(to: output, STDERR_FILENO)
+        place.error = try output.isMerged ? place.output : pipe(to: output, STDERR_FILENO)
     }
 
     /// To be called when the command has started: its pipes end with it then.
@@ -51,6 +53,8 @@ final class CommandStreams {
         var ends: [Int32] = [-1, -1]
         guard Foundation.pipe(&ends) == 0 else { throw CommandFailure(systemError: errno, "no pipe can be opened") }
         for end in ends { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
+        // Only the owner of a pipe can open it again, as /dev/stdin or /dev/stderr.
+        if let owner { _ = fchown(ends[0], owner, .max) }
         return (ends[0], ends[1])
     }
 

@@ -8,9 +8,7 @@ import ProcessSupervision
 struct RunNotifier: Sendable {
     private struct Delivery: Sendable {
         let name: String
-        let arguments: [String]
-        var variables: [String: String] = [:]
-        let input: String
+        let perform: @Sendable () async throws -> Void
     }
 
     private static let timeLimit: Duration = .seconds(60)
@@ -23,24 +21,29 @@ struct RunNotifier: Sendable {
         AsyncStream.makeStream(bufferingPolicy: .bufferingOldest(2_000))
 
     func send(_ notification: RunNotification) {
-        let task: String = notification.command.name
-        if let mail = notification.mail {
+        if notification.isMailed, let command = notification.command {
             enqueue(
-                Delivery(
-                    name: "the mail for \(task)",
-                    arguments: [RunNotification.sendmail ?? "sendmail"] + mail.arguments,
-                    input: mail.message
-                )
+                Delivery(name: "the mail for \(notification.task)") {
+                    let command: ScheduledCommand = try await command.withCurrentAccount(or: .unprivileged)
+                    let (options, message): ([String], String) = notification.mail(for: command)
+                    try await execute(
+                        [RunNotification.sendmail ?? "sendmail"] + options,
+                        command.environment,
+                        as: command.user,
+                        input: message
+                    )
+                }
             )
         }
         if let hook, notification.failure != nil {
             enqueue(
-                Delivery(
-                    name: "--on-failure for \(task)",
-                    arguments: ["/bin/sh", "-c", hook],
-                    variables: notification.variables,
-                    input: notification.output
-                )
+                Delivery(name: "--on-failure for \(notification.task)") {
+                    let environment: [[UInt8]] = ScheduledCommand.environment(
+                        InheritedState.ofThisProcess.environment,
+                        with: notification.variables
+                    )
+                    try await execute(["/bin/sh", "-c", hook], environment, as: nil, input: notification.output)
+                }
             )
         }
     }
@@ -65,27 +68,31 @@ struct RunNotifier: Sendable {
     }
 
     private func deliver(_ delivery: Delivery) async {
+        do {
+            try await delivery.perform()
+        } catch {
+            reporter.report(.warning("\(delivery.name) failed: \(error)"))
+        }
+    }
+
+    private func execute(_ arguments: [String], _ environment: [[UInt8]], as user: UserAccount?, input: String)
+        async throws
+    {
+        let isOtherUser: Bool = user?.isCurrent == false
         let end: ContinuousClock.Instant = .now + Self.timeLimit * 2
         let plan: Supervisor.Plan = Supervisor.Plan(
             lock: LockWish(names: ["notification"]).lock,
-            arguments: delivery.arguments.map { Array($0.utf8) },
+            arguments: arguments.map { Array($0.utf8) },
             deadlines: LossDeadlines(ttl: Self.timeLimit, killAfter: .seconds(1)),
             signal: SignalName(number: SIGTERM),
             maximumHold: Self.timeLimit,
             conflictExitCode: ExitStatus.conflict,
             nodesAreDefault: false,
-            environment: ScheduledCommand.environment(
-                InheritedState.ofThisProcess.environment,
-                with: delivery.variables
-            ),
-            place: ChildPlace(hasTerminal: false)
+            environment: environment,
+            place: .cronJob(of: user, in: isOtherUser ? "/" : nil)
         )
-        do {
-            try await CommandRun(delivery.name, plan, input: delivery.input, output: nil, worker: HostIdentity.name) {
-                end
-            }.perform(mailbox)
-        } catch {
-            reporter.report(.warning("\(delivery.name) failed: \(error)"))
-        }
+        let output: CommandOutput? = isOtherUser ? CommandOutput(prefix: nil, keeping: 0) : nil
+        try await CommandRun(arguments[0], plan, input: input, output: output, worker: HostIdentity.name) { end }
+            .perform(mailbox)
     }
 }

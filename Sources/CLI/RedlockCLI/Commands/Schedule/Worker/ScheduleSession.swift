@@ -14,6 +14,8 @@ final class ScheduleSession: Sendable {
     private struct State {
         var scheduler: TaskScheduler?
         var isDraining = false
+        var crontabs: CrontabSet?
+        /// With those that a reload has removed, whose runs can still hang or be lost.
         var commands: [String: ScheduledCommand] = [:]
     }
 
@@ -24,6 +26,9 @@ final class ScheduleSession: Sendable {
     private let state = Mutex(State())
     private let reloads: (stream: AsyncStream<Void>, continuation: AsyncStream<Void>.Continuation) =
         AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
+
+    private let loads: (stream: AsyncStream<CrontabSet>, continuation: AsyncStream<CrontabSet>.Continuation) =
+        AsyncStream.makeStream()
 
     private var reporter: Reporter { notifier.reporter }
 
@@ -37,12 +42,12 @@ final class ScheduleSession: Sendable {
     /// Runs tasks until it is drained, or the task that it runs in is cancelled.
     ///
     /// - Returns: what ended it, if it was not to end.
-    func run(_ commands: [ScheduledCommand], fingerprint: [String]) async -> CommandFailure? {
+    func run(_ crontabs: CrontabSet, fingerprint: [String]) async -> CommandFailure? {
         let notifying: Task<Void, Never> = Task { await notifier.run() }
         defer { state.withLock { $0.scheduler = nil } }
         var failure: CommandFailure?
         do {
-            try await schedule(commands, fingerprint: fingerprint)
+            try await schedule(crontabs, fingerprint: fingerprint)
         } catch {
             let isWanted = state.withLock { $0.isDraining } || Task.isCancelled
             failure = isWanted ? nil : CommandFailure(error, nodesAreDefault: options.settings.nodesAreDefault)
@@ -72,25 +77,29 @@ final class ScheduleSession: Sendable {
         return scheduler != nil
     }
 
-    private func schedule(_ commands: [ScheduledCommand], fingerprint: [String]) async throws {
+    private func schedule(_ crontabs: CrontabSet, fingerprint: [String]) async throws {
         let ledger = try await OpenLedger(options.settings, isNew: true)
         let scheduler = try ledger.makeScheduler(client, worker: options.worker, options.configuration)
         let runner: CommandRunner = CommandRunner(options, ledger, notifier)
         // Finds out now, and not when the first task is due, if no lock can be had.
         try await scheduler.tryLocks()
         if let site = options.site { reporter.report(.listening(at: try await monitor.serve(at: site))) }
-        try install(commands, in: scheduler, runner)
+        try install(crontabs, in: scheduler, runner)
         let isDraining = state.withLock { state in
             state.scheduler = scheduler
             return state.isDraining
         }
         guard !isDraining else { return }
         let events: AsyncStream<ScheduleEvent> = scheduler.eventHub.listen(keepingNewest: .max)
+        let incidents: AsyncStream<ScheduleIncident> = scheduler.incidentHub.listen(keepingNewest: .max)
         // Unstructured: it also reports the runs that a cancellation ends.
-        let reporting: Task<Void, Never> = Task { await report(events, ledger) }
+        let reporting: Task<Void, Never> = Task {
+            async let _: Void = report(incidents)
+            await report(events, ledger)
+        }
         async let _: Void = followReloads(scheduler, runner)
         async let _: Void = watchFiles(from: fingerprint)
-        async let _: Void = triggerRebootTasks(commands.filter { $0.entry.timing.kind == .reboot }.map(\.name), ledger)
+        async let _: Void = triggerRebootTasks(ledger)
         let result: Result<Void, any Error> = await Result(awaiting: {
             try await ledger.url.telling { try await scheduler.run() }
         })
@@ -99,41 +108,89 @@ final class ScheduleSession: Sendable {
         try result.get()
     }
 
-    private func install(_ commands: [ScheduledCommand], in scheduler: TaskScheduler, _ runner: CommandRunner) throws {
-        try scheduler.replaceTasks(with: runner.tasks(for: commands))
-        state.withLock { $0.commands = Dictionary(uniqueKeysWithValues: commands.map { ($0.name, $0) }) }
-        monitor.loaded(taskCount: commands.count)
+    private func install(_ crontabs: CrontabSet, in scheduler: TaskScheduler, _ runner: CommandRunner) throws {
+        state.withLock { state in
+            state.crontabs = crontabs
+            for command in crontabs.commands { state.commands[command.name] = command }
+        }
+        try scheduler.replaceTasks(with: runner.tasks(for: crontabs.commands), from: crontabs.scope)
+        loads.continuation.yield(crontabs)
+        monitor.loaded(taskCount: crontabs.commands.count, isComplete: crontabs.rejected.isEmpty)
     }
 
     private func followReloads(_ scheduler: TaskScheduler, _ runner: CommandRunner) async {
         for await _ in reloads.stream {
+            let crontabs: CrontabSet = options.files.load(for: .run(previous: state.withLock { $0.crontabs }))
+            var failures: [String] = crontabs.rejected.compactMap(\.message)
             do {
-                let audit: CrontabAudit = try options.files.load(printsErrors: false)
-                try audit.requireRunnable()
-                try install(audit.commands, in: scheduler, runner)
-                for warning in audit.warnings { reporter.report(.warning(warning)) }
-                reporter.report(.reloaded(taskCount: audit.commands.count))
+                try install(crontabs, in: scheduler, runner)
             } catch {
-                monitor.loaded(taskCount: nil)
-                reporter.report(.reloadFailed(CommandFailure(error).description))
+                monitor.loaded(taskCount: nil, isComplete: false)
+                failures.append(CommandFailure(error).description)
             }
+            for warning in crontabs.warnings { reporter.report(.warning(warning)) }
+            reporter.report(
+                failures.isEmpty
+                    ? .reloaded(taskCount: crontabs.commands.count) : .reloadFailed(failures.joined(separator: "; "))
+            )
         }
     }
 
     private func watchFiles(from fingerprint: [String]) async throws {
         var (loaded, previous): ([String], [String]) = (fingerprint, fingerprint)
+        var retry: ContinuousClock.Instant = .now
         while options.watchesFiles {
             try await Task.sleep(for: .seconds(1))
             let current: [String] = options.files.fingerprint
             // Two equal polls, so that a file is not read while it is written.
-            guard exchange(&previous, with: current) == current, exchange(&loaded, with: current) != current else {
-                continue
+            guard exchange(&previous, with: current) == current else { continue }
+            if exchange(&loaded, with: current) != current {
+                reload()
+            } else if .now >= retry, let crontabs = state.withLock({ $0.crontabs }),
+                crontabs.rejected.contains(where: { $0.rejection?.kind != .invalid })
+            {
+                // A user or a directory can change while the file stays the same.
+                retry = .now + .seconds(15)
+                if options.files.load(for: .run(previous: crontabs)).rejected.count < crontabs.rejected.count {
+                    reload()
+                }
             }
-            reload()
         }
     }
 
-    private func triggerRebootTasks(_ names: [String], _ ledger: OpenLedger) async throws {
+    private func report(_ incidents: AsyncStream<ScheduleIncident>) async {
+        for await incident in incidents {
+            monitor.record(incident)
+            reporter.report(ScheduleEventText(incident))
+            let state: State = state.withLock { $0 }
+            notifier.send(
+                RunNotification(
+                    task: incident.subject,
+                    command: state.commands[incident.subject] ?? state.crontabs?.addressee(of: incident),
+                    occurrence: incident.occurrence,
+                    attempt: nil,
+                    worker: options.worker,
+                    failure: (incident.kind.rawValue, incident.reason),
+                    output: ""
+                )
+            )
+        }
+    }
+
+    /// At startup, and for a file that was rejected then, when it first loads.
+    private func triggerRebootTasks(_ ledger: OpenLedger) async throws {
+        var pending: Set<String>?
+        for await crontabs in loads.stream {
+            let due: [ScheduledCommand] = crontabs.commands.filter {
+                $0.entry.timing.kind == .reboot && pending?.contains($0.source.file) != false
+            }
+            let rejected: Set<String> = Set(crontabs.rejected.map { CrontabPath.absolute($0.path) })
+            pending = rejected.intersection(pending ?? rejected)
+            try await triggerOnce(due.map(\.name), ledger)
+        }
+    }
+
+    private func triggerOnce(_ names: [String], _ ledger: OpenLedger) async throws {
         var retry: Retry = Retry(.system)
         for name in names {
             // It fails until the scheduler has registered the task; the scheduler reports outages.
@@ -147,19 +204,18 @@ final class ScheduleSession: Sendable {
         var hasBegun = false
         for await event in events {
             monitor.record(event)
-            if case .ended(let task, let run) = event, run.state == .lost,
-                let command = state.withLock({ $0.commands[task] })
-            {
+            if case .ended(let task, let run) = event, run.state == .lost {
                 let output: RunOutput? = try? await ledger.ask { try await $0.outputs(of: task, in: $1) }.last {
                     $0.occurrence == run.occurrence.identifier && $0.attempt == run.attempt
                 }
                 notifier.send(
                     RunNotification(
-                        command: command,
+                        task: task,
+                        command: state.withLock { $0.commands[task] },
                         occurrence: run.occurrence,
                         attempt: run.attempt,
                         worker: run.worker ?? "",
-                        failure: (.lost, run.detail ?? ""),
+                        failure: (run.state.rawValue, run.detail ?? ""),
                         output: output?.text ?? ""
                     )
                 )
@@ -172,7 +228,7 @@ final class ScheduleSession: Sendable {
                 reporter.report(
                     .beginning(
                         worker: options.worker,
-                        taskCount: state.withLock { $0.commands.count },
+                        taskCount: state.withLock { $0.crontabs?.commands.count ?? 0 },
                         next: times.min { $0.time < $1.time }
                     )
                 )

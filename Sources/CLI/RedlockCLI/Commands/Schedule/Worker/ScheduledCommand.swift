@@ -9,12 +9,18 @@ import TaskScheduling
 /// What is run for a task, and where.
 final class ScheduledCommand: Sendable {
     let entry: Crontab.Entry
-    /// The account of the user column.
+    private let file: String
+    /// The account of the user column, once it has been looked up.
     let user: UserAccount?
 
     var name: String { entry.name }
     var shell: String { entry.value(of: "SHELL") ?? "/bin/sh" }
-    var recipients: String? { entry.value(of: "MAILTO").flatMap { $0.isEmpty ? nil : $0 } }
+    var source: TaskSource { TaskSource(entry, in: file) }
+    var hasRecipients: Bool { entry.value(of: "MAILTO")?.isEmpty == false }
+    var canMail: Bool {
+        hasRecipients
+            && entry.user.map { UserAccount(named: $0).map { $0.isCurrent || geteuid() == 0 } == true } != false
+    }
 
     /// Where the command starts; nil for the directory of the worker, as under the schedulers other than cron.
     var folder: String? {
@@ -25,27 +31,76 @@ final class ScheduledCommand: Sendable {
 
     private static let home: String? = ChildEnvironment.value(of: "HOME", in: InheritedState.ofThisProcess.environment)
 
-    init(_ entry: Crontab.Entry, user: UserAccount?) { (self.entry, self.user) = (entry, user) }
+    init(_ entry: Crontab.Entry, in file: String, user: UserAccount? = nil) {
+        (self.entry, self.file, self.user) = (entry, file, user)
+    }
+
+    /// Looks up the user and the groups as they are now.
+    func withCurrentAccount(or substitute: UserAccount? = nil) async throws -> ScheduledCommand {
+        guard let name = entry.user else { return self }
+        // A directory service can block for long.
+        let account: UserAccount? = await withCheckedContinuation { continuation in
+            Self.lookups.async {
+                continuation.resume(returning: UserAccount(named: name) ?? substitute)
+            }
+        }
+        guard let account else { throw CommandFailed("this machine has no user \(name)") }
+        return ScheduledCommand(entry, in: file, user: account)
+    }
+
+    private static let lookups: DispatchQueue = DispatchQueue(label: "redlock.users")
 
     static func environment(_ inherited: [[UInt8]], with variables: [String: String]) -> [[UInt8]] {
         let kept = inherited.filter { variables[ChildEnvironment.name(of: $0)] == nil }
         return kept + variables.sorted { $0.key < $1.key }.map { Array("\($0.key)=\($0.value)".utf8) }
     }
 
-    func plan(for run: Run, deadlines: LossDeadlines, signal: SignalName) -> Supervisor.Plan {
+    /// The environment of the command and of its mailer.
+    var environment: [[UInt8]] {
         var inherited: [[UInt8]] = InheritedState.ofThisProcess.environment
-        var variables: [String: String] = entry.variables.merging(Self.variables(of: run)) { $1 }
+        var variables: [String: String] = entry.variables
         variables["SHELL"] = shell
-        if let user {
+        if entry.user == nil, let own = UserAccount.current {
+            // Containers and system services often lack them.
+            for (name, value) in ["HOME": own.home, "LOGNAME": own.name, "USER": own.name] {
+                variables[name] =
+                    variables[name] ?? (ChildEnvironment.value(of: name, in: inherited) == nil ? value : nil)
+            }
+        } else if let user {
             // The worker's environment may hold secrets.
             if !user.isCurrent {
                 inherited.removeAll { !["PATH", "LANG", "LC_ALL", "TZ"].contains(ChildEnvironment.name(of: $0)) }
             }
             variables.merge(["HOME": variables["HOME"] ?? user.home, "LOGNAME": user.name, "USER": user.name]) { $1 }
         }
-        var place: ChildPlace = ChildPlace(folder: folder, hasTerminal: false)
-        place.user = user
-        return Supervisor.Plan(
+        return Self.environment(inherited, with: variables)
+    }
+
+    /// A variable of the file, with each `$NAME` and `${NAME}` replaced as in cronie.
+    func expansion(of variable: String) -> (text: String, unset: [String]) {
+        let parts: [Substring] = (entry.value(of: variable) ?? "").split(
+            separator: "$",
+            omittingEmptySubsequences: false
+        )
+        var (text, unset): (String, [String]) = (String(parts[0]), [])
+        for part in parts.dropFirst() {
+            let braces: Int = part.first == "{" ? 1 : 0
+            let name: String = String(part.dropFirst(braces).prefix { $0.isLetter || $0.isNumber || $0 == "_" })
+            let rest: Substring = part.dropFirst(braces + name.count)
+            guard !name.isEmpty, braces == 0 || rest.first == "}" else {
+                text += "$" + part
+                continue
+            }
+            let value: String? =
+                ChildEnvironment.value(of: name, in: environment) ?? (name == "HOSTNAME" ? HostIdentity.name : nil)
+            if value == nil { unset.append(name) }
+            text += (value ?? "") + rest.dropFirst(braces)
+        }
+        return (text, unset)
+    }
+
+    func plan(for run: Run, deadlines: LossDeadlines, signal: SignalName) -> Supervisor.Plan {
+        Supervisor.Plan(
             lock: LockWish(names: run.fencedResources.map(\.name)).lock,
             arguments: [shell, "-c", entry.command.line].map { Array($0.utf8) },
             deadlines: deadlines,
@@ -53,8 +108,8 @@ final class ScheduledCommand: Sendable {
             maximumHold: entry.options.timeLimit,
             conflictExitCode: ExitStatus.conflict,
             nodesAreDefault: false,
-            environment: Self.environment(inherited, with: variables),
-            place: place
+            environment: Self.environment(environment, with: Self.variables(of: run)),
+            place: .cronJob(of: user, in: folder)
         )
     }
 

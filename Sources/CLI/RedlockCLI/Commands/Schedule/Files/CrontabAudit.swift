@@ -2,14 +2,11 @@
 
 import Foundation
 import ProcessSupervision
-import Redlock
 import TaskScheduling
 
-/// The tasks of all files, and what this machine lacks to run them.
-struct CrontabAudit: Sendable {
-    private(set) var commands: [ScheduledCommand] = []
-    private(set) var warnings: [String]
-    /// What `run` refuses; `check` only warns, as it may be on another machine.
+/// What this machine lacks to run the tasks of a file.
+struct CrontabAudit {
+    private(set) var warnings: [String] = []
     private(set) var obstacles: [String] = []
     private var accounts: [String: UserAccount?] = [:]
     private var examined: Set<[String?]> = []
@@ -19,23 +16,17 @@ struct CrontabAudit: Sendable {
         "read", "set", "source", "test", "time", "trap", "true", "type", "ulimit", "umask", "unset", "until", "while",
     ]
 
-    init(_ entries: some Sequence<(Crontab.Entry, String)>, warnings: [String]) throws {
-        self.warnings = warnings
-        var origins: [String: String] = [:]
-        for (entry, file) in entries {
-            let place: String = "\(file): line \(entry.line)"
-            if let other = origins.updateValue(file, forKey: entry.name) {
-                throw UsageError("\(place): \(other) has a task \(entry.name) as well: rename one")
-            }
-            let command: ScheduledCommand = ScheduledCommand(entry, user: entry.user.flatMap { account($0, at: place) })
-            commands.append(command)
-            examineSetup(of: command, in: file, at: place)
+    init(_ entries: [Crontab.Entry], in file: String) {
+        for entry in entries {
+            let place: String = "line \(entry.line)"
+            let command: ScheduledCommand = ScheduledCommand(
+                entry,
+                in: file,
+                user: entry.user.flatMap { account($0, at: place) }
+            )
+            examineSetup(of: command, at: place)
             examineProgram(of: command, at: place)
         }
-    }
-
-    func requireRunnable() throws {
-        guard obstacles.isEmpty else { throw UsageError(obstacles.joined(separator: "; ")) }
     }
 
     private mutating func account(_ name: String, at place: String) -> UserAccount? {
@@ -52,19 +43,20 @@ struct CrontabAudit: Sendable {
     /// Each problem is examined and reported once.
     private mutating func isNew(_ subject: String?...) -> Bool { examined.insert(subject).inserted }
 
-    private mutating func examineSetup(of command: ScheduledCommand, in file: String, at place: String) {
+    private mutating func examineSetup(of command: ScheduledCommand, at place: String) {
         if isNew("shell", command.shell), !Self.exists(command.shell, for: command) {
             obstacles.append("\(place): the shell \(command.shell) cannot be executed: correct SHELL")
         }
         if let folder = command.folder, isNew("folder", folder), access(folder, X_OK) != 0 {
             obstacles.append("\(place): the folder \(folder) cannot be entered: set another HOME")
         }
-        if command.recipients != nil, isNew("mail"), RunNotification.sendmail == nil {
+        if command.hasRecipients, isNew("mail"), RunNotification.sendmail == nil {
             warnings.append("\(place): MAILTO needs sendmail, which is neither in PATH nor in /usr/sbin")
         }
-        var status: stat = stat()
-        if command.entry.user != nil, isNew("file", file), stat(file, &status) == 0, status.st_mode & S_IWOTH != 0 {
-            obstacles.append("\(file) is world-writable, so any user could run commands as any other: run chmod o-w")
+        for name in ["MAILTO", "MAILFROM"] where isNew(name, command.entry.value(of: name)) {
+            for variable in command.expansion(of: name).unset {
+                warnings.append("\(place): \(name) uses $\(variable), which is not set")
+            }
         }
     }
 

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import Redlock
+import TaskScheduling
+
+/// An incident of a scheduler, as text and as JSON.
+package struct ScheduleIncidentText {
+    private let incident: ScheduleIncident
+    private let isOpen: Bool
+
+    package init(_ incident: ScheduleIncident, isOpen: Bool = true) {
+        (self.incident, self.isOpen) = (incident, isOpen)
+    }
+
+    package var sentence: String {
+        incident.kind == .timeZone ? incident.reason : "\(incident.subject): \(incident.kind): \(incident.reason)"
+    }
+
+    package var json: JSONLine {
+        .object([
+            ("kind", .string(incident.kind.rawValue)), ("subject", .string(incident.subject)),
+            ("reason", .string(incident.reason)),
+            ("occurrence", .optional(incident.occurrence?.identifier)), ("timeMilliseconds", .time(incident.time.date)),
+            ("isOpen", .boolean(isOpen)),
+        ])
+    }
+
+    package static func table(_ incidents: [ScheduleIncidentText], seenAt now: Date) -> [String] {
+        let rows: [[String]] = incidents.map {
+            [
+                ClockText.text(of: $0.incident.time.date, seenAt: now), $0.isOpen ? "open" : "closed",
+                Reporter.inOneLine($0.sentence),
+            ]
+        }
+        return ([["DETECTED", "STATE", "INCIDENT"]] + rows).linesInColumns
+    }
+}

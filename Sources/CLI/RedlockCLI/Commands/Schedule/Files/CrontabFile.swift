@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import RedisTransport
+import Redlock
+import TaskScheduling
+
+/// The tasks of one file, or why a worker cannot use it.
+struct CrontabFile: Sendable {
+    struct Rejection: Sendable {
+        enum Kind {
+            case invalid
+            /// This machine lacks something; `check` only warns, as it may be on another one.
+            case unrunnable
+            /// The same for `check`; a worker also stops the tasks that the file had before.
+            case untrusted
+        }
+
+        let kind: Kind
+        /// Quotes no command, so that it can be stored and mailed.
+        let reason: String
+        var syntax: ScheduleProblemText?
+    }
+
+    let path: String
+    private(set) var text: String = ""
+    private(set) var entries: [Crontab.Entry] = []
+    private(set) var warnings: [String] = []
+    var rejection: Rejection?
+
+    init(_ location: CrontabPath, _ dialect: CronDialect, _ surroundings: Crontab.Surroundings, readsRefused: Bool) {
+        path = location.path
+        do {
+            let (contents, access): ([UInt8], CrontabAccess) = try location.read(readsRefused: readsRefused)
+            rejection = access.refusal.map { Rejection(kind: .untrusted, reason: $0) }
+            guard rejection == nil || !contents.isEmpty else { return }
+            text = try Self.text(of: TextDecoder.utf8(contents))
+            let crontab: Crontab = try Crontab(
+                text,
+                surroundings,
+                format: .init(dialect: dialect, hasUserColumn: location.hasUserColumn)
+            )
+            let audit: CrontabAudit = CrontabAudit(crontab.entries, in: path)
+            entries = crontab.entries
+            warnings = ((access.warning.map { [$0] } ?? []) + crontab.warnings + audit.warnings).map {
+                "\(location.path): \($0)"
+            }
+            if rejection == nil, !audit.obstacles.isEmpty {
+                rejection = Rejection(kind: .unrunnable, reason: audit.obstacles.prefix(10).joined(separator: "; "))
+            }
+        } catch let error as Crontab.Problems {
+            entries = error.entries
+            rejection = Rejection(
+                kind: .invalid,
+                reason: "line \(error.problems[0].line) has an error: run `redlock schedule check`",
+                syntax: ScheduleProblemText(file: path, text: text, problems: error.problems)
+            )
+        } catch {
+            rejection = Rejection(kind: .invalid, reason: "it cannot be read: \(error)")
+        }
+    }
+
+    /// The rejection with all its details, in one line.
+    var message: String? { rejection.map { $0.syntax?.message ?? "\(path): \($0.reason)" } }
+
+    /// This version without the lines that a later, rejected one has commented out.
+    func withoutLines(commentedOutIn later: CrontabFile) -> CrontabFile {
+        func words(_ line: Substring) -> [Substring] {
+            line.drop { $0 == "#" || $0.isWhitespace }.split(whereSeparator: \.isWhitespace)
+        }
+        let groups: [Bool: [Substring]] = Dictionary(grouping: Crontab.lines(of: later.text)) {
+            $0.first { !$0.isWhitespace } == "#"
+        }
+        let disabled: Set<[Substring]> = Set((groups[true] ?? []).map(words)).subtracting(
+            (groups[false] ?? []).map(words)
+        )
+        let lines: [Substring] = Crontab.lines(of: text)
+        var file: CrontabFile = self
+        file.entries.removeAll { disabled.contains(words(lines[$0.line - 1])) }
+        return file
+    }
+
+    private static func text(of contents: [UInt8]) throws -> String {
+        if let text = String(validating: contents, as: UTF8.self) { return text }
+        // The encoding of comments does not matter.
+        let lines: [ArraySlice<UInt8>] = contents.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+        if let index = lines.firstIndex(where: {
+            $0.first { $0 > 32 } != UInt8(ascii: "#") && String(validating: $0, as: UTF8.self) == nil
+        }) {
+            throw UsageError(
+                "line \(index + 1) is not UTF-8 or valid UTF-16; convert it with `iconv -f ENCODING -t utf-8`"
+            )
+        }
+        return String(decoding: contents, as: UTF8.self)
+    }
+}

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import Foundation
+import Redlock
+import TaskScheduling
+
+/// The crontabs that `schedule run` and `schedule check` read.
+struct CrontabFiles: ParsableArguments {
+    @Option(
+        name: .long,
+        parsing: .unconditional,
+        help: ArgumentHelp(
+            "The syntax: vixie (default), supercronic, robfig, quartz, spring, temporal or jenkins.",
+            valueName: "name"
+        ),
+        completion: .list(CronDialect.allCases.map(\.rawValue)),
+        transform: dialectOption
+    )
+    var dialect: CronDialect?
+
+    @Flag(inversion: .prefixedNo, help: "Lines have a user column. (default: for /etc/crontab and /etc/cron.d)")
+    var system: Bool?
+
+    @Argument(help: ArgumentHelp("Crontabs, or directories of them.", valueName: "file"), completion: .file())
+    var paths: [String]
+
+    func load(for purpose: CrontabSet.Purpose) -> CrontabSet {
+        let (locations, warnings): ([CrontabPath], [String]) = list(known: purpose.previous.keys.sorted())
+        let surroundings: Crontab.Surroundings = .ofThisMachine
+        let isCheck: Bool = if case .check = purpose { true } else { false }
+        var seen: Set<String> = []
+        // An untrusted link must not hide its target.
+        let files: [CrontabFile] = locations.map {
+            CrontabFile($0, dialect ?? .vixie, surroundings, readsRefused: isCheck)
+        }.filter {
+            seen.insert($0.rejection?.kind == .untrusted ? $0.path : Self.resolved($0.path)).inserted
+        }
+        return CrontabSet(files, paths: paths, warnings: warnings, for: purpose)
+    }
+
+    /// Changes whenever a file is edited, replaced, added or removed.
+    var fingerprint: [String] { list().files.map(\.fingerprint) }
+
+    /// Debian's rule, which skips backups and copies; files without a user column may also have an extension.
+    static func isCrontab(named name: String, hasUserColumn: Bool) -> Bool {
+        let hasExtension: Bool = !hasUserColumn && [".cron", ".crontab"].contains(where: name.hasSuffix)
+        return name.allSatisfy {
+            $0.isASCII && ($0.isLetter || $0.isNumber) || (hasExtension ? "_-." : "_-").contains($0)
+        }
+    }
+
+    private func list(known: [String] = []) -> (files: [CrontabPath], warnings: [String]) {
+        var (files, warnings): ([CrontabPath], [String]) = ([], [])
+        for path in paths {
+            guard let names = try? FileManager.default.contentsOfDirectory(atPath: path) else {
+                // The files of a directory that has become unreadable keep their tasks.
+                files += known.filter { $0.hasPrefix(path.hasSuffix("/") ? path : path + "/") }.map {
+                    CrontabPath(path: $0, isNamed: false, hasUserColumn: isSystem($0))
+                }
+                files.append(CrontabPath(path: path, isNamed: true, hasUserColumn: isSystem(path)))
+                continue
+            }
+            let count: Int = files.count
+            for name in names.sorted() where !name.hasPrefix(".") {
+                let file: String = path + (path.hasSuffix("/") ? "" : "/") + name
+                if Self.isCrontab(named: name, hasUserColumn: isSystem(file)), !Self.isDirectory(file) {
+                    files.append(CrontabPath(path: file, isNamed: false, hasUserColumn: isSystem(file)))
+                } else {
+                    warnings.append("\(file) is skipped; name it as an argument if it is a crontab")
+                }
+            }
+            if files.count == count { warnings.append("\(path) has no crontabs") }
+        }
+        return (files, warnings)
+    }
+
+    private func isSystem(_ path: String) -> Bool {
+        system ?? [path, Self.resolved(path)].contains { $0 == "/etc/crontab" || $0.hasPrefix("/etc/cron.d/") }
+    }
+
+    private static func isDirectory(_ path: String) -> Bool { access(path + "/.", F_OK) == 0 && !path.isEmpty }
+
+    private static func resolved(_ path: String) -> String {
+        guard let real = realpath(path, nil) else { return path }
+        defer { free(real) }
+        return String(cString: real)
+    }
+}

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import ProcessSupervision
+import RedisTransport
+import Redlock
+
+/// Reads a crontab, together with the facts that decide whether it can be trusted.
+struct CrontabPath: Sendable {
+    let path: String
+    let isNamed: Bool
+    let hasUserColumn: Bool
+
+    /// Symbolic links stay, because their targets change with each deploy.
+    static func absolute(_ path: String) -> String {
+        let full: String = path.hasPrefix("/") ? path : "\(FileManager.default.currentDirectoryPath)/\(path)"
+        return "/" + full.split(separator: "/").filter { $0 != "." }.joined(separator: "/")
+    }
+
+    /// - Parameter readsRefused: whether to return the contents of a regular file that is not trusted.
+    func read(readsRefused: Bool) throws -> (contents: [UInt8], access: CrontabAccess) {
+        for _ in 0..<3 {
+            // A pipe in a directory must not block the worker.
+            let descriptor: CInt = try SettingsFile.descriptor(of: path, flags: O_NOCTTY | (isNamed ? 0 : O_NONBLOCK))
+            defer { close(descriptor) }
+            guard let access = access(of: descriptor) else { continue }
+            let isRead: Bool = access.refusal == nil || readsRefused && access.file.mode & S_IFMT == S_IFREG
+            return (isRead ? try SettingsFile.contents(descriptor: descriptor, mebibytes: 16) : [], access)
+        }
+        throw UsageError("it was replaced while it was read")
+    }
+
+    /// Nil if the path no longer leads to the open file.
+    private func access(of descriptor: CInt) -> CrontabAccess? {
+        var (opened, volume): (stat, statvfs) = (stat(), statvfs())
+        guard fstat(descriptor, &opened) == 0 else { return nil }
+        var access: CrontabAccess = CrontabAccess(
+            worker: geteuid(),
+            file: .init(opened),
+            hasUserColumn: hasUserColumn,
+            isNamed: isNamed
+        )
+        let absolute: String = Self.absolute(path)
+        // Pipes and here-documents are in no directory.
+        guard opened.st_mode & S_IFMT == S_IFREG, opened.st_nlink > 0 || !absolute.hasPrefix("/dev/") else {
+            return access
+        }
+        let parts: [Substring] = absolute.split(separator: "/")
+        let folder: String = Self.folder(of: absolute)
+        guard let (target, owners) = Self.follow(parts), let found = Self.status(of: target),
+            (found.st_dev, found.st_ino) == (opened.st_dev, opened.st_ino),
+            let directory = Self.status(of: folder + "/."), let parent = Self.status(of: Self.folder(of: target) + "/.")
+        else { return nil }
+        (access.linkOwners, access.directories) = (owners, [.init(directory), .init(parent)])
+        access.namesake = parts.last.flatMap { UserAccount(named: String($0))?.id }
+        access.isInSpool =
+            ["/var/spool/cron/", "/var/cron/"].contains(where: target.hasPrefix)
+            || access.namesake != nil && parts.dropLast().last == "crontabs"
+        access.isInConfigMap =
+            Self.status(of: folder + "/..data").map { $0.st_uid == 0 || $0.st_uid == access.worker } == true
+        access.isReadOnly = fstatvfs(descriptor, &volume) == 0 && volume.f_flag & UInt(ST_RDONLY) != 0
+        return access
+    }
+
+    /// Resolves an absolute path, and returns the owners of the symbolic links on the way.
+    private static func follow(_ parts: [Substring]) -> (path: String, linkOwners: [uid_t])? {
+        var (rest, path, owners): ([Substring], String, [uid_t]) = (parts.reversed(), "", [])
+        while let part = rest.popLast() {
+            let next: String = "\(path)/\(part)"
+            guard owners.count <= 40, let status = status(of: next) else { return nil }
+            guard status.st_mode & S_IFMT == S_IFLNK else {
+                path = next
+                continue
+            }
+            guard let target = try? FileManager.default.destinationOfSymbolicLink(atPath: next) else { return nil }
+            owners.append(status.st_uid)
+            rest += target.split(separator: "/").reversed()
+            if target.hasPrefix("/") { path = "" }
+        }
+        return (path, owners)
+    }
+
+    private static func folder(of path: String) -> String {
+        "/" + path.split(separator: "/").dropLast().joined(separator: "/")
+    }
+
+    private static func status(of path: String) -> stat? {
+        var status: stat = stat()
+        return lstat(path, &status) == 0 ? status : nil
+    }
+
+    /// Changes with the contents, owner, mode or links of the file, and with the owner or mode of its directory.
+    var fingerprint: String {
+        var file: stat = stat()
+        _ = stat(path, &file)
+        #if canImport(Darwin)
+            let change: timespec = file.st_ctimespec
+        #else
+            let change: timespec = file.st_ctim
+        #endif
+        let folder: String = Self.folder(of: Self.absolute(path))
+        let rights: [String] = [path, folder + "/."].compactMap(Self.status).map { "\($0.st_uid) \($0.st_mode)" }
+        return "\(path) \(file.st_ino) \(file.st_size) \(change.tv_sec) \(change.tv_nsec) \(rights)"
+    }
+}
+
+extension CrontabAccess.Inode {
+    private static let privateGroup: gid_t? = {
+        guard let name = getgrgid(getegid())?.pointee.gr_name else { return nil }
+        return geteuid() != 0 && UserAccount(named: String(cString: name))?.isCurrent == true ? getegid() : nil
+    }()
+
+    fileprivate init(_ status: stat) {
+        self.init(
+            owner: status.st_uid,
+            mode: status.st_mode,
+            linkCount: Int(status.st_nlink),
+            hasPrivateGroup: status.st_gid == Self.privateGroup
+        )
+    }
+}

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import CommandSupport
+import Redlock
+import TaskScheduling
+
+struct ScheduleAfterRestoreCommand: ParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "after-restore",
+        abstract: "Keep a restored ledger from repeating jobs.",
+        discussion: """
+            Run it before the workers start. It skips all that may have run since the backup: past occurrences, \
+            unfinished runs, retries, triggers and backfills. It covers all schedulers, unless --name is given.
+
+            With --json prints {"tasks": [{"scheduler", "task", "skipped"}]}.
+
+            EXAMPLES
+              redlock schedule after-restore
+            """
+    )
+
+    @OptionGroup var common: LedgerCommandOptions
+
+    func run() throws {
+        try common.run { [chosen = common.ledger.scheduler, printsJSON = common.output.json] ledger in
+            let results: [(scheduler: String, task: String, count: Int)] = try await ledger.ask { ledger, _ in
+                var results: [(scheduler: String, task: String, count: Int)] = []
+                for scheduler in try await ledger.schedulers() where scheduler == chosen ?? scheduler {
+                    if let problem = try await ledger.problems(of: scheduler).values.first { throw problem }
+                    for task in try await ledger.status(of: scheduler).map(\.name) {
+                        results.append((scheduler, task, try await ledger.skipAfterRestore(task, in: scheduler)))
+                    }
+                }
+                return results
+            }
+            guard !results.isEmpty else {
+                throw CommandFailure(
+                    exitCode: ExitStatus.conflict,
+                    code: "noTasks",
+                    "\(ledger.url) has no such tasks: check --ledger and --name"
+                )
+            }
+            let tasks: [JSONLine] = results.map {
+                .object([("scheduler", .string($0)), ("task", .string($1)), ("skipped", .integer(Int64($2)))])
+            }
+            let table: [[String]] =
+                [["SCHEDULER", "TASK", "SKIPPED"]] + results.map { [$0, $1, String($2)].map(Reporter.inOneLine) }
+            try StandardOutput.writeResult(
+                printsJSON
+                    ? JSONLine.object([("tasks", .array(tasks))]).text : table.linesInColumns.joined(separator: "\n")
+            )
+            return ExitStatus.success
+        }
+    }
+}

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Redlock
+
+/// What may be stored of a command, any argument of which can be a secret.
+extension CrontabCommand {
+    /// Programs whose first argument is a subcommand.
+    private static let launchers: Set<Substring> = [
+        "artisan", "borg", "bundle", "certbot", "composer", "console", "django-admin", "docker", "drush", "flask",
+        "git",
+        "kubectl", "magento", "make", "manage.py", "npm", "occ", "rails", "rake", "rclone", "restic", "run",
+        "systemctl",
+        "wp", "yarn",
+    ]
+    private static let separators: Set<Substring> = ["&&", "||", "|", "(", "{", "if", "then", "else"]
+
+    /// The programs, subcommands, long options and plain paths, with `…` for everything else.
+    package var summary: String {
+        // After a quote, an escape or a comment, words cannot be classified without a shell.
+        let plain: Substring = line.prefix { !"\"'`\\#<".contains($0) }
+        var shown: [Substring] = []
+        var expectsProgram: Bool = true
+        for whole in plain.split(whereSeparator: \.isBlank).prefix(40) {
+            let word: Substring = whole.dropLast(whole.last == ";" ? 1 : 0)
+            let previous: Substring = shown.last?.split(separator: "/").last ?? ""
+            let isLowercase: Bool = word.allSatisfy { ("a"..."z").contains($0) || "/._:-".contains($0) }
+            let isPath: Bool = word.allSatisfy { $0.isLetter || $0.isNumber || "/._~$-".contains($0) }
+            let isAfterSecretOption: Bool =
+                previous.first == "-"
+                && ["pass", "token", "secret", "key"].contains { previous.firstRange(of: $0) != nil }
+            let isShown: Bool =
+                word.first == "-"
+                ? isLowercase && word.hasPrefix("--")
+                : Self.separators.contains(word)
+                    || isPath && (expectsProgram || Self.wrappers.contains(String(previous)))
+                    || isLowercase && (word.first == "/" && !isAfterSecretOption || Self.launchers.contains(previous))
+            expectsProgram =
+                Self.separators.contains(word) || whole.last == ";"
+                || expectsProgram && word.contains("=" as Character) && !word.contains("(" as Character)
+            if isShown || shown.last != "…" { shown.append(isShown ? whole : "…") }
+        }
+        if plain.endIndex != line.endIndex, shown.last != "…" { shown.append("…") }
+        let text: String = shown.joined(separator: " ")
+        return text.count > 120 ? text.prefix(119) + "…" : text
+    }
+
+    /// One of 94 characters for each word: enough to recognise an edit, and too little to recover a secret.
+    var signature: String {
+        let all: [Substring] = line.split(maxSplits: 31, whereSeparator: \.isBlank)
+        // Unrelated jobs share their redirections.
+        let words: [Substring] = zip([""] + all, all).filter {
+            $0.last != ">" && !$1.prefix(2).contains(">" as Character)
+        }.map(\.1)
+        return String(decoding: words.map { UInt8(33 + StableHash(String($0), "").number(below: 94)) }, as: UTF8.self)
+    }
+}

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Redlock
+
+/// What a worker does about the differences between its tasks and those of the ledger.
+///
+/// An edit can change the derived name of a line. The new task then waits until no worker has the old one and its last run has
+/// ended, and takes over its record.
+struct CrontabRollout {
+    enum Obstacle {
+        case worker(String, has: String)
+        case run(of: String)
+    }
+
+    struct Rename {
+        let old: String
+        let new: String
+        /// Nil for another job with another schedule, which takes over nothing.
+        let successor: TaskRecord.Successor?
+    }
+
+    /// The tasks of this worker that the ledger lacks or has retired.
+    let arriving: Set<String>
+    private(set) var obstacles: [String: Obstacle] = [:]
+    private(set) var renames: [Rename] = []
+    /// The tasks whose lines are gone from all workers.
+    private(set) var removed: [String] = []
+    /// Tasks that may be duplicates already, because workers with different files started simultaneously.
+    private(set) var conflicts: [String: Obstacle] = [:]
+
+    private typealias Line = LineMatching.Line
+
+    init(_ tasks: [ScheduledTask], _ records: [String: TaskRecord], _ scope: CrontabScope?, others: [WorkerReport]) {
+        func holder(of name: String) -> WorkerReport? { others.first { $0.definitions[name] != nil } }
+        func lines(_ records: [String: TaskRecord]) -> [Line] { records.map { Line($0, $1.definition, $1.source) } }
+        func lines(_ tasks: [ScheduledTask]) -> [Line] { tasks.map { Line($0.name, $0.definition, $0.source) } }
+
+        let new: [ScheduledTask] = tasks.filter { records[$0.name]?.isRetired ?? ($0.definition.schedule != .never) }
+        arriving = Set(new.map(\.name))
+        let own: Set<String> = Set(tasks.map(\.name))
+        let foreign: [String: TaskRecord] = records.filter { !own.contains($0.key) }
+        var gone: Set<String> = Set(
+            foreign.filter { !$1.isRetired && holder(of: $0) == nil && scope?.hasRemoved($0, $1.source) == true }.keys
+        )
+        let isPossible: (LineMatching.Pair) -> Bool = { [gone] pair in
+            // Two explicit names are independent tasks while both are in use.
+            ((pair.new.program ?? pair.old.program) != nil || gone.contains(pair.old.name)
+                || foreign[pair.old.name]?.isRetired == true)
+                && !Self.haveCoexisted(pair, records)
+        }
+        let candidates: [Line] = lines(
+            foreign.filter { name, record in
+                !record.isRetired && record.definition.schedule != .never
+                    && (gone.contains(name) || holder(of: name) != nil
+                        || record.source.flatMap { scope?.reads($0) } == true
+                        || Crontab.isDerived(name) && scope?.mayHide(record.source) != true)
+            }
+        )
+        let pairs: [LineMatching.Pair] = LineMatching.pairs(lines(new), candidates, where: isPossible)
+        for (new, old) in pairs {
+            gone.remove(old.name)
+            if let other = holder(of: old.name) {
+                // A worker that has both shows that they are different lines.
+                if other.definitions[new.name] == nil { obstacles[new.name] = .worker(other.worker, has: old.name) }
+            } else if records[old.name]?.isRunning == true {
+                obstacles[new.name] = .run(of: old.name)
+            } else {
+                let isSameJob: Bool = (new.program ?? old.program) != nil && new.isSameJob(as: old)
+                let successor: TaskRecord.Successor? =
+                    isSameJob || new.schedule == old.schedule ? .init(name: new.name, isSameJob: isSameJob) : nil
+                renames.append(Rename(old: old.name, new: new.name, successor: successor))
+            }
+        }
+        removed = gone.sorted()
+
+        // An edit can also take two steps, of which the first removes the line.
+        let paired: Set<String> = Set(pairs.flatMap { [$0.new.name, $0.old.name] })
+        let ending: [Line] = lines(foreign.filter { $1.isRetired && $1.isRunning })
+        for pair in LineMatching.pairs(lines(new.filter { !paired.contains($0.name) }), ending, where: isPossible) {
+            obstacles[pair.new.name] = .run(of: pair.old.name)
+        }
+        for other in others where !candidates.isEmpty {
+            // The pairs are a guess, so the other new tasks wait for the end of the rollout too.
+            if let old = candidates.filter({ $0.program != nil && other.definitions[$0.name] != nil }).map(\.name).min()
+            {
+                for name in arriving where !paired.contains(name) && other.definitions[name] == nil {
+                    obstacles[name] = .worker(other.worker, has: old)
+                }
+            }
+            let mine: [ScheduledTask] = tasks.filter {
+                Crontab.isDerived($0.name) && other.definitions[$0.name] == nil && !arriving.contains($0.name)
+            }
+            let theirs: [Line] = candidates.filter { other.definitions[$0.name] != nil && !paired.contains($0.name) }
+            for (new, old) in LineMatching.pairs(lines(mine), theirs) {
+                conflicts[new.name] = .worker(other.worker, has: old.name)
+            }
+        }
+    }
+
+    /// Whether a restored line was in the files beside the other one, of which it is therefore no edit.
+    private static func haveCoexisted(_ pair: LineMatching.Pair, _ records: [String: TaskRecord]) -> Bool {
+        guard pair.new.command != pair.old.command, let restored = records[pair.new.name],
+            let retirement = restored.retirement, retirement.successor == nil, let created = pair.old.source?.created
+        else { return false }
+        let names: [String] = [pair.old.name] + (records[pair.old.name]?.formerNames ?? [])
+        return created < retirement.time && Set(names).isDisjoint(with: [pair.new.name] + (restored.formerNames ?? []))
+    }
+}
+
+extension CrontabRollout.Obstacle: CustomStringConvertible {
+    var description: String {
+        switch self {
+        case .worker(let worker, let name):
+            "\(worker) runs \(name), of which it may be an edit; give all workers the same files, or different scheduler names"
+        case .run(let name): "\(name), of which it may be an edit, is still running"
+        }
+    }
+}

@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Pairs the lines that have appeared with those of which they are edits.
+enum LineMatching {
+    struct Line {
+        let name: String
+        let source: TaskSource?
+        /// Without its time zone.
+        let schedule: String
+        private let words: [UInt8]
+
+        init(_ name: String, _ definition: TaskDefinition, _ source: TaskSource?) {
+            (self.name, self.source, schedule) = (name, source, definition.schedule.inZone("").description)
+            words = Array((source?.signature ?? "").utf8)
+        }
+
+        var program: String? { Crontab.isDerived(name) ? String(name.dropLast(9)) : nil }
+        /// The same under a name of 0.3.0 that began with a quoted value.
+        var digest: String? { program.map { _ in String(name.suffix(8)) } }
+        var command: String? { source.map { $0.signature + $0.command } }
+
+        /// The length of the longest common subsequence.
+        private func commonWordCount(with other: Line) -> Int {
+            var lengths: [Int] = Array(repeating: 0, count: other.words.count + 1)
+            for word in words {
+                var diagonal: Int = 0
+                for index in other.words.indices {
+                    let length: Int =
+                        word == other.words[index] ? diagonal + 1 : max(lengths[index], lengths[index + 1])
+                    diagonal = exchange(&lengths[index + 1], with: length)
+                }
+            }
+            return lengths[other.words.count]
+        }
+
+        /// Whether words were only added or only removed.
+        private func isNested(with other: Line) -> Bool {
+            commonWordCount(with: other) == max(1, min(words.count, other.words.count))
+        }
+
+        /// Whether a pause and the history carry over; a common schedule alone may be a coincidence.
+        func isSameJob(as other: Line) -> Bool {
+            digest != nil && digest == other.digest || isNested(with: other)
+                || program != nil && program == other.program
+                    && (schedule == other.schedule
+                        || source?.line == other.source?.line && words.prefix(2) == other.words.prefix(2))
+        }
+
+        /// Lower for a more likely edit: early words name a job, and later ones are its settings.
+        fileprivate func rank(with other: Line) -> Int {
+            let prefix: Int = zip(words, other.words).prefix { $0 == $1 }.count
+            let surroundings: Int =
+                (source?.context == other.source?.context ? 2 : 0) + (source?.file == other.source?.file ? 1 : 0)
+            return -((commonWordCount(with: other) * 64 + prefix) * 4 + surroundings)
+        }
+    }
+
+    typealias Pair = (new: Line, old: Line)
+
+    /// What two lines must share, from the strongest evidence to the weakest.
+    private enum Evidence: CaseIterable {
+        case digest, commandAndSchedule, command, programAndSchedule, fileAndSchedule, fileAndProgram, schedule
+
+        func key(of line: Line) -> [String?] {
+            switch self {
+            case .digest: [line.digest]
+            case .commandAndSchedule: [line.command, line.schedule]
+            case .command: [line.command]
+            case .programAndSchedule: [line.program, line.schedule]
+            case .fileAndSchedule: [line.source?.file, line.schedule]
+            case .fileAndProgram: [line.source?.file, line.program]
+            case .schedule: [line.schedule]
+            }
+        }
+
+        func accepts(_ pair: Pair) -> Bool {
+            let (new, old): Pair = pair
+            switch self {
+            case .digest, .commandAndSchedule, .command, .programAndSchedule, .fileAndProgram: return true
+            // An explicit name survives other edits, unless an older worker has stored no command to compare.
+            case .fileAndSchedule, .schedule: return old.program != nil || old.source == nil && new.program != nil
+            }
+        }
+    }
+
+    /// A line is compared with this many neighbours on each side, so that the cost stays linear.
+    private static let reach: Int = 32
+
+    static func pairs(_ new: [Line], _ old: [Line], where isPossible: (Pair) -> Bool = { _ in true }) -> [Pair] {
+        guard !new.isEmpty, !old.isEmpty else { return [] }
+        var (pairs, paired): ([Pair], Set<String>) = ([], [])
+        for evidence in Evidence.allCases {
+            func groups(_ lines: [Line]) -> [[String?]: [Line]] {
+                let open: [Line] = lines.filter { !paired.contains($0.name) && !evidence.key(of: $0).contains(nil) }
+                return Dictionary(grouping: open.sorted(by: isEarlier), by: evidence.key)
+            }
+            let candidates: [[String?]: [Line]] = groups(old)
+            for (key, lines) in groups(new) {
+                for pair in ranked(lines, candidates[key] ?? [])
+                where paired.isDisjoint(with: [pair.new.name, pair.old.name]) && evidence.accepts(pair)
+                    && isPossible(pair)
+                {
+                    paired.formUnion([pair.new.name, pair.old.name])
+                    pairs.append(pair)
+                }
+            }
+        }
+        return pairs.sorted { $0.new.name < $1.new.name }
+    }
+
+    private static func isEarlier(_ one: Line, _ other: Line) -> Bool {
+        (one.source?.file ?? "", one.source?.line ?? 0, one.name) < (
+            other.source?.file ?? "", other.source?.line ?? 0, other.name
+        )
+    }
+
+    /// The most similar first, and otherwise in the order of the files.
+    private static func ranked(_ new: [Line], _ old: [Line]) -> some Sequence<Pair> {
+        let ranks: [(difference: Int, distance: Int, new: Int, old: Int)] = new.indices.flatMap { index in
+            (index - reach..<index + reach).clamped(to: old.indices).map {
+                (new[index].rank(with: old[$0]), abs($0 - index), index, $0)
+            }
+        }
+        return ranks.sorted { $0 < $1 }.lazy.map { (new: new[$0.new], old: old[$0.old]) }
+    }
+}

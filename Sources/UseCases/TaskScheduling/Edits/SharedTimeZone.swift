@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Keeps lines without a time zone in the zone of the ledger, so that no host moves a job.
+struct SharedTimeZone {
+    private(set) var tasks: [ScheduledTask]
+    private(set) var problem: WorkerProblem?
+
+    init(_ tasks: [ScheduledTask], _ records: [String: TaskRecord], worker: String) {
+        self.tasks = tasks
+        let usual: String? = records.values.lazy.filter { $0.source?.hasLocalZone == true && !$0.isRetired }
+            .compactMap(\.definition.schedule.timeZone).min()
+        for (index, task) in tasks.enumerated() where task.source?.hasLocalZone == true {
+            let record: TaskRecord? = records[task.name]
+            let stored: String? = record?.source?.hasLocalZone == false ? nil : record?.definition.schedule.timeZone
+            guard record?.adoptionWish == nil, let zone = stored ?? usual, let own = task.definition.schedule.timeZone,
+                zone != own, let moved = try? task.inZone(zone)
+            else { continue }
+            self.tasks[index] = moved
+            problem = WorkerProblem(
+                kind: .timeZone,
+                subject: own,
+                reason:
+                    "the time zone of \(worker) is \(own), but its jobs stay in \(zone); set CRON_TZ in the crontabs"
+            )
+        }
+    }
+}
+
+extension Schedule {
+    func inZone(_ zone: String) -> Schedule {
+        guard case .cron(var cron) = kind else { return self }
+        cron.timeZone = zone
+        return Schedule(kind: .cron(cron))
+    }
+}

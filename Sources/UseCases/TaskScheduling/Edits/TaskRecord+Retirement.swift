@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Redlock
+
+/// A task whose line is gone is retired, which is a pause, so that all versions respect it.
+///
+/// A ledger changes one record at a time, so a rename has three steps, which any worker can repeat: the old record names its
+/// successor, the successor copies it, and the old record notes the completion.
+extension TaskRecord {
+    struct Successor: Hashable, Sendable, Codable {
+        let name: String
+        /// Whether the pause and the history carry over, besides the position in the schedule.
+        let isSameJob: Bool
+    }
+
+    struct Retirement: Hashable, Sendable, Codable {
+        let time: UnixTime
+        var successor: Successor?
+        /// The waiting runs, until the successor has them; nil once the rename is complete.
+        var pendingRuns: [RunRecord]?
+    }
+
+    static let retirementNote: String = "no longer in the crontab"
+
+    var isRetired: Bool { retirement != nil || pause?.note == Self.retirementNote }
+    var isRunning: Bool { open.contains { $0.state == .running } }
+    /// The name that the same job has after an edit.
+    var currentName: String? { retirement?.successor.flatMap { $0.isSameJob ? $0.name : nil } }
+    var operatorPause: Pause? { pause?.note == Self.retirementNote ? nil : pause }
+
+    mutating func retire(for successor: Successor? = nil, at now: UnixTime) {
+        guard !isRetired, successor == nil || !isRunning else { return }
+        retirement = Retirement(
+            time: now,
+            successor: successor,
+            pendingRuns: successor.map { _ in exchange(&open, with: []) }
+        )
+        pause = pause ?? Pause(since: now, note: Self.retirementNote)
+    }
+
+    /// Keeps a successor that may be another job from running what was due before it existed.
+    mutating func discardDue(until time: UnixTime, at now: UnixTime, by timetable: Timetable) {
+        guard !isRetired, !isRunning else { return }
+        let reason: Omission.Reason = pause == nil ? .missed : .paused
+        for run in open { giveUp(run, because: reason, at: now) }
+        leaveOutDue(because: reason, at: min(time, now), by: timetable)
+    }
+
+    /// The record of the successor, which keeps this definition until its workers register theirs.
+    func renamed(from name: String, replacing existing: TaskRecord?) -> TaskRecord? {
+        guard let retirement, let successor = retirement.successor, let runs = retirement.pendingRuns else {
+            return existing
+        }
+        if let existing {
+            // Otherwise this step is done, and may have been followed by another retirement.
+            guard existing.isRetired, existing.retirement.map({ $0.time < retirement.time }) ?? true else {
+                return existing
+            }
+        }
+        var new: TaskRecord = self
+        (new.retirement, new.revision, new.news) = (nil, nil, [])
+        new.source?.loaded = UnixTime(milliseconds: 0)
+        // Each name has its own lock.
+        (new.tokens, new.incidents) = (existing?.tokens ?? [:], existing?.incidents)
+        new.open = (existing?.open.filter { $0.state == .running } ?? []) + runs
+        if successor.isSameJob {
+            new.pause = operatorPause
+            new.formerNames = ((formerNames ?? []).filter { $0 != successor.name } + [name]).suffix(10)
+        } else {
+            (new.pause, new.formerNames, new.backfills) = (existing?.operatorPause, existing?.formerNames, [])
+            (new.last, new.previousSuccess, new.failuresInARow) = (existing?.last, existing?.previousSuccess, 0)
+        }
+        return new
+    }
+
+    mutating func completeRename(_ begun: Retirement?) {
+        guard retirement == begun else { return }
+        retirement?.pendingRuns = nil
+        backfills = []
+    }
+
+    /// Ends the retirement, and skips what was due before the line returned; a successor may have run it until now.
+    mutating func reinstate(loaded: UnixTime?, at now: UnixTime, by timetable: Timetable) {
+        guard isRetired, retirement?.pendingRuns == nil else { return }
+        let end: UnixTime = retirement != nil && retirement?.successor == nil ? min(loaded ?? now, now) : now
+        for run in open where isHeldBack(run) && run.due <= end { giveUp(run, because: .superseded, at: now) }
+        (pause, retirement) = (operatorPause, nil)
+        leaveOutDue(because: .superseded, at: end, by: timetable)
+    }
+
+    /// Skips what was due while a line was gone, if it returned before it could be retired.
+    mutating func skipAbsence(from start: UnixTime, until end: UnixTime, by timetable: Timetable) {
+        // Another worker may be about to start the latest occurrence.
+        let end: UnixTime = end - .seconds(1)
+        guard pause == nil, !isFull, let last = timetable.last(1, after: cursor, dueBy: end).last, last.time > start
+        else { return }
+        leaveOutDue(because: .superseded, at: end, by: timetable)
+    }
+}

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Logging
+import Redlock
+import Synchronization
+
+/// Applies the edits of crontabs to the ledger.
+extension TaskScheduler {
+    struct CrontabState {
+        var scope: CrontabScope?
+        /// The tasks that a reload has added, until they have a record or must wait; only the ledger delays them.
+        var unregistered: Set<String> = []
+        /// The tasks that wait for another worker's files, and since when.
+        var blocked: [String: (since: ContinuousClock.Instant, reason: String)] = [:]
+
+        func problems(at now: ContinuousClock.Instant) -> [WorkerProblem] {
+            let rejected: [WorkerProblem] = (scope?.rejections ?? [:]).map {
+                WorkerProblem(kind: .rejected, subject: $0, reason: "on \(scope?.host ?? ""), \($1)", cause: $1)
+            }
+            let waiting: [WorkerProblem] = blocked.filter { now - $0.value.since > .seconds(900) }.map {
+                WorkerProblem(kind: .blocked, subject: $0, reason: "it waits, because \($1.reason)")
+            }
+            return (rejected + waiting).sorted { $0.subject < $1.subject }
+        }
+    }
+
+    /// Replaces all tasks with those of the worker's files.
+    package func replaceTasks(with tasks: [ScheduledTask], from scope: CrontabScope) throws(ScheduleError) {
+        let now: UnixTime = view.time(at: runtime.now()) ?? UnixTime(milliseconds: runtime.wallTime().milliseconds)
+        try crontabs.withLock { state throws(ScheduleError) in
+            var scope: CrontabScope = scope
+            if state.scope != nil { state.unregistered.formUnion(tasks.map(\.name).filter { taskSet[$0] == nil }) }
+            try replaceTasks(with: scope.load(tasks, replacing: self.tasks, of: state.scope, at: now))
+            state.scope = scope
+        }
+    }
+
+    /// Returns the tasks that must not be registered yet.
+    func apply(_ rollout: CrontabRollout, _ heartbeat: Heartbeat) async throws -> Set<String> {
+        guard !isDraining else { return rollout.arriving }
+        noteBlockedTasks(of: rollout)
+        crontabs.withLock {
+            $0.unregistered = $0.unregistered.filter { heartbeat.records[$0] == nil && rollout.obstacles[$0] == nil }
+        }
+        // The rollout has not seen the successors of these.
+        let unfinished: [String: TaskRecord] = heartbeat.records.filter { $1.retirement?.pendingRuns != nil }
+        guard unfinished.isEmpty else {
+            for (name, record) in unfinished.sorted(by: { $0.key < $1.key }) {
+                try await completeRename(of: name, record)
+            }
+            taskSet.changes.tell(())
+            return rollout.arriving
+        }
+        // After a stall of this process, the heartbeat no longer shows what the other workers have.
+        let deadline: UnixTime = heartbeat.workers.now + configuration.reportInterval
+        var hasRenamed: Bool = false
+        let retirements: [(String, CrontabRollout.Rename?)] =
+            rollout.renames.map { ($0.old, $0) } + rollout.removed.map { ($0, nil) }
+        for (name, rename) in retirements {
+            let loaded: UnixTime? = rename.flatMap {
+                $0.successor?.isSameJob == true ? nil : taskSet[$0.new]?.scheduledSince
+            }
+            let retired: TaskRecord? = try await decide(about: name) { record, now, timetable in
+                guard now <= deadline else { return record }
+                if let loaded, let timetable = try? timetable() {
+                    record.discardDue(until: loaded, at: now, by: timetable)
+                }
+                record.retire(for: rename?.successor, at: now)
+                return record
+            }
+            guard let retired, retired.isRetired else { break }
+            try await completeRename(of: name, retired)
+            hasRenamed = hasRenamed || rename != nil
+        }
+        if hasRenamed { taskSet.changes.tell(()) }
+        let waiting: Set<String> = Set(rollout.obstacles.keys).union(rollout.renames.map(\.new))
+        for task in heartbeat.tasks where !waiting.contains(task.name) {
+            guard let seen = heartbeat.records[task.name], seen.isRetired else { continue }
+            _ = try await decide(about: task.name) { record, now, timetable in
+                guard record.retirement == seen.retirement else { return }
+                record.reinstate(loaded: task.scheduledSince, at: now, by: try timetable())
+            }
+        }
+        return waiting
+    }
+
+    private func noteBlockedTasks(of rollout: CrontabRollout) {
+        crontabs.withLock { state in
+            let known: [String: (since: ContinuousClock.Instant, reason: String)] = exchange(&state.blocked, with: [:])
+            for (name, obstacle) in rollout.obstacles {
+                if case .worker = obstacle {
+                    state.blocked[name] = (known[name]?.since ?? runtime.now(), "\(obstacle)")
+                }
+            }
+        }
+    }
+
+    private func completeRename(of name: String, _ old: TaskRecord) async throws {
+        guard let successor = old.retirement?.successor, old.retirement?.pendingRuns != nil else { return }
+        do {
+            try await storage.decide(about: key(of: successor.name), lookingUp: nil) { record, _ in
+                record = old.renamed(from: name, replacing: record)
+            }
+        } catch let error as ScheduleError where error.code == .newerSchema {
+            // A newer worker has registered the successor.
+        }
+        _ = try await decide(about: name) { record, _, _ in record.completeRename(old.retirement) }
+        logger.notice("an edited task has a new name", metadata: ["task": "\(name)", "name": "\(successor.name)"])
+    }
+}

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Redlock
+
+/// A reason why jobs did not run, which one worker reports once.
+package struct ScheduleIncident: Hashable, Sendable, Codable {
+    package enum Kind: String, CaseIterable, Sendable, Codable {
+        /// A run keeps later occurrences from starting.
+        case hung
+        /// No worker started an occurrence in time.
+        case missed
+        /// A crontab cannot be used.
+        case rejected
+        /// A task waits for a worker that has other files.
+        case blocked
+        case timeZone
+    }
+
+    package let kind: Kind
+    /// A task, a file or a time zone.
+    package let subject: String
+    /// When it was detected.
+    package let time: UnixTime
+    package let reason: String
+    /// The occurrence that hangs, or the first that was missed.
+    package var occurrence: Occurrence?
+    /// The last missed occurrence, or when the workers no longer had the problem.
+    var end: UnixTime?
+    /// The process that has taken on the notification.
+    var reporter: String?
+    /// What the heartbeats announce while a problem lasts.
+    var key: String?
+
+    var identity: String { "\(kind) \(time.milliseconds) \(subject)" }
+}
+
+/// An incident that lasts while any worker announces it in its heartbeat.
+struct WorkerProblem: Sendable {
+    /// The record with these incidents, and the entry of a heartbeat; no task can have this name.
+    static let recordName: String = "[incidents]"
+
+    let kind: ScheduleIncident.Kind
+    let subject: String
+    let reason: String
+    /// The same on all hosts; another cause is another incident.
+    var cause: String = ""
+
+    var key: String { String(StableHash("\(kind) \(subject)", cause).state, radix: 36) }
+}
+
+extension WorkerReport {
+    /// Stored among the definitions, which all versions of the ledger have room for.
+    var problemKeys: [String] {
+        get { definitions[WorkerProblem.recordName]?.digest.split(separator: " ").map(String.init) ?? [] }
+        set {
+            definitions[WorkerProblem.recordName] =
+                newValue.isEmpty ? nil : Definition(digest: newValue.joined(separator: " "))
+        }
+    }
+}
+
+extension ScheduleLedger {
+    /// The retained incidents of a scheduler, oldest first.
+    package func incidents(of scheduler: String) async throws -> [(incident: ScheduleIncident, isOpen: Bool)] {
+        let tasks: LedgerTasks = try await storage.tasks(of: scheduler, named: nil)
+        return tasks.records.values.flatMap { record in
+            (record.incidents ?? []).map { (incident: $0, isOpen: record.isOpen($0, at: tasks.now)) }
+        }.sorted { ($0.incident.time, $0.incident.subject) < ($1.incident.time, $1.incident.subject) }
+    }
+}
