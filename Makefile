@@ -70,7 +70,7 @@ export SWIFT_DETERMINISTIC_HASHING = 1
 
 .NOTPARALLEL:
 .PHONY: help build release install uninstall deb test test-only test-full lint check format docs examples demo shop report
-.PHONY: benchmarks bench trials trial simulator simulate mutated-simulator mutants mutant-controls quickstart necessity model soak sanitize maintenance failovers clean
+.PHONY: benchmarks bench trials trial simulator simulate mutated-simulator mutants mutant-controls quickstart necessity model soak sanitize maintenance failovers cron-comparison clean
 .PHONY: requirements python-packages requirements-for-simulator requirements-for-tests
 
 help: ## Lists these targets (the default)
@@ -181,6 +181,9 @@ trial: requirements-for-tests ## Runs the chaos test NAME on real servers (a qua
 
 maintenance: release ## Runs jobs through restarts, rotations, DNS outages and packet loss (four minutes; Linux)
 	Tests/Trials/maintenance.py $(COMMAND)
+
+cron-comparison: release ## Runs crontabs under Debian's cron and under a worker (two minutes; needs root and cron)
+	Tests/Trials/cron.py $(COMMAND)
 
 # make failovers EVENTS=crash ROUNDS=5
 EVENTS ?= switchover crash partition freeze replicas

@@ -419,7 +419,7 @@ let toolTests: [Target] = [
         "SimulationTests",
         [
             "Hiredis", "LocalRedis", "LockCore", "MutationSwitch", "Redlock", "RedlockSimulation", "RedlockSimulator",
-            "RedlockTesting", "TestSupport",
+            "RedlockTesting", "TaskScheduling", "TestSupport",
         ]
     ),
 ]

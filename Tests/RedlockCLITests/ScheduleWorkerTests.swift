@@ -82,6 +82,31 @@
             }
         }
 
+        @Test func aHungJobReachesMailTheHookAndTheLedger() async throws {
+            try await withScheduleSite { (site) async throws in
+                _ = FileManager.default.createFile(
+                    atPath: site.folder.path + "/sendmail",
+                    contents: Data("#!/bin/sh\ncat >>\"$HOME/mail\"\n".utf8),
+                    attributes: [.posixPermissions: 0o755]
+                )
+                let steps = scheduledTask("steps", "for i in $(seq 50); do echo out; echo err >/dev/stderr; done")
+                let worker = try await site.worker(
+                    "MAILTO=ops\nCRON_TZ=UTC\n@every 2s sleep 300\n" + steps,
+                    #"--on-failure=echo $REDLOCK_OUTCOME >>"$HOME/hook""#
+                )
+                _ = try await site.schedule("trigger", "steps", "--wait")
+                try await eventually(within: .seconds(90)) {
+                    site.text("hook").contains("hung") && site.text("mail").contains("crontab:3: sleep ...)")
+                        && site.text("mail").contains(String(repeating: "out\nerr\n", count: 50))
+                }
+                #expect(try await site.schedule("failures").output.contains(": hung: "))
+                #expect(try await site.schedule("list").output.contains("crontab:3: sleep …"))
+                worker.send(SIGKILL)
+                #expect(try await site.schedule("after-restore").exitCode == 0)
+                #expect(try await site.schedule("list").output.contains("the ledger was restored"))
+            }
+        }
+
         @Test func rebootTaskRunsOnceForEachBoot() async throws {
             try await withScheduleSite { site in
                 // The second task is triggered after the first, and is new at each start.
@@ -116,7 +141,7 @@
                 #expect(try await site.schedule("run", "--system", folder).exitCode == 64)
                 guard geteuid() == 0 else { return }
                 let worker = try await site.worker(
-                    scheduledTask("who", #"daemon echo "$(id -un) $(id -Gn) $LOGNAME [$REDLOCK_LEDGER]""#),
+                    scheduledTask("who", #"daemon echo "$(id -un) $(id -Gn) $LOGNAME [$REDLOCK_LEDGER]" >/dev/stderr"#),
                     "--system"
                 )
                 _ = try await site.schedule("trigger", "who", "--wait")

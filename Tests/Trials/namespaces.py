@@ -23,12 +23,12 @@ def wait_until(condition, seconds=60):
     return result
 
 
-def run(trial):
+def run(trial, keeps_users=False):
     """Calls the trial with the command's path and the other arguments, in an empty folder."""
     # All processes of the namespace end with its first one.
     if not os.environ.get("IS_IN_NAMESPACE"):
         os.environ["IS_IN_NAMESPACE"] = "1"
-        options = ["-rnmp", "--kill-child", "--mount-proc"]
+        options = ["-nmp" if keeps_users else "-rnmp", "--kill-child", "--mount-proc"]
         os.execvp("unshare", ["unshare", *options, sys.executable, "-B", *sys.argv])
     os.environ["PATH"] += ":/usr/sbin"
     program = os.path.abspath(sys.argv[1])

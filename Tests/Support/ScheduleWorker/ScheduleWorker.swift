@@ -60,7 +60,7 @@ import Foundation
             )
             let tasks = try plan.tasks.map { task in
                 try ScheduledTask(
-                    task.name,
+                    task.name + task.suffix,
                     revision: task.revision,
                     schedule: task.schedule,
                     delivery: task.delivery,
@@ -71,6 +71,12 @@ import Foundation
                 }
             }
             try scheduler.replaceTasks(with: tasks)
+            Task { [incidents = scheduler.incidentHub.listen()] in
+                for await incident in incidents {
+                    let first = incident.occurrence?.scheduledFor.milliseconds ?? 0
+                    tell("incident \(incident.subject.prefix { $0 != "~" }) \(incident.kind) \(first)")
+                }
+            }
             // Reloads drop a task for a moment; the edited ones stay, as their definitions are under test.
             Task {
                 while true {

@@ -24,6 +24,8 @@ struct WorkerPlan: Codable {
 /// A task of a worker.
 struct TaskPlan: Codable {
     var name: String
+    /// The rest of a derived name, which an edit of a crontab line changes.
+    var suffix = ""
     var revision: Int?
     /// Milliseconds from one time to the next; the first was in 1970.
     var interval: Int64

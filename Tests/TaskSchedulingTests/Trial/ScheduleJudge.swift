@@ -27,6 +27,7 @@
                 "started_ms", "ended_ms", "detail",
             ],
             "omitted": ["task", "first_ms", "last_ms", "count", "reason"],
+            "incident": ["task", "kind", "first_ms"],
             "booked": ["task", "occurrence"],
             // From when until when a definition surely counted.
             "reign": ["task", "interval", "start_ms", "end_ms"],
@@ -48,17 +49,18 @@
         /// Reads what the ledger tells of all tasks.
         func readAccount(of ledger: ScheduleLedger, in database: PostgreSQLDatabase) async throws {
             for status in try await ledger.status(of: WorkerPlan.scheduler) {
-                for run in status.running + status.waiting { record(run, of: status.name) }
+                let task = String(status.name.prefix { $0 != "~" })
+                for run in status.running + status.waiting { record(run, of: task) }
                 let entries = try await ledger.account(of: status.name, in: WorkerPlan.scheduler, limit: 1_000_000)
                 for entry in entries {
                     switch entry {
                     // What is open is in the status, too.
                     case .run(let run) where run.ended == nil: break
-                    case .run(let run): record(run, of: status.name)
+                    case .run(let run): record(run, of: task)
                     case .omission(let omission):
                         let (first, last) = (Self.nominal(omission.first), Self.nominal(omission.last))
                         let reason = omission.reason.rawValue
-                        log.insert([status.name, first, last, omission.count, reason], of: 0, into: "omitted")
+                        log.insert([task, first, last, omission.count, reason], of: 0, into: "omitted")
                     }
                 }
             }
@@ -107,6 +109,19 @@
                 """
                 SELECT task, occurrence FROM started WHERE task LIKE 'once-%' GROUP BY task, occurrence HAVING count(*) > 1
                 """
+            )
+        }
+
+        /// Missed occurrences that neither began an incident nor closely followed others, and incidents reported twice.
+        func wronglyReported() throws -> [Finding] {
+            try findings(
+                """
+                SELECT task, CAST(first_ms AS text) AS occurrence FROM omitted o WHERE reason = 'missed'
+                    AND NOT EXISTS (SELECT * FROM incident WHERE task = o.task AND kind = 'missed' AND abs(first_ms - o.first_ms) <= ?1)
+                    AND NOT EXISTS (SELECT * FROM omitted WHERE task = o.task AND reason = 'missed' AND o.first_ms - last_ms BETWEEN 1 AND 14 * ?1)
+                UNION SELECT task, CAST(first_ms AS text) FROM incident GROUP BY task, kind, first_ms HAVING count(*) > 1
+                """,
+                [Int64(scale.interval / .milliseconds(1))]
             )
         }
 

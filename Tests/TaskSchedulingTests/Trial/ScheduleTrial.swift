@@ -92,7 +92,7 @@
         /// Those that count, by the names of the tasks.
         private func schedules() async throws -> [String: Schedule] {
             let tasks = try await ledger.status(of: WorkerPlan.scheduler)
-            return Dictionary(uniqueKeysWithValues: tasks.map { ($0.name, $0.schedule) })
+            return Dictionary(uniqueKeysWithValues: tasks.filter { !$0.isRetired }.map { ($0.name, $0.schedule) })
         }
 
         /// Looks again and again which definitions count, and notes from when until when each surely did.
@@ -130,7 +130,7 @@
 
     extension [TaskPlan] {
         fileprivate var schedules: [String: Schedule] {
-            Dictionary(uniqueKeysWithValues: map { ($0.name, $0.schedule) })
+            Dictionary(uniqueKeysWithValues: map { ($0.name + $0.suffix, $0.schedule) })
         }
     }
 

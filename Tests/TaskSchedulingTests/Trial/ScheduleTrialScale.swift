@@ -131,6 +131,9 @@
                 case 3: (task.interval, task.isCron) = (2_000, true)
                 case 4: task.isBooked = true
                 case 5, 6: task.work = .milliseconds(200)
+                case 7..<(tasks / 8 + 6) where !isRepeated:
+                    task.suffix = "~\(edition * 10_000_000 + number)"
+                    if number % 16 == 0 { task.work = long }
                 default: break
                 }
                 let isEdited = number >= tasks - edits

@@ -61,6 +61,9 @@
             try none("occurrences that are not in the account once", judge.wronglyAccounted())
             try none("tasks whose account ends too early", judge.unfinishedAccounts())
             try none("at most once: double starts", judge.doubleStarts())
+            report.tell("incidents", "\(try log.count("SELECT * FROM incident"))")
+            // The short trial ends before every worker has had another heartbeat.
+            if scale.isFull { try none("misses that were not reported once", judge.wronglyReported()) }
             try none("at least once: not one success", judge.unfinished())
             try none("at least once: attempts without a higher token", judge.lowTokens())
             try reportRepeats(judge, &report, kills: count(ofFault: "kill"), stops: count(ofFault: "stop%"))

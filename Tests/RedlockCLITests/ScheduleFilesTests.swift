@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import Foundation
+import TestSupport
+import Testing
+
+@testable import RedlockCLI
+@testable import TaskScheduling
+
+struct ScheduleFilesTests {
+    @Test
+    func onlyTrustedFilesRun() {
+        func refusal(_ change: (inout CrontabAccess) -> Void) -> String {
+            var access = CrontabAccess(
+                worker: 0,
+                file: .init(owner: 0, mode: S_IFREG | 0o644),
+                directories: [.init(owner: 0, mode: 0o755)],
+                hasUserColumn: true
+            )
+            change(&access)
+            return access.refusal ?? ""
+        }
+        #expect(refusal { _ in } == "")
+        #expect(refusal { ($0.file.owner, $0.isNamed) = (7, true) }.contains("uid 7"))
+        #expect(refusal { $0.file.mode |= 0o020 }.contains("group-writable"))
+        #expect(refusal { $0.file.linkCount = 2 }.contains("hard links"))
+        #expect(refusal { $0.linkOwners = [0, 7] }.contains("symbolic link"))
+        #expect(refusal { $0.directories += [.init(owner: 0, mode: 0o777)] }.contains("directory"))
+        #expect(refusal { ($0.directories[0].mode, $0.isInConfigMap) = (0o777, true) } == "")
+        #expect(refusal { ($0.hasUserColumn, $0.isNamed, $0.file.owner) = (false, true, 7) } == "")
+        #expect(
+            refusal { ($0.hasUserColumn, $0.isNamed, $0.file.owner, $0.namesake) = (false, true, 7, 7) }.contains(
+                "user's crontab"
+            )
+        )
+        #expect(refusal { ($0.hasUserColumn, $0.isInSpool, $0.namesake) = (false, true, 7) }.contains("user's crontab"))
+        #expect(refusal { ($0.hasUserColumn, $0.isInSpool, $0.namesake) = (false, true, 0) } == "")
+    }
+
+    @Test
+    func aBadFileStopsOnlyItself() async throws {
+        try await withFolder { folder in
+            func write(_ name: String, _ text: String, mode: Int = 0o644) {
+                _ = FileManager.default.createFile(
+                    atPath: "\(folder.path)/\(name)",
+                    contents: Data(text.utf8),
+                    attributes: [.posixPermissions: mode]
+                )
+            }
+            let files = try CrontabFiles.parse([folder.path])
+            var set: CrontabSet?
+            func reload() -> [String] {
+                set = files.load(for: .run(previous: set))
+                return set?.commands.map(\.name) ?? []
+            }
+            chmod(folder.path, 0o755)
+            write("b", scheduledTask("one", "true") + scheduledTask("two", "false"))
+            write("b copy", scheduledTask("copy", "true"))
+            write("c", "61 * * * * true\n")
+            mkfifo(folder.path + "/pipe", 0o644)
+            #expect(reload() == ["one", "two"] && set?.rejected.count == 2)
+            write("a", scheduledTask("one", "true"))
+            write("b", scheduledTask("one", "true") + "#: name=two\n# 17 3 29 2 * false\nnonsense\n")
+            write("c", scheduledTask("three", "true") + "#: name=off\n# for now\n#@daily true\n")
+            #expect(reload() == ["one", "three"] && set?.commands[0].source.file.hasSuffix("/b") == true)
+            write("c", scheduledTask("three", "true"), mode: 0o666)
+            #expect(reload() == ["one"])
+            write("b", scheduledTask("one", "true") + "nonsense\n")
+            write("c", "nonsense\n")
+            #expect(reload() == ["one"])
+        }
+    }
+
+    @Test(arguments: [
+        (
+            "cd /srv/app && python3 manage.py invoices --token swordfish",
+            "cd /srv/app && python3 manage.py invoices --token …"
+        ),
+        ("PGPASSWORD=swordfish pg_dump -pswordfish | gzip", "… pg_dump … | gzip"),
+        ("curl https://u:swordfish@example.com/swordfish", "curl …"),
+        ("login swordfish 'a | swordfish'%swordfish", "login …"),
+    ])
+    func aSummaryHasNoSecret(command: String, summary: String) { #expect(CrontabCommand(command).summary == summary) }
+
+    @Test(arguments: ["A='swordfish two' tool", #"A=x\ swordfish tool"#, #"export A="a\";swordfish"; tool"#])
+    func aNameHasNoSecret(command: String) { #expect(CrontabCommand(command).proposedName == "tool") }
+
+    @Test
+    func mailAddressesExpandVariables() throws {
+        let crontab = try Crontab("TEAM=ops\nMAILTO=$TEAM-${TEAM}x$NOT_SET$@a\n@daily true\n", .init(timeZone: "UTC"))
+        #expect(
+            ScheduledCommand(crontab.entries[0], in: "/tab").expansion(of: "MAILTO") == ("ops-opsx$@a", ["NOT_SET"])
+        )
+    }
+}

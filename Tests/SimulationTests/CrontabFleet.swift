@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Redlock
+import RedlockSimulation
+
+@testable import RedlockSimulator
+@testable import TaskScheduling
+
+/// Three crontab workers in a simulated world; the second word of a command names its job.
+final class CrontabFleet: @unchecked Sendable {
+    struct Start {
+        let job: String
+        let occurrence: Occurrence
+        let client: SimulatedClient
+        var isRunning = true
+    }
+
+    let world: SimulatedWorld
+    let host: UnreliableHost
+    let ledger: ScheduleLedger
+    /// The control: workers know nothing of their files.
+    var hidesFiles = false
+    var zones = ["UTC", "UTC", "UTC"]
+    var rejections: [String: String] = [:]
+    var runSeconds: ClosedRange<Int64> = 1...25
+    private(set) var starts: [Start] = []
+    private(set) var incidents: [ScheduleIncident] = []
+    var violations: [String] = []
+    private let node: SimulatedNode
+    private var workers: [Int: (client: SimulatedClient, scheduler: TaskScheduler, task: Task<Void, Never>)] = [:]
+    private var processCount = 0
+
+    /// Since 1970.
+    var second: Int64 { (Simulation.beginning + world.now) / .second }
+
+    init(seed: UInt64) {
+        let world = SimulatedWorld(seed: seed, interpreter: ScriptInterpreter())
+        self.world = world
+        node = SimulatedNode(world: world, number: 0, settings: .init(), wallNanoseconds: Simulation.beginning)
+        let process = SimulatedProcess(world: world, number: 0, wallNanoseconds: Simulation.beginning)
+        let host = UnreliableHost(process, delays: .millisecond...20 * .millisecond, longestSilence: .second / 2)
+        self.host = host
+        ledger = ScheduleLedger(MemoryLedger { .nanoseconds(host.nanoseconds) })
+        let client = makeClient()
+        client.run { try? await client.enrolNewSet() }
+        wait(1)
+    }
+
+    func wait(_ seconds: Int64) { world.run(until: world.now + seconds * .second) }
+
+    func operate(_ body: @escaping @Sendable () async throws -> Void) {
+        host.process.run { do { try await body() } catch { self.violations.append("\(error)") } }
+        wait(1)
+    }
+
+    func entries(_ text: String, on number: Int = 0) throws -> [Crontab.Entry] {
+        var entries = try Crontab(text, .init(timeZone: zones[number])).entries
+        Crontab.assignNames(&entries, host: "h")
+        return entries
+    }
+
+    /// Reloads a worker, or starts it.
+    func load(_ text: String, on number: Int) throws {
+        let (client, scheduler, _) = try workers[number] ?? start(number)
+        let tasks = try entries(text, on: number).map { entry in
+            var task = try entry.scheduled { [self] in try await perform(entry, $0, client) }
+            if !hidesFiles { task.source = TaskSource(entry, in: "/etc/tab") }
+            return task
+        }
+        let scope = CrontabScope(
+            host: "h\(number)",
+            paths: ["/etc/tab"],
+            rejections: rejections,
+            namesInComments: Set(Crontab.namesInComments(of: text))
+        )
+        try hidesFiles ? scheduler.replaceTasks(with: tasks) : scheduler.replaceTasks(with: tasks, from: scope)
+    }
+
+    func stop(_ number: Int, isKilled: Bool = false) {
+        guard let (client, scheduler, task) = workers.removeValue(forKey: number) else { return }
+        guard isKilled else { return scheduler.drain() }
+        client.kill()
+        task.cancel()
+    }
+
+    func end() {
+        for number in 0..<3 { stop(number, isKilled: true) }
+        wait(60)
+        world.end()
+    }
+
+    private func makeClient() -> SimulatedClient {
+        processCount += 1
+        return SimulatedClient(
+            process: SimulatedProcess(
+                world: world,
+                number: processCount,
+                wallNanoseconds: Simulation.beginning + world.now
+            ),
+            nodeNames: ["n0"],
+            nodes: [(node, SimulatedRoute(world: world, delays: 1_000...1_000_000))],
+            configuration: RedlockConfiguration()
+        )
+    }
+
+    private func start(_ number: Int) throws -> (SimulatedClient, TaskScheduler, Task<Void, Never>) {
+        let client = makeClient()
+        let route = ScheduleLedger(Route(host: host, process: client.process, storage: ledger.storage))
+        let scheduler = try TaskScheduler(
+            client.redlock,
+            name: "s",
+            ledger: route,
+            worker: "w\(processCount)",
+            configuration: .init(lockTTL: .seconds(10))
+        )
+        let stream = scheduler.incidentHub.listen()
+        let listener = client.run { for await incident in stream { self.incidents.append(incident) } }
+        let task = client.run {
+            try? await scheduler.run()
+            listener.cancel()
+            await client.redlock.shutdown()
+        }
+        workers[number] = (client, scheduler, task)
+        return (client, scheduler, task)
+    }
+
+    private func perform(_ entry: Crontab.Entry, _ run: Run, _ client: SimulatedClient) async throws {
+        guard !client.process.isDead else { return }
+        let job = String(entry.command.line.split(separator: " ")[1])
+        for other in starts where other.job == job {
+            if other.occurrence.time == run.occurrence.time {
+                violations.append("\(job) ran twice for \(run.occurrence)")
+            }
+            if other.isRunning, !other.client.process.isDead {
+                violations.append("\(job) overlaps at \(run.occurrence)")
+            }
+        }
+        let index = starts.count
+        starts.append(Start(job: job, occurrence: run.occurrence, client: client))
+        defer { starts[index].isRunning = false }
+        try await client.process.sleep(nanoseconds: world.number(in: runSeconds) * .second)
+    }
+}
+
+/// Delays and loses what workers send.
+private struct Route: LedgerStorage {
+    let host: UnreliableHost
+    let process: SimulatedProcess
+    let storage: any LedgerStorage
+
+    private func send<Answer: Sendable>(_ request: @escaping @Sendable () async throws -> Answer) async throws -> Answer
+    {
+        guard !process.isDead else { throw CancellationError() }
+        return try await host.carryOut(for: process, die: {}, request)
+    }
+
+    func decide<Answer: Sendable>(
+        about task: TaskKey,
+        lookingUp identifier: String?,
+        _ decision: @escaping @Sendable (inout TaskRecord?, LedgerReading) throws -> Answer
+    ) async throws -> Answer {
+        try await send { try await storage.decide(about: task, lookingUp: identifier, decision) }
+    }
+
+    func tasks(of scheduler: String, named names: Set<String>?) async throws -> LedgerTasks {
+        try await send { try await storage.tasks(of: scheduler, named: names) }
+    }
+    func report(_ worker: WorkerReport, of scheduler: String) async throws -> LedgerWorkers {
+        try await send { try await storage.report(worker, of: scheduler) }
+    }
+    func schedulers() async throws -> Set<String> { try await storage.schedulers() }
+    func workers(of scheduler: String) async throws -> LedgerWorkers { try await storage.workers(of: scheduler) }
+    func account(of task: TaskKey, since start: UnixTime?, limit: Int) async throws -> [AccountEntry] {
+        try await storage.account(of: task, since: start, limit: limit)
+    }
+    func forget(_ task: TaskKey) async throws -> Bool { try await storage.forget(task) }
+    func purge(_ scheduler: String, endedBefore time: UnixTime) async throws -> Int {
+        try await storage.purge(scheduler, endedBefore: time)
+    }
+    func changes(of scheduler: String) -> AsyncStream<Void> { storage.changes(of: scheduler) }
+}
