@@ -19,6 +19,8 @@ struct CrontabFile: Sendable {
         let kind: Kind
         /// Quotes no command, so that it can be stored and mailed.
         let reason: String
+        /// For the log, if it differs from the path and the reason.
+        var message: String?
         var syntax: ScheduleProblemText?
     }
 
@@ -56,12 +58,16 @@ struct CrontabFile: Sendable {
                 syntax: ScheduleProblemText(file: path, text: text, problems: error.problems)
             )
         } catch {
-            rejection = Rejection(kind: .invalid, reason: "it cannot be read: \(error)")
+            rejection = Rejection(
+                kind: .invalid,
+                reason: "it cannot be read: \(error)",
+                message: "\(path) cannot be read: \(error)"
+            )
         }
     }
 
     /// The rejection with all its details, in one line.
-    var message: String? { rejection.map { $0.syntax?.message ?? "\(path): \($0.reason)" } }
+    var message: String? { rejection.map { $0.syntax?.message ?? $0.message ?? "\(path): \($0.reason)" } }
 
     /// This version without the lines that a later, rejected one has commented out.
     func withoutLines(commentedOutIn later: CrontabFile) -> CrontabFile {
