@@ -15,7 +15,7 @@ enum FailureImpact: String {
         guard finding.verdict == .fail else { return nil }
         let mayFork: Bool =
             finding.assumption == .independentMaster
-            && (node.hasVote || node.quarantineRemaining != nil || finding.reason.contains("two holders"))
+            && (node.hasVote || node.quarantineRemaining != nil || finding.reason.firstRange(of: "two holders") != nil)
         self = mayFork || finding.remedy == SkippedWrites.remedy ? .safety : .availability
     }
 }
