@@ -24,12 +24,15 @@ struct SentinelConfirmationTests {
     ) throws {
         func array(_ words: String...) -> RESPValue { .array(words.map { .bulkString(Array($0.utf8)) }) }
         let location = try PrimaryLocation(
-            [quorum, array("num-slaves", "3", "num-other-sentinels", "\(others)"), array("10.0.0.1", "6379")],
+            [
+                quorum, array("num-slaves", "3", "num-other-sentinels", "\(others)"),
+                .array([array("name", "r:1", "runid", "x")]), array("10.0.0.1", "6379"),
+            ],
             from: .host("s", port: 26_379),
             topology: .sentinel(service: "m"),
             slot: 0
         )
         #expect(location.isConfirmed == isConfirmed && location.hidesQuorum == hidesQuorum)
-        #expect(location.monitoring.replicaCount == 3)
+        #expect(location.monitoring.replicas == ["r:1": "x"] && location.monitoring.unlistedCount == 2)
     }
 }

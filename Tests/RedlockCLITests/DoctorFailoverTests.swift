@@ -42,6 +42,9 @@ struct DoctorFailoverTests {
                 "init --prefix acknowledged: --acknowledged-votes",
                 on: redis
             )
+            try await redis[2].send("ACL", "SETUSER", "default", "-wait")
+            try await expect(69, "a replica denies WAIT", "doctor --prefix acknowledged:", on: redis)
+            try await redis[2].send("ACL", "SETUSER", "default", "+wait")
             try await expect(0, "down-after-milliseconds 1500", "doctor --prefix acknowledged:", on: redis)
             try await expect(
                 0,
@@ -61,6 +64,8 @@ struct DoctorFailoverTests {
             try await expect(1, "need two replicas", "init --prefix late: --acknowledged-votes", on: redis)
             try await expect(0, "only assumed", "init --prefix late:", on: redis)
             try await expect(0, "too few replicas remain", "init --prefix declared: --failover-bound 9s", on: redis)
+            try await expect(0, "writable for 4.0 s", "init --prefix short: --failover-bound 1s", on: redis)
+            for sentinel in 3...4 { try await redis[sentinel].send("SENTINEL", "RESET", "*") }
             try await expect(69, "SENTINEL RESET", "doctor", on: redis)
             try await withLocalRedis(nodes: 1) { chained in
                 try await chained[0].send("REPLICAOF", "127.0.0.1", "\(redis[1].port)")

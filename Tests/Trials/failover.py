@@ -4,7 +4,7 @@
 
 Usage: failover.py REDLOCK sentinel|cluster EVENT [ROUNDS]
 
-A switchover uses the manual's commands and default settings. The events crash, partition, freeze
+A switchover uses the manual's commands and default clients. The events crash, partition, freeze
 and replicas (restarts one) use acknowledged votes. Needs Linux namespaces and iproute2.
 """
 
@@ -32,6 +32,7 @@ class Clients:
     def __init__(self, redlock, options):
         self.command = [redlock, "run", "-q", "-w", "5m", *options]
         self.is_over = False
+        self.is_measuring = threading.Event()
         self.losses = 0
         Path("grants").touch()
         self.holder = self.start("long", "infinity")
@@ -57,9 +58,10 @@ class Clients:
 
     def repeat(self, names):
         for name in itertools.takewhile(lambda _: not self.is_over, names):
-            self.losses += (
-                self.start(name, "0.2" if name == "busy" else "0.05").wait() != 0
-            )
+            if name != "busy":
+                self.is_measuring.wait()
+            if self.start(name, "0.2" if name == "busy" else "0.05").wait() != 0:
+                self.losses += 1
 
     def grants(self, prefix):
         rows = map(str.split, Path("grants").read_text().splitlines())
@@ -130,7 +132,7 @@ def restart_replica(group, primary, number):
 def trial(redlock, topology, event, rounds="20"):
     is_planned = event == "switchover"
     group = {"sentinel": SentinelGroup, "cluster": Cluster}[topology](
-        None if is_planned else 1000
+        {"cluster": 5000}.get(topology) if is_planned else 1000
     )
     wait_until(group.is_ready)
     os.environ["REDLOCK_REDIS"] = group.url
@@ -143,7 +145,10 @@ def trial(redlock, topology, event, rounds="20"):
     delays, lost = [], 0
     for number in range(int(rounds)):
         wait_until(group.is_ready, 120)
-        clients.next_grant("busy", time.time() + 3)
+        # A cluster replica stands for election only once in four node timeouts, which three rounds must outlast.
+        time.sleep(7 if is_planned and topology == "cluster" else 3)
+        clients.next_grant("busy", time.time())
+        clients.is_measuring.set()
         old = group.primary()
         if is_planned:
             followed = switch_over(group, old)
@@ -152,6 +157,7 @@ def trial(redlock, topology, event, rounds="20"):
         else:
             followed = replace_primary(group, clients, old, event)
         delays.append(clients.next_grant("free", followed) - followed)
+        clients.is_measuring.clear()
         is_kept = clients.keep_holder()
         lost += not is_kept
         print(

@@ -8,12 +8,17 @@ import NIOCore
 extension NodeLink {
     private static let pollInterval: TimeAmount = .seconds(5)
     /// The same while the primary does not respond.
-    private static let urgentPollInterval: TimeAmount = .milliseconds(400)
+    static let urgentPollInterval: TimeAmount = .milliseconds(400)
     private static let mostLearnedSeeds: Int = 4
 
-    /// Where the primary was found, and what its Sentinels report.
-    package var primary: (address: String, monitoring: SentinelMonitoring)? {
-        location.map { ($0.address.text, $0.monitoring) }
+    package var primaryAddress: String? { location?.address.text }
+
+    /// Queries every Sentinel, because any of them can promote a replica that only it remembers.
+    package func surveySentinels(_ completion: @escaping (SentinelMonitoring?) -> Void) {
+        var survey: PrimaryLookup?
+        survey = PrimaryLookup(for: self, seeds: endpoint.seeds, awaitsMajority: true, isSurvey: true) { result in
+            withExtendedLifetime(survey.take()) { completion(try? result.get().monitoring) }
+        }
     }
 
     var primaryObserver: (any PrimaryObserver)? {

@@ -242,6 +242,16 @@ public final class NodeLink {
         let attempt = ConnectionAttempt(number: attempts, of: self)
         state = .connecting(attempt)
         attempt.start()
+        if endpoint.topology != .direct { pollSeeds(during: attempt.number) }
+    }
+
+    /// A client that starts during a failover would otherwise wait out the connect timeout of the old primary.
+    private func pollSeeds(during number: Int) {
+        let _: Scheduled<Void> = eventLoop.assumeIsolated().scheduleTask(in: Self.urgentPollInterval) { [weak self] in
+            guard let self, case .connecting(let attempt) = state, attempt.number == number else { return }
+            checkUnresponsivePrimary()
+            pollSeeds(during: number)
+        }
     }
 
     func attemptFailed(_ number: Int, _ failure: NodeFailure) {

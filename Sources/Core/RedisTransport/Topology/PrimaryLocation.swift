@@ -6,12 +6,17 @@ import Hiredis
 package struct SentinelMonitoring: Sendable {
     /// After how long they consider the primary down.
     package var detectionMilliseconds: Int64?
-    /// How many replicas they could promote, including those that are down.
-    package var replicaCount: Int?
-    /// The address and the last `run_id` of each; nil if they refuse `SENTINEL REPLICAS`.
-    package var replicas: [(address: String, runID: String?)]?
+    /// The last `run_id` of each replica that they could promote, by address; nil if they refuse to list them.
+    package var replicas: [String: String]?
+    /// How many more they count without listing them, as with `replica-announced no`.
+    package var unlistedCount: Int = 0
 
     package init() {}
+
+    mutating func merge(_ other: SentinelMonitoring) {
+        replicas = other.replicas.flatMap { replicas?.merging($0) { own, _ in own } }
+        unlistedCount = max(unlistedCount, other.unlistedCount)
+    }
 }
 
 /// Where a Sentinel or a cluster member says that the primary is.
@@ -28,14 +33,17 @@ struct PrimaryLocation {
     var monitoring: SentinelMonitoring = SentinelMonitoring()
 
     /// The last one returns the address.
-    static func queries(for topology: RedisEndpoint.Topology, confirming: Bool) -> [[String]] {
+    static func queries(for topology: RedisEndpoint.Topology, confirming: Bool, listingReplicas: Bool = false)
+        -> [[String]]
+    {
         guard case .sentinel(let service) = topology else { return [["CLUSTER", "SLOTS"]] }
-        return ((confirming ? ["ckquorum", "master", "replicas"] : []) + ["get-master-addr-by-name"]).map {
+        let names: [String] = (confirming ? ["ckquorum", "master"] : []) + (listingReplicas ? ["replicas"] : [])
+        return (names + ["get-master-addr-by-name"]).map {
             ["SENTINEL", $0, service]
         }
     }
 
-    /// Parses the replies of a seed to `queries(for:confirming:)`.
+    /// Parses the replies of a seed to its queries.
     init(_ replies: [RESPValue], from seed: RedisEndpoint.Address, topology: RedisEndpoint.Topology, slot: Int)
         throws(NodeFailure)
     {
@@ -58,11 +66,13 @@ struct PrimaryLocation {
                 return zip(fields, fields.dropFirst()).first { $0.0.string == name }?.1.string
             }
             func number(_ name: String) -> Int? { field(name, of: replies[1]).flatMap { Int32($0) }.map { Int($0) } }
-            monitoring.replicas = replies.dropLast().dropFirst(2).first?.array?.map {
-                (field("name", of: $0) ?? "", field("runid", of: $0))
+            if let listed = replies.dropLast().dropFirst(2).first?.array, let count = number("num-slaves") {
+                monitoring.replicas = Dictionary(
+                    listed.map { (field("name", of: $0) ?? "", field("runid", of: $0) ?? "") }
+                ) { first, _ in first }
+                monitoring.unlistedCount = max(0, count - listed.count)
             }
             monitoring.detectionMilliseconds = number("down-after-milliseconds").map { Int64($0) }
-            monitoring.replicaCount = number("num-slaves")
             // The URL may list only a few Sentinels of the group.
             guard let error = replies[0].error else { return }
             hidesQuorum = !error.hasPrefix("NOQUORUM")

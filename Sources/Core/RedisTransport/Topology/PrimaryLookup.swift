@@ -12,6 +12,8 @@ final class PrimaryLookup: NodeLinkDelegate {
 
     private let owner: NodeLink
     let awaitsMajority: Bool
+    /// Whether it waits for all Sentinels, and reads their lists of replicas.
+    private let isSurvey: Bool
     private var links: [NodeLink] = []
     private var locations: [PrimaryLocation] = []
     private var failures: [NodeFailure] = []
@@ -22,14 +24,16 @@ final class PrimaryLookup: NodeLinkDelegate {
         for owner: NodeLink,
         seeds: [RedisEndpoint.Address],
         awaitsMajority: Bool,
+        isSurvey: Bool = false,
         completion: @escaping (Result<PrimaryLocation, NodeFailure>) -> Void
     ) {
-        (self.owner, self.awaitsMajority) = (owner, awaitsMajority)
+        (self.owner, self.awaitsMajority, self.isSurvey) = (owner, awaitsMajority, isSurvey)
         self.completion = completion
         var configuration: NodeLink.Configuration = owner.configuration
         configuration.handshakeCommands = PrimaryLocation.queries(
             for: owner.endpoint.topology,
-            confirming: owner.primaryObserver != nil
+            confirming: isSurvey || owner.primaryObserver != nil,
+            listingReplicas: isSurvey
         )
         configuration.replyLimits = ReplyLimits(maximumReplyBytes: 16 << 20, maximumArrayElements: HashSlot.count)
         // Sentinels often have no password although the servers do.
@@ -78,7 +82,8 @@ final class PrimaryLookup: NodeLinkDelegate {
     private func ended(_ node: Int) {
         links[node].close()
         if locations.count + failures.count == links.count
-            || locations.contains(where: { votes(for: $0) > links.count / 2 }) && locations.allSatisfy(\.isConfirmed)
+            || !isSurvey && locations.contains(where: { votes(for: $0) > links.count / 2 })
+                && locations.allSatisfy(\.isConfirmed)
         {
             finish()
         }
@@ -94,8 +99,7 @@ final class PrimaryLookup: NodeLinkDelegate {
                 $0.address == best.address && $0.isConfirmed && (!$0.hidesQuorum || links.count >= 3)
             }
             best.isConfirmed = confirmations > links.count / 2
-            best.monitoring.replicaCount = locations.compactMap(\.monitoring.replicaCount).max()
-            best.monitoring.replicas = locations.compactMap(\.monitoring.replicas).max { $0.count < $1.count }
+            for other in locations { best.monitoring.merge(other.monitoring) }
             return completion(.success(best))
         }
         let kind: NodeFailure.Kind = (failures.first { !$0.isPermanent } ?? failures[0]).kind

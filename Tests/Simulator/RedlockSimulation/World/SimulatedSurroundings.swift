@@ -159,8 +159,8 @@ package final class SimulatedSurroundings: Surroundings {
         nodes[node].server.settings.isClusterNode ? Self.cluster : nil
     }
 
-    package func primary(of node: Int) -> (address: String, monitoring: SentinelMonitoring)? {
-        nodes[node].group?.address(of: nodes[node].server(at: links[node].primary)).map { ($0, SentinelMonitoring()) }
+    package func primaryAddress(of node: Int) -> String? {
+        nodes[node].group?.address(of: nodes[node].server(at: links[node].primary))
     }
 
     package func query(peer address: String, of node: Int, _ commands: [[String]], completion: @escaping PeerCompletion)

@@ -130,7 +130,7 @@ final class NodeAdmission {
             let inspection = try NodeInspection(
                 replies: replies,
                 topology: context.surroundings.topology(of: node),
-                address: context.surroundings.primary(of: node)?.address
+                address: context.surroundings.primaryAddress(of: node)
             )
             unanswered[node] = inspection.unanswered
             evictions.inspected(

@@ -42,6 +42,12 @@ struct FailoverFinding: Sendable {
             return (.fail, "\(gap), and a replica that cannot be inspected can still be promoted", reconnection)
         }
         guard isAcknowledged else { return assessmentOfBound }
+        guard group.replicas.allSatisfy(\.mayWait) else {
+            return (
+                .fail, "a replica denies WAIT, and would grant nothing as the primary",
+                "add +wait to the ACL of every server"
+            )
+        }
         guard group.witnessCount > 0 else {
             return (.unknown, "votes count only when a replica has them, and none is online", nil)
         }
@@ -64,13 +70,14 @@ struct FailoverFinding: Sendable {
             )
         }
         let time: String = Self.text(bound)
-        switch group.enforcement {
-        case .bound(let enforced) where enforced > bound:
+        if let enforced = group.longestBound, enforced > bound {
             return (
                 .fail,
                 "its settings leave an old primary writable for \(Self.text(enforced)), but the failover bound is \(time)",
                 isDeclared ? "raise it with \(Self.declare)" : "run `redlock init --update`"
             )
+        }
+        switch group.enforcement {
         case .bound:
             return (
                 .pass,
@@ -128,8 +135,11 @@ struct FailoverFinding: Sendable {
             return "let this client run CONFIG GET on all its servers"
         }
         guard group.uninspected == nil else { return reconnection }
+        guard !group.isCountUnknown else {
+            return
+                "let this client list them (ACL: \(group.topology == .cluster ? "+cluster|nodes" : "+sentinel|master +sentinel|replicas"))"
+        }
         guard group.topology != .cluster else { return nil }
-        guard !group.isCountUnknown else { return "let this client run SENTINEL MASTER (ACL: +sentinel|master)" }
         // A new primary has one replica fewer.
         guard group.replicaCount > 1 else {
             return

@@ -10,6 +10,10 @@ struct GroupInspection: Sendable {
         let peer: Result<Peer, NodeFailure>
         /// Empty without `CONFIG GET`.
         let settings: [String: Int32]
+        /// ACLs are not replicated.
+        var mayWait: Bool = true
+
+        var facts: ServerFacts? { try? peer.get().facts }
     }
 
     /// Whether the settings of every server stop it as a replaced primary.
@@ -24,6 +28,8 @@ struct GroupInspection: Sendable {
     let replicas: [Replica]
     /// With those that are disconnected.
     let replicaCount: Int
+    /// Whether the Sentinels or the cluster may know replicas that this client cannot see.
+    let isCountUnknown: Bool
     /// How many must follow a successor for a proof.
     let recordedCount: Int
     /// Nil without Sentinels.
@@ -35,8 +41,8 @@ struct GroupInspection: Sendable {
         topology == .cluster ? settings["cluster-node-timeout"].map { Int64($0) } : sentinels?.detectionMilliseconds
     }
 
-    /// Whether the Sentinels may know replicas that this client cannot see.
-    var isCountUnknown: Bool { sentinels != nil && sentinels?.replicaCount == nil }
+    /// The longest bound in the settings that could be read.
+    var longestBound: Int64? { ([settings] + replicas.map(\.settings)).compactMap(bound(of:)).max() }
 
     /// How many replicas a successor has while the primary is down; chained ones do not count for `min-replicas-to-write`.
     var replicasOfSuccessor: Int { facts.replication.replicas.count - 1 }
@@ -47,7 +53,7 @@ struct GroupInspection: Sendable {
     var witnessCount: Int { peers.online(at: facts).count { $0.follows(facts) } }
 
     var enforcement: Enforcement {
-        guard !isCountUnknown else { return .gap("the Sentinels do not report how many replicas they know") }
+        guard !isCountUnknown else { return .gap("disconnected replicas cannot be listed") }
         var longest: Int64 = 0
         for replica in [nil] + replicas.map(Optional.some) {
             let name: String = replica.map { "the replica \($0.address)" } ?? "the primary"
@@ -77,7 +83,7 @@ struct GroupInspection: Sendable {
 
     /// Why votes cannot be acknowledged; nil if they can.
     var obstacleToAcknowledgements: String? {
-        if !mayWait { return "acknowledged votes need WAIT (ACL: +wait)" }
+        if !mayWait { return "acknowledged votes need WAIT on every server (ACL: +wait)" }
         guard witnessCount < 2 else { return nil }
         return "acknowledged votes need two replicas that are online and reachable, and it has \(witnessCount)"
             + (unreachable.map { "; \($0)" } ?? "")
@@ -99,5 +105,23 @@ struct GroupInspection: Sendable {
 
     private func bound(of settings: [String: Int32]) -> Int64? {
         FailoverBound.derived(from: settings, replicaCount: replicaCount, isCluster: topology == .cluster)
+    }
+}
+
+extension SentinelMonitoring {
+    /// How many replicas the Sentinels know that are not connected; just after a failover, they also list the primary.
+    func missingCount(
+        connected: [GroupInspection.Replica],
+        direct: ArraySlice<GroupInspection.Replica>,
+        primary: ServerFacts
+    ) -> Int? {
+        guard let replicas else { return nil }
+        func isSame(_ replica: GroupInspection.Replica, _ listed: (key: String, value: String)) -> Bool {
+            replica.address == listed.key || replica.facts?.runID == listed.value
+        }
+        let absent: Int = replicas.count { listed in
+            listed.value != primary.runID && !connected.contains { isSame($0, listed) }
+        }
+        return absent + max(0, unlistedCount - direct.count { replica in !replicas.contains { isSame(replica, $0) } })
     }
 }

@@ -9,12 +9,12 @@ extension LockEngine {
     /// Inspects the replicas of a node; nil if it has none.
     func inspectGroup(of node: Int, _ facts: ServerFacts, recordedCount: Int = 0) async -> GroupInspection? {
         guard facts.hasReplicas else { return nil }
-        let commands: [[String]] = (FailoverBound.settingPatterns + ["cluster-allow-replica-migration"]).map {
-            ["CONFIG", "GET", $0]
-        }
         // WAIT 0 returns at once.
-        let replies: [RESPValue] =
-            (try? await ask(node, (commands + [["WAIT", "0", "1"]]).map { .plain($0) }).get()) ?? []
+        let commands: [[String]] =
+            (FailoverBound.settingPatterns + ["cluster-allow-replica-migration"]).map { ["CONFIG", "GET", $0] } + [
+                ["WAIT", "0", "1"]
+            ]
+        let replies: [RESPValue] = (try? await ask(node, commands.map { .plain($0) }).get()) ?? []
         var replicas: [GroupInspection.Replica] = []
         var addresses: [String] = facts.replication.replicas.map(\.address)
         while replicas.count < min(addresses.count, 16) {
@@ -26,23 +26,31 @@ extension LockEngine {
         let settings: [String: Int32] = Self.settings(in: replies)
         let topology: RedisEndpoint.Topology = context.surroundings.topology(of: node)
         var sentinels: SentinelMonitoring?
+        // A chained, new or foreign replica must not stand in for a missing replica.
+        let direct: ArraySlice<GroupInspection.Replica> = replicas.prefix(facts.replication.replicas.count)
+        var missing: Int?
         if case .sentinel = topology {
-            sentinels = await onLoop { $0.context.surroundings.primary(of: node)?.monitoring }
+            sentinels = await withCheckedContinuation { continuation in
+                submit {
+                    $0.context.surroundings.surveySentinels(of: node) {
+                        continuation.resume(returning: $0 ?? SentinelMonitoring())
+                    }
+                }
+            }
+            missing = sentinels?.missingCount(connected: replicas, direct: direct, primary: facts)
+        } else if topology == .cluster, let known = await clusterReplicaCount(of: node) {
+            missing = max(0, known - direct.count { $0.facts?.isClusterNode != false })
         }
-        // A chained or new replica must not stand in for a missing replica.
-        let runIDs: [String?] = replicas.compactMap { try? $0.peer.get().facts.runID }
-        let unseen: Int? = sentinels?.replicas?.count { !addresses.contains($0.address) && !runIDs.contains($0.runID) }
-        let known: Int? = topology == .cluster ? await clusterReplicaCount(of: node) : sentinels?.replicaCount
         return GroupInspection(
             facts: facts,
             topology: topology,
             settings: settings,
             replicas: replicas,
-            replicaCount: addresses.count
-                + (unseen ?? max(0, (known ?? recordedCount) - facts.replication.replicas.count)),
+            replicaCount: addresses.count + (missing ?? max(0, recordedCount - direct.count)),
+            isCountUnknown: topology != .direct && missing == nil,
             recordedCount: recordedCount,
             sentinels: sentinels,
-            mayWait: replies.last?.integer != nil
+            mayWait: replies.last?.integer != nil && replicas.allSatisfy(\.mayWait)
         )
     }
 
@@ -67,7 +75,14 @@ extension LockEngine {
                     }
                     engine.context.surroundings.query(peer: address, of: node, commands) { replies, _ in
                         let settings: [String: Int32] = Self.settings(in: (try? replies.get()) ?? [])
-                        continuation.resume(returning: .init(address: address, peer: peer, settings: settings))
+                        continuation.resume(
+                            returning: .init(
+                                address: address,
+                                peer: peer,
+                                settings: settings,
+                                mayWait: (try? replies.get())?.last?.isDenied != true
+                            )
+                        )
                     }
                 }
             }

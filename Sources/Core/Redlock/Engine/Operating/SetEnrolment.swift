@@ -78,7 +78,7 @@ struct SetEnrolment {
                     )
                 }
                 let replies = try await engine.ask(node, commands).get()
-                let address: String? = await engine.onLoop { $0.context.surroundings.primary(of: node)?.address }
+                let address: String? = await engine.onLoop { $0.context.surroundings.primaryAddress(of: node) }
                 var inspection = try NodeInspection(
                     replies: replies,
                     topology: engine.context.surroundings.topology(of: node),

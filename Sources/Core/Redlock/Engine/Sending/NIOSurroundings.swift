@@ -144,7 +144,11 @@ final class NIOSurroundings: Surroundings {
 
     func endpoint(of node: Int) -> RedisEndpoint? { endpoints[node] }
 
-    func primary(of node: Int) -> (address: String, monitoring: SentinelMonitoring)? { links[node].primary }
+    func primaryAddress(of node: Int) -> String? { links[node].primaryAddress }
+
+    func surveySentinels(of node: Int, completion: @escaping (SentinelMonitoring?) -> Void) {
+        links[node].surveySentinels(completion)
+    }
 
     func query(peer address: String, of node: Int, _ commands: [[String]], completion: @escaping PeerCompletion) {
         var sent: Instant = now

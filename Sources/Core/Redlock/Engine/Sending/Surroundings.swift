@@ -21,8 +21,11 @@ package protocol Surroundings: AnyObject {
     /// How a node is addressed; nil if it has no address.
     func endpoint(of node: Int) -> RedisEndpoint?
 
-    /// Where the primary of a Sentinel group or cluster was found, and what its Sentinels report.
-    func primary(of node: Int) -> (address: String, monitoring: SentinelMonitoring)?
+    /// Where the primary of a Sentinel group or cluster was found.
+    func primaryAddress(of node: Int) -> String?
+
+    /// What all the Sentinels of a node report; nil if none responds.
+    func surveySentinels(of node: Int, completion: @escaping (SentinelMonitoring?) -> Void)
 
     /// Sends commands to another server of a replicated node; completes later, with the instant at which they were sent.
     func query(peer address: String, of node: Int, _ commands: [[String]], completion: @escaping PeerCompletion)
@@ -97,7 +100,8 @@ package protocol LoopTimer: AnyObject {
 
 extension Surroundings {
     package func endpoint(of node: Int) -> RedisEndpoint? { nil }
-    package func primary(of node: Int) -> (address: String, monitoring: SentinelMonitoring)? { nil }
+    package func primaryAddress(of node: Int) -> String? { nil }
+    package func surveySentinels(of node: Int, completion: @escaping (SentinelMonitoring?) -> Void) { completion(nil) }
     package func reconnect(to node: Int, afterNanoseconds interval: Int64) {}
     package func replyDelayNanoseconds(of node: Int) -> Int64 { 0 }
 
