@@ -69,6 +69,11 @@ struct ScheduleFilesTests {
             write("b", scheduledTask("one", "true") + "nonsense\n")
             write("c", "nonsense\n")
             #expect(reload() == ["one"])
+            write("c", "CRON_TZ=UTC\n@daily true\n")
+            let names = reload()
+            write("c", "nonsense\n")
+            write("d", "CRON_TZ=UTC\n@daily true\n")
+            #expect(reload() == names && names.count == 2)
         }
     }
 
@@ -78,12 +83,16 @@ struct ScheduleFilesTests {
             "cd /srv/app && python3 manage.py invoices --token …"
         ),
         ("PGPASSWORD=swordfish pg_dump -pswordfish | gzip", "… pg_dump … | gzip"),
+        ("htpasswd /etc/git swordfish", "htpasswd /etc/git …"),
         ("curl https://u:swordfish@example.com/swordfish", "curl …"),
         ("login swordfish 'a | swordfish'%swordfish", "login …"),
     ])
     func aSummaryHasNoSecret(command: String, summary: String) { #expect(CrontabCommand(command).summary == summary) }
 
-    @Test(arguments: ["A='swordfish two' tool", #"A=x\ swordfish tool"#, #"export A="a\";swordfish"; tool"#])
+    @Test(arguments: [
+        "A='swordfish two' tool", "node --token swordfish tool.js", "env 'A=a swordfish' tool", #"A=x\ swordfish tool"#,
+        #"export A="a\";swordfish"; tool"#,
+    ])
     func aNameHasNoSecret(command: String) { #expect(CrontabCommand(command).proposedName == "tool") }
 
     @Test

@@ -73,6 +73,15 @@ struct ScheduleIncidentTests {
     }
 
     @Test
+    func aLineThatWaitsLongForItsPredecessorIsAnIncident() throws {
+        defer { fleet.end() }
+        fleet.runSeconds = 900...900
+        try run("1 0 * * * tool job\n", for: 70, on: 0..<1)
+        try run("* * * * * nohup tool job\n", for: 300, on: 0..<1)
+        #expect(fleet.starts.count == 1 && kinds == [.blocked])
+    }
+
+    @Test
     func anotherJobDoesNotRunWhatWasDueBeforeIt() throws {
         defer { fleet.end() }
         try run(line, for: 30, on: 0..<1)

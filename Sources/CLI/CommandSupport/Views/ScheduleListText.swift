@@ -108,7 +108,10 @@ package struct ScheduleListText {
 
     /// Why a task does not start, as far as the ledger shows it; the last line tells if there is no worker at all.
     package func remarkOnDelay(of task: TaskStatus) -> String? {
-        guard task.successor == nil else { return nil }
+        guard task.successor == nil,
+            task.source == nil || task.running.isEmpty
+                || workers.contains(where: { $0.isThere && $0.tasks.contains(task.name) })
+        else { return nil }
         let present = workers.filter(\.isThere)
         guard present.isEmpty || present.contains(where: { $0.tasks.contains(task.name) }) else {
             return "no worker defines it: `redlock schedule forget \(task.name)` deletes it"

@@ -8,32 +8,38 @@ extension CrontabCommand {
     private static let launchers: Set<Substring> = [
         "artisan", "borg", "bundle", "certbot", "composer", "console", "django-admin", "docker", "drush", "flask",
         "git",
-        "kubectl", "magento", "make", "manage.py", "npm", "occ", "rails", "rake", "rclone", "restic", "run",
+        "kubectl", "magento", "make", "manage.py", "npm", "occ", "rails", "rake", "rclone", "restic",
         "systemctl",
         "wp", "yarn",
     ]
     private static let separators: Set<Substring> = ["&&", "||", "|", "(", "{", "if", "then", "else"]
+
+    static func isSecretOption(_ word: Substring) -> Bool {
+        word.first == "-" && !word.contains("=" as Character)
+            && ["pass", "token", "secret", "key"].contains { word.firstRange(of: $0) != nil }
+    }
 
     /// The programs, subcommands, long options and plain paths, with `…` for everything else.
     package var summary: String {
         // After a quote, an escape or a comment, words cannot be classified without a shell.
         let plain: Substring = line.prefix { !"\"'`\\#<".contains($0) }
         var shown: [Substring] = []
+        // The previous word, if it is a program.
+        var program: Substring = ""
         var expectsProgram: Bool = true
         for whole in plain.split(whereSeparator: \.isBlank).prefix(40) {
             let word: Substring = whole.dropLast(whole.last == ";" ? 1 : 0)
-            let previous: Substring = shown.last?.split(separator: "/").last ?? ""
             let isLowercase: Bool = word.allSatisfy { ("a"..."z").contains($0) || "/._:-".contains($0) }
             let isPath: Bool = word.allSatisfy { $0.isLetter || $0.isNumber || "/._~$-".contains($0) }
-            let isAfterSecretOption: Bool =
-                previous.first == "-"
-                && ["pass", "token", "secret", "key"].contains { previous.firstRange(of: $0) != nil }
+            let isAfterSecretOption: Bool = shown.last.map(Self.isSecretOption) == true
+            let isProgram: Bool = isPath && (expectsProgram || Self.wrappers.contains(String(program)))
             let isShown: Bool =
                 word.first == "-"
                 ? isLowercase && word.hasPrefix("--")
                 : Self.separators.contains(word)
-                    || isPath && (expectsProgram || Self.wrappers.contains(String(previous)))
-                    || isLowercase && (word.first == "/" && !isAfterSecretOption || Self.launchers.contains(previous))
+                    || isProgram
+                    || isLowercase && (word.first == "/" && !isAfterSecretOption || Self.launchers.contains(program))
+            program = isProgram ? word.split(separator: "/").last ?? "" : ""
             expectsProgram =
                 Self.separators.contains(word) || whole.last == ";"
                 || expectsProgram && word.contains("=" as Character) && !word.contains("(" as Character)

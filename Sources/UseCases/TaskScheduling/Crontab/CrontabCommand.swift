@@ -90,7 +90,7 @@ extension CrontabCommand {
         while let character = rest.popFirst() {
             if isValue, character == "\\" {
                 rest = rest.dropFirst()
-            } else if isValue, "\"'".contains(character) {
+            } else if "\"'".contains(character), isValue || ["env ", "export ", "= "].contains(where: text.hasSuffix) {
                 while let next = rest.popFirst(), next != character {
                     if next == "\\", character == "\"" { rest = rest.dropFirst() }
                 }
@@ -109,7 +109,8 @@ extension CrontabCommand {
         }
         let command =
             commands.first { words in !Self.preparations.contains(words.first { !$0.contains("=") } ?? "cd") } ?? []
-        let names = command.lazy.filter { !$0.contains("=") }.compactMap { word -> String? in
+        let words: [Substring] = zip([""] + command, command).filter { !Self.isSecretOption($0.0) }.map(\.1)
+        let names = words.lazy.filter { !$0.contains("=") }.compactMap { word -> String? in
             let file = word.split(separator: "/").last ?? ""
             let name = file.prefix { $0 != "." }.lowercased()
             let isPlain = name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0)) }

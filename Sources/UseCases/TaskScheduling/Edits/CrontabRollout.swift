@@ -108,6 +108,22 @@ struct CrontabRollout {
 }
 
 extension CrontabRollout.Obstacle: CustomStringConvertible {
+    /// Nil while the wait is ordinary, or is reported as a hung run.
+    func problem(of task: ScheduledTask, since: UnixTime, _ heartbeat: Heartbeat) -> WorkerProblem? {
+        let (now, limit): (UnixTime, Duration) = (heartbeat.workers.now, .seconds(900))
+        if case .run(let name) = self, let old = heartbeat.records[name] {
+            let due: [UnixTime] = task.timetable.first(4, after: task.timetable.place(at: since)).map(\.time).filter {
+                $0 <= now
+            }
+            guard let first = due.first, now - first > limit || due.count == 4 && now - since > .seconds(30),
+                old.incidents?.contains(where: { $0.kind == .hung && old.isOpen($0, at: now) }) != true
+            else { return nil }
+        } else if now - since <= limit {
+            return nil
+        }
+        return WorkerProblem(kind: .blocked, subject: task.name, reason: "it waits, because \(self)")
+    }
+
     var description: String {
         switch self {
         case .worker(let worker, let name):

@@ -34,7 +34,7 @@ enum LineMatching {
         }
 
         /// Whether words were only added or only removed.
-        private func isNested(with other: Line) -> Bool {
+        fileprivate func isNested(with other: Line) -> Bool {
             commonWordCount(with: other) == max(1, min(words.count, other.words.count))
         }
 
@@ -59,7 +59,7 @@ enum LineMatching {
 
     /// What two lines must share, from the strongest evidence to the weakest.
     private enum Evidence: CaseIterable {
-        case digest, commandAndSchedule, command, programAndSchedule, fileAndSchedule, fileAndProgram, schedule
+        case digest, commandAndSchedule, command, programAndSchedule, fileAndSchedule, fileAndProgram, file, schedule
 
         func key(of line: Line) -> [String?] {
             switch self {
@@ -69,6 +69,7 @@ enum LineMatching {
             case .programAndSchedule: [line.program, line.schedule]
             case .fileAndSchedule: [line.source?.file, line.schedule]
             case .fileAndProgram: [line.source?.file, line.program]
+            case .file: [line.source?.file]
             case .schedule: [line.schedule]
             }
         }
@@ -77,6 +78,7 @@ enum LineMatching {
             let (new, old): Pair = pair
             switch self {
             case .digest, .commandAndSchedule, .command, .programAndSchedule, .fileAndProgram: return true
+            case .file: return old.program != nil && (new.isNested(with: old) || new.source?.line == old.source?.line)
             // An explicit name survives other edits, unless an older worker has stored no command to compare.
             case .fileAndSchedule, .schedule: return old.program != nil || old.source == nil && new.program != nil
             }

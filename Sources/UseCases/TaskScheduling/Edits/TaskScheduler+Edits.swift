@@ -10,17 +10,14 @@ extension TaskScheduler {
         var scope: CrontabScope?
         /// The tasks that a reload has added, until they have a record or must wait; only the ledger delays them.
         var unregistered: Set<String> = []
-        /// The tasks that wait for another worker's files, and since when.
-        var blocked: [String: (since: ContinuousClock.Instant, reason: String)] = [:]
+        /// The tasks that wait for their predecessors: since when, and the problem once that has lasted too long.
+        var blocked: [String: (since: UnixTime, problem: WorkerProblem?)] = [:]
 
-        func problems(at now: ContinuousClock.Instant) -> [WorkerProblem] {
+        var problems: [WorkerProblem] {
             let rejected: [WorkerProblem] = (scope?.rejections ?? [:]).map {
                 WorkerProblem(kind: .rejected, subject: $0, reason: "on \(scope?.host ?? ""), \($1)", cause: $1)
             }
-            let waiting: [WorkerProblem] = blocked.filter { now - $0.value.since > .seconds(900) }.map {
-                WorkerProblem(kind: .blocked, subject: $0, reason: "it waits, because \($1.reason)")
-            }
-            return (rejected + waiting).sorted { $0.subject < $1.subject }
+            return (rejected + blocked.values.compactMap(\.problem)).sorted { $0.subject < $1.subject }
         }
     }
 
@@ -38,7 +35,7 @@ extension TaskScheduler {
     /// Returns the tasks that must not be registered yet.
     func apply(_ rollout: CrontabRollout, _ heartbeat: Heartbeat) async throws -> Set<String> {
         guard !isDraining else { return rollout.arriving }
-        noteBlockedTasks(of: rollout)
+        noteBlockedTasks(of: rollout, heartbeat)
         crontabs.withLock {
             $0.unregistered = $0.unregistered.filter { heartbeat.records[$0] == nil && rollout.obstacles[$0] == nil }
         }
@@ -84,13 +81,13 @@ extension TaskScheduler {
         return waiting
     }
 
-    private func noteBlockedTasks(of rollout: CrontabRollout) {
+    private func noteBlockedTasks(of rollout: CrontabRollout, _ heartbeat: Heartbeat) {
         crontabs.withLock { state in
-            let known: [String: (since: ContinuousClock.Instant, reason: String)] = exchange(&state.blocked, with: [:])
-            for (name, obstacle) in rollout.obstacles {
-                if case .worker = obstacle {
-                    state.blocked[name] = (known[name]?.since ?? runtime.now(), "\(obstacle)")
-                }
+            let known: [String: (since: UnixTime, problem: WorkerProblem?)] = exchange(&state.blocked, with: [:])
+            for task in heartbeat.tasks {
+                guard let obstacle = rollout.obstacles[task.name] else { continue }
+                let since: UnixTime = known[task.name]?.since ?? heartbeat.workers.now
+                state.blocked[task.name] = (since, obstacle.problem(of: task, since: since, heartbeat))
             }
         }
     }

@@ -11,7 +11,7 @@ package struct ScheduleIncident: Hashable, Sendable, Codable {
         case missed
         /// A crontab cannot be used.
         case rejected
-        /// A task waits for a worker that has other files.
+        /// A task waits for a worker that has other files, or for the run of its predecessor.
         case blocked
         case timeZone
     }

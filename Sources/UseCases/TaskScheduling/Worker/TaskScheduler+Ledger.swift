@@ -113,7 +113,7 @@ extension TaskScheduler {
         let records: [String: TaskRecord] = if let recent { recent } else { try await read(nil) }
         let (loaded, state): ([ScheduledTask], CrontabState) = crontabs.withLock { (tasks, $0) }
         let zone: SharedTimeZone = SharedTimeZone(loaded, records, worker: worker)
-        let problems: [WorkerProblem] = state.problems(at: runtime.now()) + (zone.problem.map { [$0] } ?? [])
+        let problems: [WorkerProblem] = state.problems + (zone.problem.map { [$0] } ?? [])
         let asked = runtime.now()
         let offset = view.time(at: asked).map(clockOffset) ?? .zero
         var report = WorkerReport(worker: worker, clockOffset: offset.milliseconds, definitions: [:])

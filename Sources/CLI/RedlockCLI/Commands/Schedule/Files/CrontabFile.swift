@@ -69,8 +69,8 @@ struct CrontabFile: Sendable {
     /// The rejection with all its details, in one line.
     var message: String? { rejection.map { $0.syntax?.message ?? $0.message ?? "\(path): \($0.reason)" } }
 
-    /// This version without the lines that a later, rejected one has commented out.
-    func withoutLines(commentedOutIn later: CrontabFile) -> CrontabFile {
+    /// This version without the lines that a later, rejected one has commented out or lost to another file.
+    func withoutLines(commentedOutIn later: CrontabFile, orMoved moved: Set<String>) -> CrontabFile {
         func words(_ line: Substring) -> [Substring] {
             line.drop { $0 == "#" || $0.isWhitespace }.split(whereSeparator: \.isWhitespace)
         }
@@ -82,7 +82,8 @@ struct CrontabFile: Sendable {
         )
         let lines: [Substring] = Crontab.lines(of: text)
         var file: CrontabFile = self
-        file.entries.removeAll { disabled.contains(words(lines[$0.line - 1])) }
+        let lost: Set<String> = moved.subtracting(later.entries.map(\.name))
+        file.entries.removeAll { lost.contains($0.name) || disabled.contains(words(lines[$0.line - 1])) }
         return file
     }
 

@@ -56,8 +56,8 @@ struct CrontabPath: Sendable {
         access.isInSpool =
             ["/var/spool/cron/", "/var/cron/"].contains(where: target.hasPrefix)
             || access.namesake != nil && parts.dropLast().last == "crontabs"
-        access.isInConfigMap =
-            Self.status(of: folder + "/..data").map { $0.st_uid == 0 || $0.st_uid == access.worker } == true
+        let version: String? = try? FileManager.default.destinationOfSymbolicLink(atPath: folder + "/..data")
+        access.isInConfigMap = version.map { $0.hasPrefix("..") && Self.folder(of: target).hasSuffix("/" + $0) } == true
         access.isReadOnly = fstatvfs(descriptor, &volume) == 0 && volume.f_flag & UInt(ST_RDONLY) != 0
         return access
     }

@@ -36,6 +36,12 @@ struct CrontabSet: Sendable {
                 owners[name] = file.path
             }
         }
+        // A line that has moved to a good file must not also continue in its rejected one.
+        let moved: Set<String> = Set(
+            files.filter { $0.rejection == nil }.flatMap { file in
+                Set(file.entries.map(\.name)).subtracting(previous[file.path]?.entries.map(\.name) ?? [])
+            }
+        )
         for var file in files {
             func otherOwner(of entry: Crontab.Entry) -> String? {
                 entry.options.name.flatMap { owners[$0] }.flatMap { $0 == file.path ? nil : $0 }
@@ -60,7 +66,7 @@ struct CrontabSet: Sendable {
                 if case .run = purpose {
                     used =
                         file.rejection?.kind == .untrusted
-                        ? nil : previous[file.path]?.withoutLines(commentedOutIn: file)
+                        ? nil : previous[file.path]?.withoutLines(commentedOutIn: file, orMoved: moved)
                 }
             }
             lastGood[file.path] = used
