@@ -43,7 +43,7 @@ struct DoctorFailoverTests {
                 on: redis
             )
             try await redis[2].send("ACL", "SETUSER", "default", "-wait")
-            try await expect(69, "a replica denies WAIT", "doctor --prefix acknowledged:", on: redis)
+            try await expect(69, ":\(redis[2].port) denies WAIT", "doctor --prefix acknowledged:", on: redis)
             try await redis[2].send("ACL", "SETUSER", "default", "+wait")
             try await expect(0, "down-after-milliseconds 1500", "doctor --prefix acknowledged:", on: redis)
             try await expect(
@@ -52,6 +52,27 @@ struct DoctorFailoverTests {
                 "init --prefix acknowledged: --update -y --no-acknowledged-votes",
                 on: redis
             )
+        }
+    }
+
+    @Test
+    func everySentinelMustAgreeAndListItsReplicas() async throws {
+        try await withGroup { redis in
+            try await expect(0, "is derived from", "init", on: redis)
+            let service = try #require(
+                try await redis[5].send("INFO", "sentinel")?.firstMatch(of: /master0:name=([^,]+)/)
+            ).1
+            try await withLocalRedis(nodes: 1) { other in
+                try await redis[5].send("SENTINEL", "REMOVE", "\(service)")
+                try await redis[5].send("SENTINEL", "MONITOR", "\(service)", "127.0.0.1", "\(other[0].port)", "2")
+                // On a busy machine, doctor itself can follow the first Sentinel that responds.
+                try await eventually(within: .seconds(90)) {
+                    let result = try await Executable.run(["doctor"], redis: redis.urls)
+                    return result.exitCode == 69 && result.output.contains("Sentinels name 127.0.0.1:\(other[0].port)")
+                }
+                try await redis[5].send("ACL", "SETUSER", "default", "-sentinel")
+                try await expect(69, "cannot be listed", "doctor", on: redis)
+            }
         }
     }
 

@@ -10,11 +10,14 @@ package struct SentinelMonitoring: Sendable {
     package var replicas: [String: String]?
     /// How many more they count without listing them, as with `replica-announced no`.
     package var unlistedCount: Int = 0
+    /// The `run_id` of each server that a Sentinel names as the primary, by address.
+    package var primaries: [String: String] = [:]
 
     package init() {}
 
     mutating func merge(_ other: SentinelMonitoring) {
         replicas = other.replicas.flatMap { replicas?.merging($0) { own, _ in own } }
+        primaries.merge(other.primaries) { own, _ in own }
         unlistedCount = max(unlistedCount, other.unlistedCount)
     }
 }
@@ -72,6 +75,7 @@ struct PrimaryLocation {
                 ) { first, _ in first }
                 monitoring.unlistedCount = max(0, count - listed.count)
             }
+            monitoring.primaries = [primary.text: field("runid", of: replies[1]) ?? ""]
             monitoring.detectionMilliseconds = number("down-after-milliseconds").map { Int64($0) }
             // The URL may list only a few Sentinels of the group.
             guard let error = replies[0].error else { return }

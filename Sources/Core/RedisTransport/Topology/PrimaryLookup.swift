@@ -100,6 +100,8 @@ final class PrimaryLookup: NodeLinkDelegate {
             }
             best.isConfirmed = confirmations > links.count / 2
             for other in locations { best.monitoring.merge(other.monitoring) }
+            // A Sentinel that refuses this client can still promote a replica.
+            if failures.contains(where: \.isPermanent) { best.monitoring.replicas = nil }
             return completion(.success(best))
         }
         let kind: NodeFailure.Kind = (failures.first { !$0.isPermanent } ?? failures[0]).kind

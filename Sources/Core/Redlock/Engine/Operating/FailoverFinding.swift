@@ -22,7 +22,7 @@ struct FailoverFinding: Sendable {
     var replacesDurability: Bool { bound != nil || group.topology != .direct }
 
     var finding: Diagnosis.Finding {
-        let (verdict, reason, remedy) = clockProblem ?? assessment
+        let (verdict, reason, remedy) = clockProblem ?? memberProblem ?? assessment
         let addresses: [String] = group.replicas.map(\.address)
         let replicas: String =
             addresses.isEmpty ? "no replica is visible" : "replicas: \(addresses.joined(separator: ", ").printable())"
@@ -42,12 +42,6 @@ struct FailoverFinding: Sendable {
             return (.fail, "\(gap), and a replica that cannot be inspected can still be promoted", reconnection)
         }
         guard isAcknowledged else { return assessmentOfBound }
-        guard group.replicas.allSatisfy(\.mayWait) else {
-            return (
-                .fail, "a replica denies WAIT, and would grant nothing as the primary",
-                "add +wait to the ACL of every server"
-            )
-        }
         guard group.witnessCount > 0 else {
             return (.unknown, "votes count only when a replica has them, and none is online", nil)
         }
@@ -137,7 +131,7 @@ struct FailoverFinding: Sendable {
         guard group.uninspected == nil else { return reconnection }
         guard !group.isCountUnknown else {
             return
-                "let this client list them (ACL: \(group.topology == .cluster ? "+cluster|nodes" : "+sentinel|master +sentinel|replicas"))"
+                "let this client list them on every server or Sentinel (ACL: \(group.topology == .cluster ? "+cluster|nodes" : "+sentinel|master +sentinel|replicas"))"
         }
         guard group.topology != .cluster else { return nil }
         // A new primary has one replica fewer.
@@ -166,6 +160,23 @@ struct FailoverFinding: Sendable {
         return [acknowledged, remedy, "declare the provider's bound with \(Self.declare)"].compactMap(\.self).joined(
             separator: "; or "
         )
+    }
+
+    private var memberProblem: Assessment? {
+        if let other = group.foreignPrimary {
+            return (
+                .fail, "some Sentinels name \(other) as the primary, which can give two holders",
+                "unless a failover is in progress, correct their SENTINEL MONITOR"
+            )
+        }
+        for command in ["EVAL"] + (isAcknowledged ? ["WAIT"] : []) {
+            guard let replica = group.replica(refusing: command) else { continue }
+            return (
+                .fail, "the replica \(replica) denies \(command), and would grant nothing as the primary",
+                "give every server the same ACL and commands"
+            )
+        }
+        return nil
     }
 
     /// The same limit as between nodes: tokens restart from the clock of a new primary.

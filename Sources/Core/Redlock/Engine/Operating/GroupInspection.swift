@@ -10,8 +10,8 @@ struct GroupInspection: Sendable {
         let peer: Result<Peer, NodeFailure>
         /// Empty without `CONFIG GET`.
         let settings: [String: Int32]
-        /// ACLs are not replicated.
-        var mayWait: Bool = true
+        /// The commands of the inspection that it refuses, and the primary does not: ACLs are not replicated.
+        var refusedCommands: Set<String> = []
 
         var facts: ServerFacts? { try? peer.get().facts }
     }
@@ -23,6 +23,8 @@ struct GroupInspection: Sendable {
     }
 
     let facts: ServerFacts
+    /// Where the primary was found; nil behind a plain URL.
+    let address: String?
     let topology: RedisEndpoint.Topology
     let settings: [String: Int32]
     let replicas: [Replica]
@@ -39,6 +41,19 @@ struct GroupInspection: Sendable {
     /// After how long the Sentinels or the cluster consider the primary down.
     var detectionMilliseconds: Int64? {
         topology == .cluster ? settings["cluster-node-timeout"].map { Int64($0) } : sentinels?.detectionMilliseconds
+    }
+
+    /// A server outside this group that some of the Sentinels name as the primary.
+    var foreignPrimary: String? {
+        guard let named = sentinels?.primaries, named.count > 1 else { return nil }
+        return named.filter { address, runID in
+            runID != facts.runID && address != self.address
+                && !replicas.contains { $0.address == address || $0.facts?.runID == runID }
+        }.keys.min()?.printable()
+    }
+
+    func replica(refusing command: String) -> String? {
+        replicas.first { $0.refusedCommands.contains(command) }?.address.printable()
     }
 
     /// The longest bound in the settings that could be read.
@@ -83,7 +98,9 @@ struct GroupInspection: Sendable {
 
     /// Why votes cannot be acknowledged; nil if they can.
     var obstacleToAcknowledgements: String? {
-        if !mayWait { return "acknowledged votes need WAIT on every server (ACL: +wait)" }
+        if !mayWait || replica(refusing: "WAIT") != nil {
+            return "acknowledged votes need WAIT on every server (ACL: +wait)"
+        }
         guard witnessCount < 2 else { return nil }
         return "acknowledged votes need two replicas that are online and reachable, and it has \(witnessCount)"
             + (unreachable.map { "; \($0)" } ?? "")

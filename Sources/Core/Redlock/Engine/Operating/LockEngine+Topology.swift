@@ -12,13 +12,14 @@ extension LockEngine {
         // WAIT 0 returns at once.
         let commands: [[String]] =
             (FailoverBound.settingPatterns + ["cluster-allow-replica-migration"]).map { ["CONFIG", "GET", $0] } + [
-                ["WAIT", "0", "1"]
+                ["EVAL", Script.probe.text, "1", context.profile.recordKey], ["WAIT", "0", "1"],
             ]
         let replies: [RESPValue] = (try? await ask(node, commands.map { .plain($0) }).get()) ?? []
         var replicas: [GroupInspection.Replica] = []
         var addresses: [String] = facts.replication.replicas.map(\.address)
         while replicas.count < min(addresses.count, 16) {
-            let replica = await inspect(replica: addresses[replicas.count], of: node, settings: commands)
+            var replica = await inspect(replica: addresses[replicas.count], of: node, settings: commands)
+            replica.refusedCommands.subtract(Self.refused(commands, in: replies))
             replicas.append(replica)
             let chained = (try? replica.peer.get())?.facts.replication.replicas.map(\.address) ?? []
             addresses += chained.filter { !addresses.contains($0) }
@@ -43,6 +44,7 @@ extension LockEngine {
         }
         return GroupInspection(
             facts: facts,
+            address: await onLoop { $0.context.surroundings.primaryAddress(of: node) },
             topology: topology,
             settings: settings,
             replicas: replicas,
@@ -50,7 +52,7 @@ extension LockEngine {
             isCountUnknown: topology != .direct && missing == nil,
             recordedCount: recordedCount,
             sentinels: sentinels,
-            mayWait: replies.last?.integer != nil && replicas.allSatisfy(\.mayWait)
+            mayWait: replies.last?.integer != nil
         )
     }
 
@@ -80,13 +82,21 @@ extension LockEngine {
                                 address: address,
                                 peer: peer,
                                 settings: settings,
-                                mayWait: (try? replies.get())?.last?.isDenied != true
+                                refusedCommands: Self.refused(commands, in: (try? replies.get()) ?? [])
                             )
                         )
                     }
                 }
             }
         }
+    }
+
+    private static func refused(_ commands: [[String]], in replies: [RESPValue]) -> Set<String> {
+        Set(
+            zip(commands, replies).filter { $1.isDenied || $1.error?.hasPrefix("ERR unknown command") == true }.map {
+                $0.0[0]
+            }
+        )
     }
 
     private static func settings(in replies: [RESPValue]) -> [String: Int32] {
