@@ -77,6 +77,20 @@ struct DoctorFailoverTests {
     }
 
     @Test
+    func theSeedsMustBelongToOneCluster() async throws {
+        var options = LocalRedisOptions()
+        options.topology = .cluster
+        try await withLocalRedis(nodes: 3, options: options) { [options] one in
+            try await withLocalRedis(nodes: 3, options: options) { other in
+                for redis in [one, other] { try await expect(0, "is derived from", "init", on: redis) }
+                let url = "redis+cluster://127.0.0.1:\(one[0].port)?addr=127.0.0.1:\(other[0].port)"
+                let result = try await Executable.run(["doctor"], redis: [url])
+                #expect(result.exitCode == 69 && result.output.contains("belongs to another cluster"), "\(result)")
+            }
+        }
+    }
+
+    @Test
     func aLostReplicaStillCountsAndGetsNoAdviceThatBlocksAFailover() async throws {
         try await withGroup { redis in
             try await expect(0, "is derived from", "init", on: redis)

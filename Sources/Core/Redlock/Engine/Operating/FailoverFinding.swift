@@ -163,6 +163,12 @@ struct FailoverFinding: Sendable {
     }
 
     private var memberProblem: Assessment? {
+        if let seed = group.foreignSeed {
+            return (
+                .fail, "\(seed.printable()) belongs to another cluster, which can give two holders",
+                "list the servers of one cluster in the URL"
+            )
+        }
         if let other = group.foreignPrimary {
             return (
                 .fail, "some Sentinels name \(other) as the primary, which can give two holders",

@@ -36,6 +36,8 @@ struct GroupInspection: Sendable {
     let recordedCount: Int
     /// Nil without Sentinels.
     let sentinels: SentinelMonitoring?
+    /// An address of the URL that belongs to another cluster.
+    let foreignSeed: String?
     let mayWait: Bool
 
     /// After how long the Sentinels or the cluster consider the primary down.

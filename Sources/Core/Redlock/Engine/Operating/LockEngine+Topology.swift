@@ -30,6 +30,7 @@ extension LockEngine {
         // A chained, new or foreign replica must not stand in for a missing replica.
         let direct: ArraySlice<GroupInspection.Replica> = replicas.prefix(facts.replication.replicas.count)
         var missing: Int?
+        var foreignSeed: String?
         if case .sentinel = topology {
             sentinels = await withCheckedContinuation { continuation in
                 submit {
@@ -39,8 +40,9 @@ extension LockEngine {
                 }
             }
             missing = sentinels?.missingCount(connected: replicas, direct: direct, primary: facts)
-        } else if topology == .cluster, let known = await clusterReplicaCount(of: node) {
-            missing = max(0, known - direct.count { $0.facts?.isClusterNode != false })
+        } else if topology == .cluster, let shard = await shard(of: node) {
+            foreignSeed = await seed(of: node, unawareOf: shard.primaryID)
+            missing = max(0, shard.replicaCount - direct.count { $0.facts?.isClusterNode != false })
         }
         return GroupInspection(
             facts: facts,
@@ -52,15 +54,37 @@ extension LockEngine {
             isCountUnknown: topology != .direct && missing == nil,
             recordedCount: recordedCount,
             sentinels: sentinels,
+            foreignSeed: foreignSeed,
             mayWait: replies.last?.integer != nil
         )
     }
 
-    /// With those that are disconnected; nil without `CLUSTER NODES`.
-    private func clusterReplicaCount(of node: Int) async -> Int? {
-        let text: String = (try? await ask(node, [.plain(["CLUSTER", "NODES"])]).get())?[0].string ?? ""
-        let rows: [[Substring]] = text.split(separator: "\n").map { $0.split(separator: " ") }.filter { $0.count > 3 }
-        return rows.first { $0[2].hasPrefix("myself") }.map { own in rows.count { $0[3] == own[0] } }
+    /// The count includes disconnected replicas; nil without `CLUSTER NODES`.
+    private func shard(of node: Int) async -> (primaryID: Substring, replicaCount: Int)? {
+        let rows: [[Substring]] = Self.members(in: await ask(node, [.plain(["CLUSTER", "NODES"])]))
+        return rows.first { $0[2].hasPrefix("myself") }.map { own in (own[0], rows.count { $0[3] == own[0] }) }
+    }
+
+    /// The first seed of the URL whose cluster serves slots without this primary.
+    private func seed(of node: Int, unawareOf primaryID: Substring) async -> String? {
+        let seeds: [String] = context.surroundings.endpoint(of: node)?.seeds.map(\.text) ?? []
+        for seed in seeds where seeds.count > 1 {
+            let rows: [[Substring]] = await withCheckedContinuation { continuation in
+                submit { engine in
+                    engine.context.surroundings.query(peer: seed, of: node, [["CLUSTER", "NODES"]]) { replies, _ in
+                        continuation.resume(returning: Self.members(in: replies))
+                    }
+                }
+            }
+            // The slots follow the eighth field.
+            if rows.contains(where: { $0.count > 8 }), !rows.contains(where: { $0[0] == primaryID }) { return seed }
+        }
+        return nil
+    }
+
+    private static func members(in replies: Result<[RESPValue], NodeFailure>) -> [[Substring]] {
+        let text: String = (try? replies.get())?.first?.string ?? ""
+        return text.split(separator: "\n").map { $0.split(separator: " ") }.filter { $0.count > 3 }
     }
 
     private func inspect(replica address: String, of node: Int, settings commands: [[String]]) async
