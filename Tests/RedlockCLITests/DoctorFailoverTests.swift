@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Foundation
 import LocalRedis
 import TestSupport
 import Testing
@@ -91,6 +92,15 @@ struct DoctorFailoverTests {
                 let result = try await Executable.run(["doctor"], redis: [url])
                 #expect(result.exitCode == 69 && result.output.contains("belongs to another cluster"), "\(result)")
                 try await expect(0, "+cluster|nodes", "doctor", on: one)
+
+                let id = try #require(try await one[0].send("CLUSTER", "MYID"))
+                for server in other.servers { await server.kill() }
+                try "\(id) :0@0 myself,master - 0 0 1 connected 0-16383\nvars currentEpoch 1 lastVoteEpoch 0\n"
+                    .write(toFile: other[0].directory + "/nodes.conf", atomically: true, encoding: .utf8)
+                try await other[0].start()
+                try await eventually("doctor recognises a clone", within: .seconds(60)) {
+                    try await Executable.run(["doctor"], redis: [url]).output.contains("belongs to another cluster")
+                }
             }
         }
     }

@@ -101,7 +101,7 @@ struct PrimaryLocation {
         peers = Array(Set(shards.flatMap(\.members).compactMap(\.self)))
     }
 
-    private static func address(_ reply: RESPValue, seed: RedisEndpoint.Address) -> RedisEndpoint.Address? {
+    static func address(_ reply: RESPValue, seed: RedisEndpoint.Address) -> RedisEndpoint.Address? {
         guard let parts = reply.array, parts.count >= 2,
             let port = parts[1].integer ?? parts[1].string.flatMap({ Int64($0) }), (1...65_535).contains(port)
         else { return nil }

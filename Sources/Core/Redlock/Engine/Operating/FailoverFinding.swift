@@ -169,10 +169,10 @@ struct FailoverFinding: Sendable {
     }
 
     private var memberProblem: Assessment? {
-        if let seed = group.foreignSeed {
+        if let (seed, other) = group.conflictingSeeds {
             return (
                 .fail,
-                "\(seed.printable()) belongs to another cluster than \((group.address ?? "the primary").printable()), which can give two holders",
+                "\(seed.printable()) belongs to another cluster than \(other.printable()), which can give two holders",
                 "list the servers of one cluster in the URL"
             )
         }

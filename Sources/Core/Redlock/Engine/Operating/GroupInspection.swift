@@ -36,8 +36,8 @@ struct GroupInspection: Sendable {
     let recordedCount: Int
     /// Nil without Sentinels.
     let sentinels: SentinelMonitoring?
-    /// An address of the URL that belongs to another cluster.
-    let foreignSeed: String?
+    /// Two addresses of the URL that belong to different clusters.
+    let conflictingSeeds: (String, String)?
     let mayWait: Bool
 
     /// After how long the Sentinels or the cluster consider the primary down.

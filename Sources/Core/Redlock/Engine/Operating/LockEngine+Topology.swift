@@ -30,7 +30,7 @@ extension LockEngine {
         // A chained, new or foreign replica must not stand in for a missing replica.
         let direct: ArraySlice<GroupInspection.Replica> = replicas.prefix(facts.replication.replicas.count)
         var missing: Int?
-        var foreignSeed: String?
+        var seeds: (String, String)?
         if case .sentinel = topology {
             sentinels = await withCheckedContinuation { continuation in
                 submit {
@@ -41,7 +41,7 @@ extension LockEngine {
             }
             missing = sentinels?.missingCount(connected: replicas, direct: direct, primary: facts)
         } else if topology == .cluster {
-            foreignSeed = await seedOfAnotherCluster(of: node)
+            seeds = await conflictingSeeds(of: node)
             missing = await replicaCount(ofShard: node).map {
                 max(0, $0 - direct.count { $0.facts?.isClusterNode != false })
             }
@@ -56,7 +56,7 @@ extension LockEngine {
             isCountUnknown: topology != .direct && missing == nil,
             recordedCount: recordedCount,
             sentinels: sentinels,
-            foreignSeed: foreignSeed,
+            conflictingSeeds: seeds,
             mayWait: replies.last?.integer != nil
         )
     }
@@ -66,31 +66,6 @@ extension LockEngine {
         let text: String = (try? await ask(node, [.plain(["CLUSTER", "NODES"])]).get())?.first?.string ?? ""
         let rows: [[Substring]] = text.split(separator: "\n").map { $0.split(separator: " ") }.filter { $0.count > 3 }
         return rows.first { $0[2].hasPrefix("myself") }.map { own in rows.count { $0[3] == own[0] } }
-    }
-
-    /// Uses the query by which clients find the primary, so a seed that refuses it misleads no client.
-    private func seedOfAnotherCluster(of node: Int) async -> String? {
-        let seeds: [String] = context.surroundings.endpoint(of: node)?.seeds.map(\.text) ?? []
-        guard seeds.count > 1 else { return nil }
-        let query: [String] = ["CLUSTER", "SLOTS"]
-        var known: Set<String> = Self.memberIDs(in: await ask(node, [.plain(query)]))
-        for seed in seeds {
-            let ids: Set<String> = await withCheckedContinuation { continuation in
-                submit { engine in
-                    engine.context.surroundings.query(peer: seed, of: node, [query]) { replies, _ in
-                        continuation.resume(returning: Self.memberIDs(in: replies))
-                    }
-                }
-            }
-            if !ids.isEmpty, !known.isEmpty, ids.isDisjoint(with: known) { return seed }
-            known.formUnion(ids)
-        }
-        return nil
-    }
-
-    private static func memberIDs(in replies: Result<[RESPValue], NodeFailure>) -> Set<String> {
-        let ranges: [RESPValue] = (try? replies.get())?.first?.array ?? []
-        return Set(ranges.flatMap { $0.array ?? [] }.compactMap { $0.array?.dropFirst(2).first?.string })
     }
 
     private func inspect(replica address: String, of node: Int, settings commands: [[String]]) async
