@@ -370,6 +370,16 @@ struct AdmissionStateMachineTests {
         #expect(harness.machine.acknowledgesVotes(0) == isAcknowledged && !harness.machine.acknowledgesVotes(2))
     }
 
+    @Test(arguments: [true, false])
+    func aStandaloneMemberPassesTheModeOn(isAcknowledged: Bool) {
+        var harness = AdmissionHarness { $0.replicatedNodes = [0] }
+        harness.machine = AdmissionStateMachine(harness.machine.configuration)
+        harness.records[1]?.peersAcknowledgeVotes = isAcknowledged
+        harness.send(.connected(1))
+        harness.reply(1)
+        #expect(harness.machine.acknowledgesVotes(0) == isAcknowledged && !harness.machine.acknowledgesVotes(2))
+    }
+
     @Test
     func anEmptyPartitionWaitsForTheFirst() {
         var (first, other) = (AdmissionHarness(), AdmissionHarness(enrols: false))

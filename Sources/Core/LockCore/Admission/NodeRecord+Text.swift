@@ -38,6 +38,7 @@ extension NodeRecord {
         if let failoverBoundMilliseconds { values.append(("failover-bound", "\(failoverBoundMilliseconds)")) }
         if forkMilliseconds > 0 { values.append(("fork", "\(forkMilliseconds)")) }
         if let boundSource { values.append(("bound-source", boundSource.rawValue)) }
+        if peersAcknowledgeVotes { values.append(("peer-votes", "acknowledged")) }
         values += (group?.fields ?? []) + (predecessor?.fields ?? [])
         return (id.description, values.map { "\($0)=\($1)" }.joined(separator: " "))
     }
@@ -104,6 +105,7 @@ extension NodeRecord {
         self.failoverBoundMilliseconds = number("failover-bound")
         self.forkMilliseconds = number("fork") ?? 0
         self.boundSource = fields.text("bound-source").flatMap(FailoverBound.Source.init)
+        self.peersAcknowledgeVotes = fields.text("peer-votes") == "acknowledged"
         self.group = ReplicaGroup(fields)
         self.predecessor = Predecessor(fields)
         guard max(roster.epoch, failoverBoundMilliseconds ?? 0, forkMilliseconds) <= 1 << 40,

@@ -120,6 +120,9 @@ package struct NodeRecord: Hashable, Sendable {
     /// Whether a vote counts only when a replica has it.
     package var acknowledgesVotes: Bool = false
 
+    /// Whether the replicated members of the set acknowledge votes; set on the other members, so that any majority knows it.
+    package var peersAcknowledgeVotes: Bool = false
+
     /// Nil for a server without replicas, and in the records of clients up to 0.3.0.
     package var group: ReplicaGroup?
 

@@ -50,6 +50,7 @@ extension AdmissionStateMachine {
     func updated(_ record: NodeRecord, to roster: Roster, on node: Int, id: RecordID) -> NodeRecord {
         var record: NodeRecord = record
         record.adopt(roster, id: id)
+        record.peersAcknowledgeVotes = peersAcknowledgeVotes(node)
         if remainingMicroseconds(of: record, on: node) == 0,
             let now = clocks.microseconds(of: node, at: environment.now)
         {

@@ -9,7 +9,17 @@ extension AdmissionStateMachine {
         let isReplicated: Bool = configuration.replicatedNodes.contains(node)
         if isReplicated, configuration.acknowledgesVotes == true { return true }
         return nodes[node].acknowledgedVotes ?? environment.firstPartition?[node].acknowledgedVotes
-            ?? (isReplicated && nodes.contains { $0.acknowledgedVotes == true })
+            ?? (isReplicated && isSetAcknowledged)
+    }
+
+    /// Whether the next record of a standalone node notes that the replicated ones acknowledge votes.
+    func peersAcknowledgeVotes(_ node: Int) -> Bool {
+        !configuration.replicatedNodes.isEmpty && !configuration.replicatedNodes.contains(node)
+            && (configuration.acknowledgesVotes == true || isSetAcknowledged)
+    }
+
+    private var isSetAcknowledged: Bool {
+        nodes.contains { $0.acknowledgedVotes == true || $0.writtenRecord?.peersAcknowledgeVotes == true }
     }
 
     /// Nil if the record has no list that applies to the primary as it is.

@@ -79,7 +79,9 @@ extension AdmissionStateMachine {
         } else if known != report.place.record?.failoverBoundMilliseconds {
             write.record.boundSource = .derived
         }
-        if configuration.acknowledgesVotes == false { write.record.acknowledgesVotes = false }
+        if configuration.acknowledgesVotes == false {
+            (write.record.acknowledgesVotes, write.record.peersAcknowledgeVotes) = (false, false)
+        }
         // An operator's enrolment forgets the replicas that are gone.
         write.record.group?.replicaCount = report.facts.replication.onlineAddresses.count
         if write.record.acknowledgesVotes {
@@ -104,6 +106,7 @@ extension AdmissionStateMachine {
         record.maximumTTLMilliseconds = longestTTLMilliseconds
         record.boundSource = boundSource(of: node)
         record.acknowledgesVotes = acknowledgesVotes(node)
+        record.peersAcknowledgeVotes = peersAcknowledgeVotes(node)
         record.group = group(of: node, facts)
         return write(.enrolment, of: record, on: node, fences: quorum.members)
     }
