@@ -165,6 +165,28 @@ class GateTests(unittest.TestCase):
         self.assert_exit(75)
         self.assertIn("cut short", run("pool history b"))
 
+    def test_only_a_rejection_excuses_a_reset_upload(self):
+        self.device.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+        for reply, code in (b"HTTP/1.1 413 No\r\n\r\n", 0), (b"welcome", 75):
+            with socket.create_connection(self.claim()) as link:
+                link.sendall(bytes(60_000))
+                with self.device.accept()[0] as served:
+                    served.recv(1)
+                    served.sendall(reply)
+                    self.assertEqual(link.recv(99), reply)
+                self.assertEqual(read(link)[2], "reset")
+            self.assert_exit(code)
+
+    def test_an_upload_that_is_closed_with_unread_input_fails_the_claim(self):
+        with socket.create_connection(self.claim()) as link:
+            served = self.enterContext(self.device.accept()[0])
+            served.sendall(b"welcome")
+            link.recv(1)
+            result = THREADS.submit(read, served)
+            link.sendall(bytes(3_000_000))
+        self.assertEqual(result.result()[2], "reset")
+        self.assert_exit(75)
+
     def test_a_command_for_a_dead_device_fails_the_claim(self):
         self.device.close()
         address = self.claim()

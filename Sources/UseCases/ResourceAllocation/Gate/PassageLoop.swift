@@ -134,7 +134,7 @@ final class PassageLoop {
             }
             guard let refusal = arrival.refusal, arrival.isOneWay || !arrival.isNew else { return arrival }
             let count: Int = arrival.socket.receivedCount
-            if count > Relay.chatterLimit {
+            if count > UploadState.chatterLimit {
                 notify(.lost(refusal))
             } else if count > 0 {
                 losses.add(refusal, message: arrival.isOneWay ? try? arrival.socket.receive() : nil)
@@ -158,7 +158,7 @@ final class PassageLoop {
     private func removeEndedRelays() {
         for relay in relays where relay.isOver {
             guard let loss = relay.loss else {
-                losses.delivered(relay.opening)
+                losses.delivered(relay.upload.opening)
                 continue
             }
             if !relay.isRetryable {

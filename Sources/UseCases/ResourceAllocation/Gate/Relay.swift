@@ -15,7 +15,6 @@ final class Relay {
 
         let socket: RelaySocket
         let isUnix: Bool
-        private(set) var opening: [UInt8] = []
         /// Read from this side, and not yet written to the other.
         var buffer: ArraySlice<UInt8> = []
         var input: Input = .open
@@ -32,32 +31,35 @@ final class Relay {
 
         func fail(_ cause: RelaySocket.Failure) { failure = failure ?? (cause, .now) }
 
-        func fill() {
+        /// Returns the new bytes.
+        func fill() -> ArraySlice<UInt8> {
             do {
-                guard wantsInput, let bytes = try socket.receive() else { return }
+                guard wantsInput, let bytes = try socket.receive() else { return [] }
                 buffer = bytes[...]
-                opening += bytes.prefix(Relay.chatterLimit - opening.count)
                 if bytes.isEmpty { input = isAborted ? .reset : .closed }
             } catch {
                 fail(error)
                 input = .reset
             }
+            return buffer
         }
 
-        func forward(to other: Side) {
-            fill()
-            guard other.failure == nil else { return }
+        /// Returns the bytes that were written.
+        func forward(to other: Side) -> ArraySlice<UInt8> {
+            guard other.failure == nil else { return [] }
             if !buffer.isEmpty {
                 do {
-                    let count: Int = try other.socket.transmit(buffer)
-                    buffer.removeFirst(count)
-                    other.writtenCount += count
+                    let written: ArraySlice<UInt8> = buffer.prefix(try other.socket.transmit(buffer))
+                    buffer.removeFirst(written.count)
+                    other.writtenCount += written.count
+                    return written
                 } catch {
                     other.fail(error)
                 }
             } else if input == .closed, !exchange(&other.isOutputClosed, with: true) {
                 other.socket.closeOutput()
             }
+            return []
         }
 
         func pollRequest(writing: Bool) -> pollfd {
@@ -67,8 +69,6 @@ final class Relay {
         }
     }
 
-    /// Up to this many bytes are a protocol's greeting or farewell, such as a TLS alert after the peer has closed.
-    static let chatterLimit: Int = 4_096
     /// How long the bytes before a reset may take, and how long a connection is quiet before it counts as idle.
     private static let grace: Duration = .seconds(1)
 
@@ -80,15 +80,12 @@ final class Relay {
     private(set) var deliveredCount: Int = 0
     /// When the holder had first sent more than a greeting.
     private(set) var uploadStart: ContinuousClock.Instant?
-    /// What the device has sent before the first byte of the holder, which is no reply.
-    private var bannerCount: Int = 0
+    private(set) var upload: UploadState = UploadState()
     private(set) var isOver: Bool = false
     /// Why bytes were lost after the holder could last have noticed.
     private(set) var loss: String?
     /// Whether the holder may know of the loss, so that a later connection counts as its retry.
     private(set) var isRetryable: Bool = false
-    /// The first bytes of the holder, by which a retry is recognised.
-    var opening: [UInt8] { holder.opening }
 
     /// A Unix socket that is closed with unread input reports a reset, but has delivered all its output.
     init(holder: RelaySocket, device: RelaySocket, isUnix: Bool) {
@@ -110,25 +107,26 @@ final class Relay {
     func step(isDraining: Bool) {
         // A device that echoes would stop reading otherwise.
         if holder.failure != nil { device.buffer = [] }
-        holder.forward(to: device)
-        device.forward(to: holder)
-        if opening.isEmpty { bannerCount = holder.writtenCount }
-        if uploadStart == nil, opening.count == Self.chatterLimit { uploadStart = .now }
+        upload.holderSent(holder.fill())
+        _ = holder.forward(to: device)
+        _ = device.fill()
+        upload.deviceReplied(device.forward(to: holder))
+        if uploadStart == nil, upload.hasStarted { uploadStart = .now }
         for side in [holder, device] where !side.wantsInput { side.socket.takeFailure().map(side.fail) }
         measure()
         if let (cause, time) = device.failure {
             let isFlushed: Bool = holder.failure != nil || device.isExhausted && holder.socket.unacknowledgedCount == 0
-            let isTransfer: Bool = backlog > ([EPIPE, ECONNRESET].contains(cause.code) ? Self.chatterLimit : 0)
+            let isTransfer: Bool = backlog > ([EPIPE, ECONNRESET].contains(cause.code) ? UploadState.chatterLimit : 0)
             guard isFlushed || (device.isAborted || isTransfer) && .now - time > Self.grace else { return }
             isRetryable = !isDraining && !holder.socket.hasPeerClosed
-            // A device that has replied has rejected the upload, as with an HTTP 413.
-            if isTransfer, !isRetryable || holder.writtenCount == bannerCount {
+            if isTransfer, !isRetryable || !upload.isRejected {
                 loss = "the device ended a connection early (\(cause))"
             }
         } else if let time = holder.failure?.time {
             guard holder.isExhausted && backlog == 0 || holder.isAborted && .now - time > Self.grace else { return }
             isRetryable = true
-            if backlog > 0 {
+            // A reset also discards what the holder's kernel had not sent.
+            if backlog > 0 || holder.isAborted && upload.isInProgress && time - activity.time < Self.grace / 2 {
                 loss = "a connection was reset early, as by a close with unread output of the device"
             }
         } else {
