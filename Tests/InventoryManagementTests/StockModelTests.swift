@@ -34,7 +34,7 @@
         }
 
         @Test(arguments: [DatabaseKind.memory, .postgreSQL], [false, true])
-        func aBindingIsStoredInTheFormOfTheDatabase(_ kind: DatabaseKind, wasUsedBy030: Bool) async throws {
+        func aRetryMatchesABindingOfEitherRelease(_ kind: DatabaseKind, wasUsedBy030: Bool) async throws {
             try await kind.withShop { stocks, database in
                 try await stocks[0].add(5, of: "mug")
                 let old = try await stocks[0].hold(1, of: "mug")
@@ -51,7 +51,9 @@
                 #expect(try await reserve(old.key, .only(["berlin"])).expiry == old.expiry)
                 _ = try await reserve("new", .only(["berlin"]))
                 await #expect(throws: StockError.self) { try await reserve("new", .fewestParcels) }
-                #expect(try await database.read { try $0.rows("SELECT DISTINCT request FROM stock_holds").count } == 1)
+                // 0.3.0 finds the binding only there.
+                let rows = try await database.run("SELECT request FROM stock_holds WHERE name = 'new'")
+                #expect(try rows[0].get("request") == "refuse\n1 mug\u{1F}berlin")
             }
         }
 

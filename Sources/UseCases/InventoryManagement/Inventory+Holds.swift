@@ -38,9 +38,7 @@ extension Inventory {
             longest: configuration.longestHold,
             replacedKey: former,
             whenShort: whenShort,
-            locations: locations,
-            marksRequest: locations.binding.isEmpty
-                ? false : try await bindingFormat.marksRequests(in: database, runtime)
+            locations: locations
         )
         let needs = StockNeeds(
             holds: Set([key.name, former].compactMap { $0.map { Name($0) } }),

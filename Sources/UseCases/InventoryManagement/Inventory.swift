@@ -50,7 +50,6 @@ public final class Inventory: Sendable {
     let configuration: Configuration
     let logger: Logger
     let desk: StockDesk
-    let bindingFormat: BindingFormat = BindingFormat()
     let waitingRooms: WaitingRooms
     let runtime: Runtime
 

@@ -62,12 +62,10 @@ public struct Hold: Hashable, Sendable {
     /// What was asked for, so that another request with the same key is told.
     let request: String
 
-    /// The only locations from which a late commit may take units; empty for any.
-    var binding: [String] = []
-
-    /// Precedes each location of the binding that 0.3.0 appends to ``request``; names cannot contain it.
+    /// Precedes each location that ``request`` binds the hold to; names cannot contain it.
     static let bindingMark: Character = "\u{1F}"
     var unboundRequest: Substring { request.prefix { $0 != Self.bindingMark } }
+    var binding: [String] { request.split(separator: Self.bindingMark).dropFirst().map(String.init) }
 
     /// How many units have still to come.
     public var backordered: Int { lines.reduce(0) { $0 + $1.backordered } }

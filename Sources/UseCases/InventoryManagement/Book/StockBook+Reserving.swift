@@ -15,8 +15,6 @@ struct Reservation: Sendable {
     let replacedKey: String?
     let whenShort: ShortageRule
     let locations: LocationChoice
-    /// Whether the binding is appended to the stored request too.
-    var marksRequest: Bool = false
 
     /// What another request with the same key is compared with.
     var request: String { "\(whenShort.rawValue)\n\(lines.text)" }
@@ -72,10 +70,7 @@ extension StockBook {
             keyTime: UnixTime(key.created),
             createdTime: now,
             expiryTime: now + reservation.time,
-            request: ([reservation.request] + (reservation.marksRequest ? reservation.locations.binding : [])).joined(
-                separator: String(Hold.bindingMark)
-            ),
-            binding: reservation.locations.binding
+            request: ([reservation.request] + reservation.locations.binding).joined(separator: String(Hold.bindingMark))
         )
         holds[Name(hold.key)] = hold
         return hold
@@ -102,8 +97,7 @@ extension StockBook {
             keyTime: UnixTime(part.created),
             createdTime: hold.createdTime,
             expiryTime: hold.expiryTime,
-            request: request + hold.request[hold.unboundRequest.endIndex...],
-            binding: hold.binding
+            request: request + hold.request[hold.unboundRequest.endIndex...]
         )
         holds[Name(part.name)] = newHold
         return newHold

@@ -138,25 +138,11 @@ extension StockLevel {
 }
 
 extension Hold {
-    /// The first line carries the binding, where older releases ignore it.
-    private struct StoredLine: Decodable {
-        private enum CodingKeys: CodingKey { case only }
-
-        let line: Line
-        let binding: String?
-
-        init(from decoder: any Decoder) throws {
-            line = try Line(from: decoder)
-            binding = try decoder.container(keyedBy: CodingKeys.self).decodeIfPresent(String.self, forKey: .only)
-        }
-    }
-
     init(_ row: SQLRow) throws {
-        let stored: [StoredLine] = try row.getJSON("lines")
         self.init(
             key: try row.get("name"),
             state: try row.getCase("state"),
-            lines: stored.map(\.line),
+            lines: try row.getJSON("lines"),
             shortfalls: try row.getJSON("shortfalls"),
             keyTime: try row.get("key_ms"),
             createdTime: try row.get("created_ms"),
@@ -164,8 +150,5 @@ extension Hold {
             endTime: try row.get("ended_ms"),
             request: try row.get("request")
         )
-        binding = (stored.first?.binding?[...] ?? request[unboundRequest.endIndex...]).split(
-            separator: Self.bindingMark
-        ).map(String.init)
     }
 }

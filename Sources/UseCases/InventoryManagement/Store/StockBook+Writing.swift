@@ -126,18 +126,10 @@ extension StockLevel {
 
 extension Hold {
     fileprivate func row() throws -> [SQLValue] {
-        var lineValues = lines.map { line -> [SQLValue] in
+        let lineValues = lines.map { line -> [SQLValue] in
             [.text(line.sku), .text(line.location)] + [line.quantity, line.backordered, line.returned].map(\.sqlValue)
         }
-        var names = ["sku", "location", "quantity", "backordered", "returned"]
-        if !binding.isEmpty {
-            names.append("only")
-            for index in lineValues.indices {
-                lineValues[index].append(
-                    index == 0 ? .text(binding.joined(separator: String(Self.bindingMark))) : .null
-                )
-            }
-        }
+        let names = ["sku", "location", "quantity", "backordered", "returned"]
         return [
             .text(key), .text(state.rawValue), .text(request),
             .text(StoredJSON.text(ofRows: lineValues, named: names)),

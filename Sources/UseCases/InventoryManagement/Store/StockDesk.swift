@@ -13,7 +13,7 @@ struct StockDesk: Sendable {
         let decision: any StateChange<StockBook>
     }
 
-    static let retryTimeout: Duration = .seconds(5)
+    private static let retryTimeout: Duration = .seconds(5)
 
     private let runtime: Runtime
     private let commits: GroupCommit<Name, Request, Void>
