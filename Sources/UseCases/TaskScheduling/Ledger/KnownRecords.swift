@@ -35,14 +35,17 @@ final class KnownRecords: Sendable {
     /// - Throws: ``ScheduleError`` with `newerSchema`.
     func definitions(_ text: String, of worker: String) throws(ScheduleError) -> [String: WorkerReport.Definition] {
         if let known = definitions.withLock({ $0[worker] }), known.text == text { return known.value }
-        let value = try text.ledgerValue(
-            [String: WorkerReport.Definition].self,
-            named: "the heartbeat of the worker \"\(worker)\""
-        )
+        // The workers of one deploy share their definitions, and the ledger lists those of the last hour.
+        let shared = definitions.withLock { $0.values.first { $0.text == text } }
+        let subject: String = "the heartbeat of the worker \"\(worker)\""
+        let value: [String: WorkerReport.Definition] =
+            if let shared { shared.value } else {
+                try text.ledgerValue([String: WorkerReport.Definition].self, named: subject)
+            }
         definitions.withLock { definitions in
             // Workers that are gone are not missed.
             if definitions.count > 1_000 { definitions.removeAll() }
-            definitions[worker] = (text, value)
+            definitions[worker] = shared ?? (text, value)
         }
         return value
     }

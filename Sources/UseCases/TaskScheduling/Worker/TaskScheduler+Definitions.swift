@@ -183,7 +183,9 @@ extension DefinitionSupport {
             let digest = record.definition == task.definition ? own.digest : record.definition.digest
             return WorkerReport.Definition(digest: digest, revision: record.revision)
         }
-        let lastSeen = workers.reports.filter { $0.definitions[task.name] == kept }.compactMap(\.seen).max()
-        self = lastSeen.map { workers.now - $0 < .seconds(120) } ?? false ? .all : .allForLong
+        let isRecent: Bool = workers.reports.contains { report in
+            report.seen.map { workers.now - $0 < .seconds(120) } == true && report.definitions[task.name] == kept
+        }
+        self = isRecent ? .all : .allForLong
     }
 }
