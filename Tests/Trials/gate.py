@@ -177,6 +177,18 @@ class GateTests(unittest.TestCase):
                 self.assertEqual(read(link)[2], "reset")
             self.assert_exit(code)
 
+    def test_a_rejection_counts_only_if_it_was_read_before_the_close(self):
+        self.device.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+        for count, code in (99, 0), (1, 75):
+            with socket.create_connection(self.claim()) as link:
+                link.sendall(bytes(60_000))
+                served = self.device.accept()[0]
+                served.recv(1)
+                served.sendall(b"HTTP/1.1 413 No\r\n\r\n")
+                link.recv(count)
+            served.close()
+            self.assert_exit(code)
+
     def test_an_upload_that_is_closed_with_unread_input_fails_the_claim(self):
         with socket.create_connection(self.claim()) as link:
             served = self.enterContext(self.device.accept()[0])

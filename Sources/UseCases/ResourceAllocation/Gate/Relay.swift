@@ -119,7 +119,9 @@ final class Relay {
             let isTransfer: Bool = backlog > ([EPIPE, ECONNRESET].contains(cause.code) ? UploadState.chatterLimit : 0)
             guard isFlushed || (device.isAborted || isTransfer) && .now - time > Self.grace else { return }
             isRetryable = !isDraining && !holder.socket.hasPeerClosed
-            if isTransfer, !isRetryable || !upload.isRejected {
+            // A holder that closes without reading the rejection causes a reset.
+            let knowsRejection: Bool = upload.isRejected && (isRetryable || isFlushed && holder.failure == nil)
+            if isTransfer, !knowsRejection {
                 loss = "the device ended a connection early (\(cause))"
             }
         } else if let time = holder.failure?.time {
