@@ -381,6 +381,21 @@ struct AdmissionStateMachineTests {
     }
 
     @Test
+    func aLostRecordFollowsTheSetAndNotTheClient() {
+        var harness = AdmissionHarness { ($0.replicatedNodes, $0.acknowledgesVotes) = ([0], true) }
+        harness.machine = AdmissionStateMachine(harness.machine.configuration)
+        harness.records[0]?.acknowledgesVotes = false
+        harness.records[0]?.allowForFailover(bound: 3_000, fork: 0)
+        harness.records[0]?.boundSource = .derived
+        harness.send(.connected(0))
+        harness.reply(0)
+        #expect(
+            !harness.machine.peersAcknowledgeVotes(1) && harness.machine.peersAcknowledgeVotes(1, isRequested: true)
+        )
+        #expect(harness.machine.boundSource(of: 1) == .derived)
+    }
+
+    @Test
     func anEmptyPartitionWaitsForTheFirst() {
         var (first, other) = (AdmissionHarness(), AdmissionHarness(enrols: false))
         other.machine.environment.firstPartition = first.machine.nodes

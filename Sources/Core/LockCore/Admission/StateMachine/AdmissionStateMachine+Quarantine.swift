@@ -94,7 +94,12 @@ extension AdmissionStateMachine {
 
     package func boundSource(of node: Int) -> FailoverBound.Source? {
         let isDeclared: Bool = configuration.failoverBoundMilliseconds.map { $0 == failoverBound(of: node) } ?? false
-        return isDeclared ? .declared : nodes[node].recordedBoundSource
+        guard !isDeclared else { return .declared }
+        guard nodes[node].recordedFailoverBound == nil, let inherited = failoverBound(of: node) else {
+            return nodes[node].recordedBoundSource
+        }
+        return (nodes + (environment.firstPartition ?? [])).first { $0.recordedFailoverBound == inherited }?
+            .recordedBoundSource
     }
 
     /// Remembers what the node's judgement means for later quarantines.

@@ -13,9 +13,13 @@ extension AdmissionStateMachine {
     }
 
     /// Whether the next record of a standalone node notes that the replicated ones acknowledge votes.
-    func peersAcknowledgeVotes(_ node: Int) -> Bool {
-        !configuration.replicatedNodes.isEmpty && !configuration.replicatedNodes.contains(node)
-            && (configuration.acknowledgesVotes == true || isSetAcknowledged)
+    ///
+    /// Only an operator's request overrides their records.
+    func peersAcknowledgeVotes(_ node: Int, isRequested: Bool = false) -> Bool {
+        !configuration.replicatedNodes.contains(node)
+            && configuration.replicatedNodes.contains {
+                acknowledgesVotes($0) && (isRequested || nodes[$0].acknowledgedVotes != false)
+            }
     }
 
     private var isSetAcknowledged: Bool {

@@ -106,7 +106,7 @@ extension AdmissionStateMachine {
         record.maximumTTLMilliseconds = longestTTLMilliseconds
         record.boundSource = boundSource(of: node)
         record.acknowledgesVotes = acknowledgesVotes(node)
-        record.peersAcknowledgeVotes = peersAcknowledgeVotes(node)
+        record.peersAcknowledgeVotes = peersAcknowledgeVotes(node, isRequested: reason == .requested)
         record.group = group(of: node, facts)
         return write(.enrolment, of: record, on: node, fences: quorum.members)
     }

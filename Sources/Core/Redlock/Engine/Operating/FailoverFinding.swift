@@ -90,6 +90,12 @@ struct FailoverFinding: Sendable {
                 "locks and tokens are safe if an old primary stops accepting writes within \(time), as declared; \(gap)",
                 recommendation ?? enforcementRemedy.map { "to enforce it, \($0)" }
             )
+        case .gap where isStandalone:
+            return (
+                .unknown,
+                "it keeps a failover bound of \(time), which was derived for another node or for former replicas",
+                "if it can fail over, declare a bound with \(Self.declare)"
+            )
         case .gap(let gap):
             return (
                 .fail,
@@ -99,8 +105,12 @@ struct FailoverFinding: Sendable {
         }
     }
 
+    private var isStandalone: Bool {
+        group.topology == .direct && group.replicaCount == 0 && group.facts.formerReplicationID == nil
+    }
+
     private var assessmentWithoutBound: Assessment {
-        if group.topology == .direct, group.replicaCount == 0, group.facts.formerReplicationID == nil {
+        if isStandalone {
             return (
                 .unknown, "it recently had a replica or a backup",
                 "if it can fail over, declare a bound with \(Self.declare)"
