@@ -71,7 +71,8 @@ struct DoctorCommand: ParsableCommand {
                 throw CommandFailure(exitCode: ExitStatus.unavailable, code: "unsafeSetup", hazard)
             }
             let hint = settings.nodesAreDefault && !diagnosis.hasQuorum ? CommandFailure.hintToStartServers : ""
-            throw CommandFailure(exitCode: ExitStatus.unavailable, code: "votesMissing", advice + hint)
+            let hazard: String = text.hazard.map { "; \($0)" } ?? ""
+            throw CommandFailure(exitCode: ExitStatus.unavailable, code: "votesMissing", advice + hint + hazard)
         }
     }
 

@@ -317,7 +317,7 @@ struct SetEnrolment {
         RedlockError(
             .enrolmentRefused,
             isUpdate
-                ? "not every node could be re-enrolled; run `redlock init --update` again"
+                ? "not every node could be re-enrolled; run `redlock init --update` again, with the same options"
                 : "not every node could be enrolled; the next lock request enrols the others",
             nodes: engine.context.report([node: problem], otherwise: "enrolled, or not tried after that")
         )

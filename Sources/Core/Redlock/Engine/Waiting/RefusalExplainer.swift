@@ -54,12 +54,15 @@ struct RefusalExplainer {
         let voting = nodes.electorate.votingNodes
         var problems = obstacle.findings.problems
         if problems.isEmpty { problems = nodes.electorate.problems(of: nodes.context.allNodes.subtracting(voting)) }
-        let message =
+        var message =
             obstacle.reason == .tooSlow
             ? "the nodes granted \"\(lock.resource)\" too slowly: less than half the TTL was left"
             : quorum.nodeCount == 1
                 ? "the server cannot grant \"\(lock.resource)\""
                 : "no quorum for \"\(lock.resource)\": \(quorum.votesNeeded) of \(quorum.members.count) nodes are needed"
+        if obstacle.reason == nil, quorum.isReached(by: voting) {
+            message += "; the wait ended before enough responses arrived"
+        }
         let reports = nodes.context.report(problems, otherwise: voting.isEmpty ? "no response" : "usable")
         let error = RedlockError(.quorumUnavailable, resource: lock.resource, message, nodes: reports)
         guard obstacle.findings.nodesWithForeignData.count > quorum.nodesThatMayFail else { return completion(error) }
