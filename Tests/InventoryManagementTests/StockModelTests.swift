@@ -49,6 +49,7 @@
                     )
                 }
                 #expect(try await reserve(old.key, .only(["berlin"])).expiry == old.expiry)
+                if !wasUsedBy030 { #expect(try await reserve(old.key, .fewestParcels).expiry == old.expiry) }
                 _ = try await reserve("new", .only(["berlin"]))
                 await #expect(throws: StockError.self) { try await reserve("new", .fewestParcels) }
                 // 0.3.0 finds the binding only there.
