@@ -28,6 +28,10 @@ struct StockCSVTests {
         ("Handle,SKU,HS Code,COO,Depot,Unit cost (EUR)\na,a,,,1,9", "--quantity-column"),
         ("Handle,SKU,HS Code,COO,Depot,Retail\na,a,,,1,899.00", "--quantity-column"),
         ("SKU,Quantity,Counted units\na,4,3", "--quantity-column"),
+        ("Handle,SKU,COO,Stock,Berlin\na,a,,3,not stocked\nb,b,,not stocked,7", "Berlin"),
+        ("Handle,SKU,COO,Stock,Berlin\na,a,,3,3", "Berlin"),
+        ("sku,qty,note\na,1,200,\nb,3,", "row 2: it has more cells"),
+        ("sku,qty,note\nb,3,\na,1,200,", "row 3: it has more cells"),
         ("SKU,On hand,Available\na,5,1", "--quantity-column"),
         ("SKU,Warehouse,Quantity\na,berlin,3", "--location-column"), ("Item,Quantity\na,3", "--sku-column"),
         ("sku,name,qty,unit,\nb,Bolt 2,5,30,pcs", "more cells"),
@@ -52,6 +56,7 @@ struct StockCSVTests {
     @Test(arguments: [
         "SKU,Qty,\na,1,recount\nb,2\nGrand Total:,9", "SKU,Location,Qty\na,x,1\na,y,2\na,Total,3",
         "Handle,SKU,HS Code,COO,Depot,Max-Planck-Str. 5\na,a,,,1,2",
+        "Handle,SKU,COO,Depot,12 Price Street\na,a,,1,2", "sku,qty,price\na,1,200,\nb,2,300,",
     ])
     func totalsAreNoStockAndAddressesAreLocations(_ text: String) throws {
         #expect(try StockCSV(Array(text.utf8)).quantities.map(\.quantity) == [1, 2])

@@ -76,7 +76,12 @@ extension Inventory {
                         }
                         return start
                     }
-                    guard try row.get("request") == request else { throw StockError.keyReused(key.name) }
+                    guard try row.get("request") == request else {
+                        throw StockError(
+                            .keyReused,
+                            "the key \(key.name) belongs to another request: the file or its options have changed, or 0.3.0 read it differently; use a new key"
+                        )
+                    }
                 }
                 return nil
             }
@@ -87,18 +92,22 @@ extension Inventory {
     package func validateDefaultLocation(of file: StockCSV, key: String?) async throws {
         guard file.usesDefaultLocation else { return }
         if let key, try await wasApplied("\(key)/0") { return }
-        var skus: Set<Name> = Set(file.quantities.map(\.place.article))
-        var others: [StockPlace] = []
+        let skus: Set<Name> = Set(file.quantities.map(\.place.article))
+        var defaultUnits: [Name: Int] = [:]
+        var others: [(place: StockPlace, units: Int)] = []
         try await forEachPageOfLevels { levels in
-            for level in levels where level.onHand > 0 && skus.contains(level.article) {
+            for level in levels where skus.contains(level.article) {
                 if level.location == StockCSV.defaultLocation {
-                    skus.remove(level.article)
+                    defaultUnits[level.article] = level.onHand
                 } else {
-                    others.append(level.place)
+                    others.append((level.place, level.onHand))
                 }
             }
         }
-        guard let other = others.first(where: { skus.contains($0.article) }) else { return }
+        let other: StockPlace? = others.first { place, units in
+            defaultUnits[place.article].map { $0 == 0 && units > 0 } ?? true
+        }?.place
+        guard let other else { return }
         throw StockError(
             .invalidArgument,
             "the file names no location, and \(other.sku) is stocked at \(other.location): pass --at LOCATION or --location-column NAME"

@@ -25,6 +25,8 @@ struct StockColumns {
     /// Unused columns that make the file ambiguous if their cells contradict the used ones.
     private(set) var rivalQuantities: [Int] = []
     private(set) var rivalLocations: [Int] = []
+    /// Unused columns in the position of Shopify's locations; any units in them would be lost.
+    private(set) var unreadPlaces: [Int] = []
 
     /// Nil if the row has no column of SKUs.
     init?(_ header: StockHeader, _ options: StockCSV.Options) throws(StockError) {
@@ -75,6 +77,11 @@ struct StockColumns {
         let places: [Int] = trailing.filter { !header.isAttribute($0) && !(plain + new + available).contains($0) }
         if let title = options.quantityColumn {
             let column: Int = try only(header.find(title: title), for: "quantity")
+            if options.location == nil, !places.isEmpty, trailing.contains(column), !places.contains(column) {
+                throw .invalid(
+                    "the column \(header.quoted([column])) may be one of several locations: pass --at LOCATION"
+                )
+            }
             sources = [
                 Source(
                     columns: [column],
@@ -83,6 +90,10 @@ struct StockColumns {
             ]
         } else if !places.isEmpty, places == trailing {
             sources = places.map { Source(columns: [$0], location: header.titles[$0]) }
+        } else if !trailing.isEmpty, (plain + new + available).isEmpty {
+            throw .invalid(
+                "\(header.quoted(trailing.filter(header.isAttribute))) may not be a location: import each location with --quantity-column NAME --at LOCATION"
+            )
         } else {
             let main: Int = try only([plain, new, available].first { !$0.isEmpty } ?? [], for: "quantity")
             sources = [Source(columns: new.filter { $0 != main } + [main])]
@@ -101,7 +112,7 @@ struct StockColumns {
             rivalQuantities = header.possibleQuantities.filter {
                 !isShopify || unsellable.count < 2 || !available.contains($0)
             }
-            if !header.find("hscode", "coo").isEmpty { rivalQuantities += places }
+            if !header.find("hscode", "coo").isEmpty { unreadPlaces = places }
         }
     }
 

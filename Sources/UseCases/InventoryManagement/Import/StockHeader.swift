@@ -26,6 +26,7 @@ struct StockHeader {
     ]
 
     private static let measures: Set<Substring> = ["variant", "reorder", "cost", "price", "weight", "total", "value"]
+    private static let streets: Set<Substring> = ["street", "road", "avenue", "lane", "drive", "boulevard"]
 
     let titles: [String]
     /// Includes the columns without a title at the end.
@@ -92,7 +93,10 @@ struct StockHeader {
     }
 
     func isAttribute(_ column: Int) -> Bool {
-        keys[column].isEmpty || ["price", "preis", "prix", "precio", "cost"].contains(where: keys[column].hasSuffix)
+        // Shopify names the first location after its address, such as "12 Price Street".
+        if Self.streets.contains(words(column).last ?? "") { return false }
+        return keys[column].isEmpty
+            || ["price", "preis", "prix", "precio", "cost"].contains(where: keys[column].hasSuffix)
             || Self.attributes.contains(words(column).last ?? "")
             || words(column).contains(
                 where: Self.measures.contains

@@ -4,6 +4,9 @@ import RedisTransport
 
 /// Collects the quantities of a stock file, and what is wrong with its rows.
 struct StockRows {
+    private static let surplusCells: String =
+        "it has more cells than the header; name all columns, and quote values that contain the delimiter"
+
     private let columns: StockColumns
     private let options: StockCSV.Options
     private var row: Int = 0
@@ -14,6 +17,9 @@ struct StockRows {
     private var skipped: [String] = []
     /// The first value of each unused column that may be the location.
     private var rivalValues: [Int: String] = [:]
+    private var hasRegularRow: Bool = false
+    /// Rows that may have a split number; they are valid if every row ends with a delimiter.
+    private var longRows: [Int] = []
     private(set) var problems: [String] = []
     /// The options that would resolve the problems.
     private(set) var remedies: Set<String> = []
@@ -44,10 +50,15 @@ struct StockRows {
         guard
             last < columns.header.titles.count
                 || last < columns.header.width && cells.dropFirst(firstShifted).allSatisfy({ Double($0) == nil })
-        else {
-            return reject(
-                "it has more cells than the header; name all columns, and quote values that contain the delimiter"
-            )
+        else { return reject(Self.surplusCells) }
+        // An unquoted 1,200 can push out a cell that is empty.
+        let isThousands: Bool = cells.dropFirst(firstShifted).contains { $0.utf8.count == 3 && UInt($0) != nil }
+        if cells.count > columns.header.width, isThousands {
+            if hasRegularRow { return reject(Self.surplusCells) }
+            longRows.append(row)
+        } else if cells.count == columns.header.width {
+            hasRegularRow = true
+            problems += exchange(&longRows, with: []).map { "row \($0): \(Self.surplusCells)" }
         }
         func cell(_ index: Int) -> String { index < cells.count ? StockCell.unescaped(cells[index]) : "" }
         let sku: String = sku(in: cell(columns.sku))
@@ -56,6 +67,9 @@ struct StockRows {
             return remark("skipped, as its stock is not tracked")
         }
         if skipsAsTotal([sku] + (columns.location.map { [cell($0)] } ?? [])) { return }
+        for column in columns.unreadPlaces where (try? StockCell.number(cell(column))) ?? 0 > 0 {
+            throw columns.ambiguity(columns.sources[0].columns + [column], for: "quantity")
+        }
         for source in columns.sources {
             // Shopify writes no decimals, so this column is no location.
             if source.location != nil, options.quantityColumn == nil,
