@@ -58,6 +58,28 @@
             }
         }
 
+        @Test(arguments: [DatabaseKind.memory, .postgreSQL])
+        func oneOfTwoDuplicatesReportsTheChange(_ kind: DatabaseKind) async throws {
+            try await kind.withShop { stocks, _ in
+                let (lines, key) = ([StockLine("mug", 1)], IdempotencyKey("delivery", created: .now))
+                async let first = stocks[0].receiveOnce(lines, at: "berlin", key: key, note: nil)
+                let second = try await stocks[1].receiveOnce(lines, at: "berlin", key: key, note: nil)
+                let isRepeat = try await first.isRepeat
+                #expect(isRepeat != second.isRepeat)
+            }
+        }
+
+        @Test
+        func aSoldOutSKUKeepsItsLocation() async throws {
+            try await DatabaseKind.memory.withShop { stocks, _ in
+                try await stocks[0].define("mug", at: "berlin")
+                let file = try StockCSV(Array("sku,qty\nmug,5".utf8))
+                await #expect(throws: StockError.self) {
+                    try await stocks[0].validateDefaultLocation(of: file, key: nil)
+                }
+            }
+        }
+
         private func difference(_ seed: Int, _ stocks: [Inventory], _ start: StockModel) async throws -> String? {
             var (model, random, sku) = (start, SeededRandom(seed: UInt64(seed) &* 0xD1B5_4A32_D192_ED03), "sku\(seed)")
             for location in ["a", "b"] {

@@ -44,7 +44,7 @@ extension Inventory {
     /// Whether a delivery, a correction or a return with this key was applied.
     ///
     /// - Throws: ``StockError``.
-    package func wasApplied(_ key: String) async throws -> Bool {
+    func wasApplied(_ key: String) async throws -> Bool {
         try await StockError.translating { [database] in
             try await database.read { transaction in
                 try transaction.row("SELECT 1 AS found FROM stock_requests WHERE name = \(key)") != nil

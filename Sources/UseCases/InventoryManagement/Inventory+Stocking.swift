@@ -21,12 +21,18 @@ extension Inventory {
         key: IdempotencyKey,
         note: String? = nil
     ) async throws -> [Hold] {
+        try await receiveOnce(lines, at: location, key: key, note: note).holds
+    }
+
+    package func receiveOnce(_ lines: [StockLine], at location: String, key: IdempotencyKey, note: String?) async throws
+        -> (isRepeat: Bool, holds: [Hold])
+    {
         let (lines, key) = (try lines.validatedTotals(), try key.validated())
         try Name(location).validate("a location")
         let skus = Set(lines.map(\.article))
         let needs = StockNeeds(requests: [Name(key.name)], skus: skus, backordersOf: skus)
         return try await desk.decide(needs) { book throws(StockError) in
-            try book.receive(lines, at: location, key, note: note)
+            (book.formerRequests[Name(key.name)] != nil, try book.receive(lines, at: location, key, note: note))
         }
     }
 
@@ -76,6 +82,17 @@ extension Inventory {
         note: String? = nil,
         whenHeld: HeldUnitsRule = .refuse
     ) async throws -> [Hold] {
+        try await adjustOnce(sku, at: location, by: quantity, key: key, note: note, whenHeld: whenHeld).holds
+    }
+
+    package func adjustOnce(
+        _ sku: String,
+        at location: String,
+        by quantity: Int,
+        key: IdempotencyKey,
+        note: String?,
+        whenHeld: HeldUnitsRule
+    ) async throws -> (isRepeat: Bool, holds: [Hold]) {
         let (place, key) = (StockPlace(sku: sku, location: location), try key.validated())
         _ = try quantity.validUnits()
         let holds: Set<Name> = whenHeld == .endNewestHolds ? [place.article] : []
@@ -86,7 +103,10 @@ extension Inventory {
             backordersOf: quantity > 0 ? [place.article] : []
         )
         return try await desk.decide(needs) { book throws(StockError) in
-            try book.adjust(place, by: quantity, key, note: note, whenHeld)
+            (
+                book.formerRequests[Name(key.name)] != nil,
+                try book.adjust(place, by: quantity, key, note: note, whenHeld)
+            )
         }
     }
 

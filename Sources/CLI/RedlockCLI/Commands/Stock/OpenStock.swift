@@ -80,23 +80,22 @@ struct OpenStock: Sendable {
         at location: String,
         by quantity: Int,
         key: String,
-        _ body: () async throws -> (complete: [Hold], ended: [Hold])
+        _ body: () async throws -> (isRepeat: Bool, complete: [Hold], ended: [Hold])
     ) async throws -> (text: String, json: JSONLine) {
-        let isRepeated = try await use { try await $0.wasApplied(key) }
         let isNew = try await use { try await $0.levels(of: sku) }.allSatisfy {
             !$0.location.hasSameBytes(as: location)
         }
-        let holds = try await body()
+        let result = try await body()
         let level = try await levels(of: sku).first { $0.location.hasSameBytes(as: location) }
         let text = StockChangeText(
             sku: sku,
             location: location,
-            quantity: isRepeated ? 0 : quantity,
+            quantity: result.isRepeat ? 0 : quantity,
             key: key,
             onHand: level?.onHand ?? 0,
-            isNew: isNew,
-            complete: holds.complete.map(\.key),
-            ended: holds.ended.map(\.key)
+            isNew: isNew && !result.isRepeat,
+            complete: result.complete.map(\.key),
+            ended: result.ended.map(\.key)
         )
         return (text.line, text.json)
     }

@@ -46,10 +46,10 @@ struct StockReceiveCommand: ParsableCommand {
         if quantity == 0 { try common.changeLevels(of: [sku]) { try await $0.define(sku, at: location) } }
         try common.run { stock in
             try await stock.change(sku, at: location, by: quantity, key: key.name) {
-                let complete = try await stock.use {
-                    try await $0.receive([StockLine(sku, quantity)], at: location, key: key, note: note)
+                let (isRepeat, complete) = try await stock.use {
+                    try await $0.receiveOnce([StockLine(sku, quantity)], at: location, key: key, note: note)
                 }
-                return (complete, [])
+                return (isRepeat, complete, [])
             }
         }
     }
@@ -115,10 +115,10 @@ struct StockAdjustCommand: ParsableCommand {
         let whenHeld: HeldUnitsRule = endNewestHolds ? .endNewestHolds : .refuse
         try common.run { stock in
             try await stock.change(sku, at: location, by: quantity, key: key.name) {
-                let ended = try await stock.advisingAboutHolds(whenHeld) {
-                    try await $0.adjust(sku, at: location, by: quantity, key: key, note: note, whenHeld: whenHeld)
+                let (isRepeat, ended) = try await stock.advisingAboutHolds(whenHeld) {
+                    try await $0.adjustOnce(sku, at: location, by: quantity, key: key, note: note, whenHeld: whenHeld)
                 }
-                return ([], ended)
+                return (isRepeat, [], ended)
             }
         }
     }
