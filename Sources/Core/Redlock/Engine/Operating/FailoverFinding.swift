@@ -9,6 +9,7 @@ struct FailoverFinding: Sendable {
 
     private static let declare: String = "`redlock init --update --failover-bound D`"
     private static let acknowledge: String = "`redlock init --update --acknowledged-votes`"
+    private static let standaloneRemedy: String = "if it can fail over, declare a bound with \(declare)"
 
     let group: GroupInspection
     let isAcknowledged: Bool
@@ -94,7 +95,7 @@ struct FailoverFinding: Sendable {
             return (
                 .unknown,
                 "it keeps a failover bound of \(time), which was derived for another node or for former replicas",
-                "if it can fail over, declare a bound with \(Self.declare)"
+                Self.standaloneRemedy
             )
         case .gap(let gap):
             return (
@@ -110,12 +111,7 @@ struct FailoverFinding: Sendable {
     }
 
     private var assessmentWithoutBound: Assessment {
-        if isStandalone {
-            return (
-                .unknown, "it recently had a replica or a backup",
-                "if it can fail over, declare a bound with \(Self.declare)"
-            )
-        }
+        if isStandalone { return (.unknown, "it recently had a replica or a backup", Self.standaloneRemedy) }
         let reason: String =
             group.topology == .direct
             ? "no failover bound is known, so a failover can give two holders"
