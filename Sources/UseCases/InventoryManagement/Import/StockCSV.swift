@@ -33,7 +33,7 @@ public struct StockCSV: Sendable {
     public init(_ bytes: [UInt8], options: Options) throws(StockError) {
         if let location = options.location { try Name(location).validate("a location") }
         var (records, columns): (CSVRecords, StockColumns) = try Self.findHeader(in: TextDecoder.utf8(bytes), options)
-        var rows: StockRows = StockRows(columns, options)
+        var rows: StockRows = StockRows(columns, options, records)
         do {
             while let cells = try records.next() {
                 try rows.read(cells, row: records.row, isMalformed: records.isMalformed)

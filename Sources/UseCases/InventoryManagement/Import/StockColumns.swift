@@ -25,7 +25,7 @@ struct StockColumns {
     /// Unused columns that make the file ambiguous if their cells contradict the used ones.
     private(set) var rivalQuantities: [Int] = []
     private(set) var rivalLocations: [Int] = []
-    /// Unused columns in the position of Shopify's locations; any units in them would be lost.
+    /// Unused columns in the position of Shopify's locations; their quantities would be lost.
     private(set) var unreadPlaces: [Int] = []
 
     /// Nil if the row has no column of SKUs.

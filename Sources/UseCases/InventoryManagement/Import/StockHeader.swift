@@ -22,11 +22,13 @@ struct StockHeader {
         "price", "cost", "rrp", "msrp", "value", "weight", "grams", "barcode", "ean", "upc", "gtin", "total", "sum",
         "note", "notes",
         "variant", "incoming", "committed", "unavailable", "reorder", "min", "max", "sold", "qty", "quantity", "count",
-        "counted",
+        "counted", "bin", "difference", "eur", "usd", "gbp",
     ]
 
     private static let measures: Set<Substring> = ["variant", "reorder", "cost", "price", "weight", "total", "value"]
-    private static let streets: Set<Substring> = ["street", "road", "avenue", "lane", "drive", "boulevard"]
+    private static let streets: Set<Substring> = [
+        "street", "st", "road", "rd", "avenue", "ave", "lane", "drive", "boulevard",
+    ]
 
     let titles: [String]
     /// Includes the columns without a title at the end.

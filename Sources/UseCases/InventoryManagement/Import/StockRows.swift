@@ -4,9 +4,6 @@ import RedisTransport
 
 /// Collects the quantities of a stock file, and what is wrong with its rows.
 struct StockRows {
-    private static let surplusCells: String =
-        "it has more cells than the header; name all columns, and quote values that contain the delimiter"
-
     private let columns: StockColumns
     private let options: StockCSV.Options
     private var row: Int = 0
@@ -17,14 +14,20 @@ struct StockRows {
     private var skipped: [String] = []
     /// The first value of each unused column that may be the location.
     private var rivalValues: [Int: String] = [:]
-    private var hasRegularRow: Bool = false
-    /// Rows that may have a split number; they are valid if every row ends with a delimiter.
-    private var longRows: [Int] = []
+    /// Exceeds the width of the header if every row ends with delimiters.
+    private let width: Int
     private(set) var problems: [String] = []
     /// The options that would resolve the problems.
     private(set) var remedies: Set<String> = []
 
-    init(_ columns: StockColumns, _ options: StockCSV.Options) { (self.columns, self.options) = (columns, options) }
+    /// - Parameter records: positioned after the header.
+    init(_ columns: StockColumns, _ options: StockCSV.Options, _ records: CSVRecords) {
+        var (records, narrowest): (CSVRecords, Int) = (records, .max)
+        while narrowest > columns.header.width, let cells = try? records.next() {
+            if cells.contains(where: { !$0.isEmpty }) { narrowest = min(narrowest, cells.count) }
+        }
+        (self.columns, self.options, width) = (columns, options, max(narrowest, columns.header.width))
+    }
 
     var hasRows: Bool { row > 0 }
 
@@ -45,21 +48,8 @@ struct StockRows {
         guard let last = cells.lastIndex(where: { !$0.isEmpty }) else { return }
         self.row = row
         guard !isMalformed else { return reject(CSVRecords.quotingRule + " (the cell may span the next lines)") }
-        // Columns without a title have notes, unless a stray delimiter has shifted the quantity.
-        let firstShifted: Int = columns.sources[0].columns[0] + 1
-        guard
-            last < columns.header.titles.count
-                || last < columns.header.width && cells.dropFirst(firstShifted).allSatisfy({ Double($0) == nil })
-        else { return reject(Self.surplusCells) }
-        // An unquoted 1,200 can push out a cell that is empty.
-        let isThousands: Bool = cells.dropFirst(firstShifted).contains { $0.utf8.count == 3 && UInt($0) != nil }
-        if cells.count > columns.header.width, isThousands {
-            if hasRegularRow { return reject(Self.surplusCells) }
-            longRows.append(row)
-        } else if cells.count == columns.header.width {
-            hasRegularRow = true
-            problems += exchange(&longRows, with: []).map { "row \($0): \(Self.surplusCells)" }
-        }
+        try checkForNewHeader(cells.prefix(through: last))
+        guard isAligned(cells, lastFilled: last) else { return }
         func cell(_ index: Int) -> String { index < cells.count ? StockCell.unescaped(cells[index]) : "" }
         let sku: String = sku(in: cell(columns.sku))
         if columns.isShopExport, sku.isEmpty { return remark("skipped, as it has no SKU") }
@@ -67,7 +57,7 @@ struct StockRows {
             return remark("skipped, as its stock is not tracked")
         }
         if skipsAsTotal([sku] + (columns.location.map { [cell($0)] } ?? [])) { return }
-        for column in columns.unreadPlaces where (try? StockCell.number(cell(column))) ?? 0 > 0 {
+        for column in columns.unreadPlaces where (try? StockCell.number(cell(column))) != nil {
             throw columns.ambiguity(columns.sources[0].columns + [column], for: "quantity")
         }
         for source in columns.sources {
@@ -86,6 +76,37 @@ struct StockRows {
             try checkRivals(of: found, cell)
             add(found)
         }
+    }
+
+    /// Skipping the header of a second table would read its rows by the columns of the first.
+    private func checkForNewHeader(_ cells: ArraySlice<String>) throws(StockError) {
+        let titles: [String] = columns.header.titles
+        guard cells.contains(titles[columns.sku]), !cells.elementsEqual(titles), cells.allSatisfy({ Double($0) == nil })
+        else { return }
+        throw .invalid("row \(row) begins a table with other columns: import each table from its own file")
+    }
+
+    /// Rejects a row whose values an unquoted delimiter may have shifted, even if it has only pushed out an empty cell.
+    private mutating func isAligned(_ cells: [String], lastFilled last: Int) -> Bool {
+        let quantity: Int = columns.sources[0].columns[0]
+        if last >= columns.header.width || last > quantity && cells.count > width {
+            reject("it has more cells than the header; name all columns, and quote values that contain the delimiter")
+            return false
+        }
+        let fillsUntitled: Bool =
+            last >= columns.header.titles.count && cells.dropFirst(quantity + 1).contains { Double($0) != nil }
+        if fillsUntitled, options.quantityColumn == nil {
+            reject(
+                "it has more cells than the header has titles; if no value is shifted, confirm with --quantity-column NAME"
+            )
+            return false
+        }
+        if fillsUntitled || last > quantity && cells.count > columns.header.width {
+            remark(
+                "it has more cells than the header has titles; check that no unquoted delimiter has shifted its values"
+            )
+        }
+        return true
     }
 
     private mutating func sku(in text: String) -> String {
@@ -158,7 +179,9 @@ struct StockRows {
             let words: [Substring] = label.lowercased().split { $0 == " " || $0 == ":" }
             let phrase: String = words.joined(separator: " ")
             return ["total", "totals", "subtotal", "grand total", "summe", "gesamt", "gesamtergebnis"].contains(phrase)
-                || !columns.isShopExport && (phrase == "sum" || words.last == "total")
+                || !columns.isShopExport
+                    && (["sum", "all locations", "total units", "total stock"].contains(phrase)
+                        || words.last == "total")
         }
         guard labels.contains(where: isTotal) else { return false }
         // An export can have any name.
