@@ -32,10 +32,12 @@ struct StockCSVTests {
         ("Handle,SKU,COO,Stock,Berlin\na,a,,3,3", "Berlin"),
         ("sku,qty,note\na,1,200,\nb,3,", "row 2: it has more cells"),
         ("sku,qty,note\nb,3,\na,1,200,", "row 3: it has more cells"),
-        ("sku,name,price,qty,note\na,Mug, large,12,40,\nb,cup,4,5,", "pass --skip-invalid"),
+        ("sku,name,price,qty,note\na,Mug, large,12,40,\nb,cup,4,5,", "pass --quantity-column"),
         ("sku,price,qty,note\na,12,50,7,,\nb,4,5,,", "row 2: it has more cells"),
         ("sku,qty,\na,5,9", "--quantity-column"), ("Handle,SKU,COO,Berlin,Stock\na,a,,0,4", "Berlin"),
         ("Handle,SKU,COO,Berlin\na,a,,3\nHandle,SKU,COO,Paris\nb,b,,9", "its own file"),
+        ("sku,name,qty\na,Mug, 12,\nb,B,3", "--quantity-column"),
+        ("sku,qty,price\n\u{FEFF}Sku,Price,Qty", "its own file"),
         ("SKU,On hand,Available\na,5,1", "--quantity-column"),
         ("SKU,Warehouse,Quantity\na,berlin,3", "--location-column"), ("Item,Quantity\na,3", "--sku-column"),
         ("sku,name,qty,unit,\nb,Bolt 2,5,30,pcs", "more cells"),
@@ -45,6 +47,12 @@ struct StockCSVTests {
     func aRefusalNamesItsRemedy(_ text: String, _ remedy: String) {
         let error = #expect(throws: StockError.self) { try StockCSV(Array(text.utf8)) }
         #expect(error?.message.contains(remedy) == true)
+    }
+
+    @Test(arguments: ["\n", "\r", "\r\n"])
+    func strayQuotesGetAWarning(_ lineEnd: String) throws {
+        let text = ["sku,name,qty", "a,\",5", "b,\",6"].joined(separator: lineEnd)
+        #expect(try StockCSV(Array(text.utf8)).warnings.contains { $0.contains("stray quote") })
     }
 
     @Test(arguments: [(StockCSV.DuplicateRule.sum, [7, 1]), (.first, [3, 1]), (.last, [4, 1]), (.skip, [1])])

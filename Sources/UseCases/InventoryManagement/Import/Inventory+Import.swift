@@ -36,19 +36,23 @@ extension Inventory {
         try Name("\(base.name)/\(quantities.count)").validate("a key with its batch number")
         let request: String = "import \(Self.digest(of: quantities))"
         let appliedCount: Int = try await firstUnapplied(of: starts, base, request) ?? quantities.count
-        let summary: StockImport = try await validate(quantities, appliedCount: appliedCount)
+        var summary: StockImport = try await validate(quantities, appliedCount: appliedCount)
+        var isRepeat: Bool = !isDryRun
         for start in starts where !isDryRun {
             let batch: ArraySlice<StockQuantity> = quantities[start...].prefix(Self.importBatchSize)
             let batchKey: IdempotencyKey = IdempotencyKey("\(base.name)/\(start)", created: base.created)
             let skus: Set<Name> = Set(batch.map(\.place.article))
             do {
-                try await desk.decide(
+                let wasApplied: Bool = try await desk.decide(
                     StockNeeds(requests: [Name(batchKey.name)], skus: skus, backordersOf: skus)
                 ) { book throws(StockError) in
+                    let wasApplied: Bool = book.formerRequests[Name(batchKey.name)] != nil
                     try book.once(batchKey, request) { book throws(StockError) in
                         try book.setQuantities(batch, cause: base.name)
                     }
+                    return wasApplied
                 }
+                isRepeat = isRepeat && wasApplied
             } catch let error as StockError where start > 0 {
                 throw StockError(
                     error.code,
@@ -58,6 +62,8 @@ extension Inventory {
             }
             progress(batch.endIndex)
         }
+        // A concurrent duplicate may have committed since the validation.
+        if isRepeat { (summary.createdCount, summary.changedCount, summary.unchangedCount) = (0, 0, quantities.count) }
         return summary
     }
 
@@ -110,7 +116,7 @@ extension Inventory {
         guard let other else { return }
         throw StockError(
             .invalidArgument,
-            "the file names no location, and \(other.sku) is stocked at \(other.location): pass --at LOCATION or --location-column NAME"
+            "the file names no location, and \(other.sku) has a level at \(other.location): pass --at LOCATION or --location-column NAME"
         )
     }
 

@@ -10,6 +10,8 @@ struct StockColumns {
         var location: String?
     }
 
+    static let perLocationAdvice: String = "import each location with --quantity-column NAME --at LOCATION"
+
     let header: StockHeader
     let sku: Int
     let tracker: Int?
@@ -77,7 +79,7 @@ struct StockColumns {
         let places: [Int] = trailing.filter { !header.isAttribute($0) && !(plain + new + available).contains($0) }
         if let title = options.quantityColumn {
             let column: Int = try only(header.find(title: title), for: "quantity")
-            if options.location == nil, !places.isEmpty, trailing.contains(column), !places.contains(column) {
+            if options.location == nil, trailing.count > 1, trailing.contains(column), !places.contains(column) {
                 throw .invalid(
                     "the column \(header.quoted([column])) may be one of several locations: pass --at LOCATION"
                 )
@@ -92,7 +94,7 @@ struct StockColumns {
             sources = places.map { Source(columns: [$0], location: header.titles[$0]) }
         } else if !trailing.isEmpty, (plain + new + available).isEmpty {
             throw .invalid(
-                "\(header.quoted(trailing.filter(header.isAttribute))) may not be a location: import each location with --quantity-column NAME --at LOCATION"
+                "\(header.quoted(trailing.filter(header.isAttribute))) may not be a location: \(Self.perLocationAdvice)"
             )
         } else {
             let main: Int = try only([plain, new, available].first { !$0.isEmpty } ?? [], for: "quantity")
@@ -112,7 +114,9 @@ struct StockColumns {
             rivalQuantities = header.possibleQuantities.filter {
                 !isShopify || unsellable.count < 2 || !available.contains($0)
             }
-            if !header.find("hscode", "coo").isEmpty { unreadPlaces = places }
+            if !header.find("hscode", "coo").isEmpty {
+                unreadPlaces = header.find("stock") == [main] ? trailing.filter { $0 != main } : places
+            }
         }
     }
 

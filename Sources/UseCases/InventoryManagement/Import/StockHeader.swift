@@ -22,7 +22,7 @@ struct StockHeader {
         "price", "cost", "rrp", "msrp", "value", "weight", "grams", "barcode", "ean", "upc", "gtin", "total", "sum",
         "note", "notes",
         "variant", "incoming", "committed", "unavailable", "reorder", "min", "max", "sold", "qty", "quantity", "count",
-        "counted", "bin", "difference", "eur", "usd", "gbp",
+        "counted", "eur", "usd", "gbp",
     ]
 
     private static let measures: Set<Substring> = ["variant", "reorder", "cost", "price", "weight", "total", "value"]
@@ -34,14 +34,14 @@ struct StockHeader {
     /// Includes the columns without a title at the end.
     let width: Int
     /// In lower case, without punctuation and spaces.
-    private let keys: [String]
+    let keys: [String]
 
     init(_ cells: [String]) {
         titles = Array(cells.prefix((cells.lastIndex { !$0.isEmpty } ?? 0) + 1))
         (keys, width) = (titles.map(Self.key), cells.count)
     }
 
-    private static func key(_ title: String) -> String { title.lowercased().filter { $0.isLetter || $0.isNumber } }
+    static func key(_ title: String) -> String { title.lowercased().filter { $0.isLetter || $0.isNumber } }
 
     func find(_ wanted: String...) -> [Int] { keys.indices.filter { wanted.contains(keys[$0]) } }
 
@@ -96,8 +96,8 @@ struct StockHeader {
 
     func isAttribute(_ column: Int) -> Bool {
         // Shopify names the first location after its address, such as "12 Price Street".
-        if Self.streets.contains(words(column).last ?? "") { return false }
-        return keys[column].isEmpty
+        if keys[column].first?.isNumber == true, Self.streets.contains(words(column).last ?? "") { return false }
+        return ["", "bin", "diff", "difference", "actual"].contains(keys[column])
             || ["price", "preis", "prix", "precio", "cost"].contains(where: keys[column].hasSuffix)
             || Self.attributes.contains(words(column).last ?? "")
             || words(column).contains(

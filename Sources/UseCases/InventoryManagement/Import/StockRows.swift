@@ -48,8 +48,12 @@ struct StockRows {
         guard let last = cells.lastIndex(where: { !$0.isEmpty }) else { return }
         self.row = row
         guard !isMalformed else { return reject(CSVRecords.quotingRule + " (the cell may span the next lines)") }
-        try checkForNewHeader(cells.prefix(through: last))
-        guard isAligned(cells, lastFilled: last) else { return }
+        guard try !isHeader(cells.prefix(through: last)), isAligned(cells, lastFilled: last) else { return }
+        if !columns.isShopExport,
+            cells.contains(where: { $0.utf8.contains { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") } })
+        {
+            remark("a cell spans several lines; check that no stray quote has swallowed a row")
+        }
         func cell(_ index: Int) -> String { index < cells.count ? StockCell.unescaped(cells[index]) : "" }
         let sku: String = sku(in: cell(columns.sku))
         if columns.isShopExport, sku.isEmpty { return remark("skipped, as it has no SKU") }
@@ -58,7 +62,8 @@ struct StockRows {
         }
         if skipsAsTotal([sku] + (columns.location.map { [cell($0)] } ?? [])) { return }
         for column in columns.unreadPlaces where (try? StockCell.number(cell(column))) != nil {
-            throw columns.ambiguity(columns.sources[0].columns + [column], for: "quantity")
+            let titles: String = columns.header.quoted(columns.sources[0].columns + [column])
+            throw .invalid("\(titles) may be locations: \(StockColumns.perLocationAdvice)")
         }
         for source in columns.sources {
             // Shopify writes no decimals, so this column is no location.
@@ -79,40 +84,52 @@ struct StockRows {
     }
 
     /// Skipping the header of a second table would read its rows by the columns of the first.
-    private func checkForNewHeader(_ cells: ArraySlice<String>) throws(StockError) {
-        let titles: [String] = columns.header.titles
-        guard cells.contains(titles[columns.sku]), !cells.elementsEqual(titles), cells.allSatisfy({ Double($0) == nil })
-        else { return }
-        throw .invalid("row \(row) begins a table with other columns: import each table from its own file")
+    private mutating func isHeader(_ cells: ArraySlice<String>) throws(StockError) -> Bool {
+        let (header, quantity): (StockHeader, Int) = (columns.header, columns.sources[0].columns[0])
+        guard cells.dropFirst(quantity).first.flatMap({ Int($0) }) == nil,
+            cells.contains(where: {
+                $0.utf8.count <= header.titles[columns.sku].utf8.count + 5
+                    && StockHeader.key($0) == header.keys[columns.sku]
+            }),
+            cells.allSatisfy({ (try? StockCell.number($0)) == nil })
+        else { return false }
+        let keys: [String] = cells.map(StockHeader.key)
+        guard
+            keys.firstIndex(of: header.keys[columns.sku]) == columns.sku
+                || Set(keys).intersection(header.keys).subtracting([""]).count > 1
+        else { return false }
+        guard keys == header.keys else {
+            throw .invalid("row \(row) begins a table with other columns: import each table from its own file")
+        }
+        reject("it repeats the header; if it begins another location, import each table from its own file")
+        return true
     }
 
     /// Rejects a row whose values an unquoted delimiter may have shifted, even if it has only pushed out an empty cell.
     private mutating func isAligned(_ cells: [String], lastFilled last: Int) -> Bool {
-        let quantity: Int = columns.sources[0].columns[0]
-        if last >= columns.header.width || last > quantity && cells.count > width {
-            reject("it has more cells than the header; name all columns, and quote values that contain the delimiter")
-            return false
-        }
+        let (header, quantity): (StockHeader, Int) = (columns.header, columns.sources[0].columns[0])
         let fillsUntitled: Bool =
-            last >= columns.header.titles.count && cells.dropFirst(quantity + 1).contains { Double($0) != nil }
-        if fillsUntitled, options.quantityColumn == nil {
-            reject(
-                "it has more cells than the header has titles; if no value is shifted, confirm with --quantity-column NAME"
-            )
-            return false
+            last >= header.titles.count && cells.dropFirst(quantity + 1).contains { Double($0) != nil }
+        guard cells.count > header.width || fillsUntitled else { return true }
+        let problem: String = "it has more cells than the header has titles; quote values that contain the delimiter"
+        if last >= header.width {
+            reject("\(problem), and name all columns")
+        } else if options.quantityColumn == nil, fillsUntitled || cells.count > width {
+            reject(problem, remedy: "--quantity-column NAME if no value is shifted")
+        } else {
+            remark(problem)
+            return true
         }
-        if fillsUntitled || last > quantity && cells.count > columns.header.width {
-            remark(
-                "it has more cells than the header has titles; check that no unquoted delimiter has shifted its values"
-            )
-        }
-        return true
+        return false
     }
 
     private mutating func sku(in text: String) -> String {
         let hasPrefix: Bool = text.utf8.first == UInt8(ascii: "'") && text.dropFirst().first?.isNumber == true
         if hasPrefix, !columns.isShopify { remark("the SKU begins with an apostrophe, which is kept") }
         let sku: String = hasPrefix && columns.isShopify ? String(text.dropFirst()) : text
+        if ["Total ", "TOTAL ", "#N/A", "#REF!"].contains(where: sku.hasPrefix) {
+            remark("the SKU looks like a total or a spreadsheet error")
+        }
         if StockCell.isScientific(sku) {
             remark(
                 "the SKU looks like a number that a spreadsheet has rounded (E+); export it again, and open the column as text"
@@ -132,7 +149,10 @@ struct StockRows {
         let location: String =
             source.location ?? columns.location.map(cell) ?? options.location ?? StockCSV.defaultLocation
         guard options.location ?? location == location else {
-            throw .invalid("its location is \(location.printable()), not \(options.location ?? "")")
+            throw .invalid(
+                "its location is \(location.isEmpty ? "blank" : location.printable()), not \(options.location ?? "")"
+                    + (source.location == nil ? "" : "; select one location with --quantity-column NAME")
+            )
         }
         guard !(sku + location).unicodeScalars.contains("\u{FFFD}") else {
             throw .invalid("it is not UTF-8; save the file as \"CSV UTF-8\"")
@@ -218,10 +238,10 @@ struct StockRows {
         remark("a duplicate SKU, resolved by the rule \"\(options.duplicates)\"")
     }
 
-    private mutating func reject(_ reason: String) {
+    private mutating func reject(_ reason: String, remedy: String = "--skip-invalid") {
         guard !options.skipsInvalidRows else { return skipped.append("row \(row): skipped: \(reason)") }
         problems.append("row \(row): \(reason)")
-        remedies.insert("--skip-invalid")
+        remedies.insert(remedy)
     }
 
     private mutating func remark(_ text: String) { remarks[text, default: (row, 0)].count += 1 }
