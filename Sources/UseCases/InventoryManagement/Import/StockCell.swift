@@ -56,6 +56,11 @@ enum StockCell {
         }
         return Double(String(text.map { $0 == "," ? "." : $0 })) != nil
     }
+
+    /// Whether a failed formula has left this text, such as `#REF!`.
+    static func isError(_ text: String) -> Bool {
+        text.hasPrefix("#") && (["#N/A", "#NAME?"].contains(text) || text.hasSuffix("!"))
+    }
 }
 
 extension StockError {

@@ -22,10 +22,12 @@ struct StockHeader {
         "price", "cost", "rrp", "msrp", "value", "weight", "grams", "barcode", "ean", "upc", "gtin", "total", "sum",
         "note", "notes",
         "variant", "incoming", "committed", "unavailable", "reorder", "min", "max", "sold", "qty", "quantity", "count",
-        "counted", "eur", "usd", "gbp",
+        "counted",
     ]
 
-    private static let measures: Set<Substring> = ["variant", "reorder", "cost", "price", "weight", "total", "value"]
+    private static let measures: Set<Substring> = [
+        "variant", "reorder", "cost", "price", "preis", "weight", "total", "value",
+    ]
     private static let streets: Set<Substring> = [
         "street", "st", "road", "rd", "avenue", "ave", "lane", "drive", "boulevard",
     ]
@@ -56,8 +58,15 @@ struct StockHeader {
     }
 
     func quoted(_ columns: some Collection<Int>, separator: String = ", ") -> String {
-        (columns.prefix(30).map { "\"\(titles[$0].printable(limit: 60))\"" } + (columns.count > 30 ? ["…"] : []))
+        (columns.prefix(30).map { "\"\(titles[$0].printable(limit: 60))\(ordinal(of: $0))\"" }
+            + (columns.count > 30 ? ["…"] : []))
             .joined(separator: separator)
+    }
+
+    /// The suffix that selects one of several columns with the same title.
+    private func ordinal(of column: Int) -> String {
+        let number: Int = titles[...column].count { $0 == titles[column] }
+        return number > 1 && !titles[column].isEmpty ? "#\(number)" : ""
     }
 
     var isShopify: Bool {

@@ -61,7 +61,8 @@ struct StockRows {
             return remark("skipped, as its stock is not tracked")
         }
         if skipsAsTotal([sku] + (columns.location.map { [cell($0)] } ?? [])) { return }
-        for column in columns.unreadPlaces where (try? StockCell.number(cell(column))) != nil {
+        for column in columns.unreadPlaces
+        where (try? StockCell.number(cell(column))) != nil || cell(column) == "not stocked" {
             let titles: String = columns.header.quoted(columns.sources[0].columns + [column])
             throw .invalid("\(titles) may be locations: \(StockColumns.perLocationAdvice)")
         }
@@ -74,7 +75,10 @@ struct StockRows {
             }
             let found: StockQuantity?
             do { found = try entry(sku, from: source, cell) } catch {
-                reject(error.message)
+                reject(
+                    (source.location == nil ? "" : "the cell under \(columns.header.quoted(source.columns)): ")
+                        + error.message
+                )
                 continue
             }
             guard let found else { continue }
@@ -111,13 +115,14 @@ struct StockRows {
         let fillsUntitled: Bool =
             last >= header.titles.count && cells.dropFirst(quantity + 1).contains { Double($0) != nil }
         guard cells.count > header.width || fillsUntitled else { return true }
+        let isWider: Bool = cells.count > width
         let problem: String = "it has more cells than the header has titles; quote values that contain the delimiter"
         if last >= header.width {
             reject("\(problem), and name all columns")
-        } else if options.quantityColumn == nil, fillsUntitled || cells.count > width {
+        } else if options.quantityColumn == nil ? fillsUntitled || isWider : options.skipsInvalidRows && isWider {
             reject(problem, remedy: "--quantity-column NAME if no value is shifted")
         } else {
-            remark(problem)
+            remark("imported, although \(problem)")
             return true
         }
         return false
@@ -127,8 +132,8 @@ struct StockRows {
         let hasPrefix: Bool = text.utf8.first == UInt8(ascii: "'") && text.dropFirst().first?.isNumber == true
         if hasPrefix, !columns.isShopify { remark("the SKU begins with an apostrophe, which is kept") }
         let sku: String = hasPrefix && columns.isShopify ? String(text.dropFirst()) : text
-        if ["Total ", "TOTAL ", "#N/A", "#REF!"].contains(where: sku.hasPrefix) {
-            remark("the SKU looks like a total or a spreadsheet error")
+        if ["Total ", "TOTAL "].contains(where: sku.hasPrefix) {
+            remark("the SKU looks like a total")
         }
         if StockCell.isScientific(sku) {
             remark(
@@ -159,6 +164,9 @@ struct StockRows {
         }
         for (role, value) in [("SKU", sku), ("location", location), ("quantity", text)] where value.isEmpty {
             throw .invalid("its \(role) is blank")
+        }
+        if StockCell.isError(sku) || StockCell.isError(location) {
+            remark("its SKU or location looks like a spreadsheet error")
         }
         var entry: StockQuantity = StockQuantity(sku, at: location, try StockCell.number(text).validUnits())
         if columns.isShopExport { try entry.place.validate() } else { try entry.validate() }
