@@ -75,11 +75,13 @@ let core: [Target] = [
     library("Sources/Core/LockCore", [], optimised),
     library("Sources/Core/Hiredis", ["CHiredis"], optimised),
     library("Sources/Core/RedisTransport", ["Hiredis", dequeModule, logging, nioCore, nioPosix, nioSSL], optimised),
+    // If Redlock itself imported Dispatch, its importers would find libc's types in the wrong module.
+    library("Sources/Core/ThreadPoolMonitoring", []),
     library(
         "Sources/Core/Redlock",
         [
-            "LockCore", "RedisTransport", dequeModule, heapModule, logging, metrics, nioCore, nioPosix,
-            serviceLifecycle, tracing,
+            "LockCore", "RedisTransport", "ThreadPoolMonitoring", dequeModule, heapModule, logging, metrics, nioCore,
+            nioPosix, serviceLifecycle, tracing,
         ],
         optimised
     ),
@@ -138,7 +140,10 @@ let useCases: [Target] = [
     ),
     library(
         "Sources/UseCases/SagaHTTP",
-        ["MicroservicesCoordination", "Redlock", asyncHTTPClient, httpTypes, hummingbird, nioCore, nioHTTP1, tracing]
+        [
+            "MicroservicesCoordination", "Redlock", asyncHTTPClient, httpTypes, hummingbird, logging, nioCore, nioHTTP1,
+            tracing,
+        ]
     ),
 ]
 

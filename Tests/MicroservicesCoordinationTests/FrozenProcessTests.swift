@@ -11,6 +11,24 @@
 
     @Suite(.timeLimit(.minutes(3)))
     struct FrozenProcessTests {
+        @Test(arguments: ["computing", "waiting", "spinning"])
+        func aLeaderKeepsItsLeaseWhileTasksComplete(kind: String) async throws {
+            _ = try await withFolder { folder in
+                try await withLocalRedis(nodes: 1) { redis in
+                    try await RedlockClient.enrolNewSet(nodes: redis.urls)
+                    let (process, output) = (Process(), Pipe())
+                    process.executableURL = URL(filePath: BuiltProgram.path("FrozenService"))
+                    process.arguments = [redis.urls[0], folder.appending(path: "log.db").path, kind]
+                    (process.standardInput, process.standardOutput) = (Pipe(), output)
+                    try process.run()
+                    try await eventually { !process.isRunning }
+                    let error = String(decoding: output.fileHandleForReading.availableData, as: UTF8.self)
+                    #expect(process.terminationStatus == 0)
+                    #expect(kind == "spinning" ? error.contains("no task progressed") : error.isEmpty, "\(error)")
+                }
+            }
+        }
+
         @Test
         func aFrozenProcessGivesUpItsRoles() async throws {
             _ = try await withFolder { folder in

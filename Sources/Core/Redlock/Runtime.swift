@@ -44,6 +44,14 @@ package struct Runtime: Sendable {
         try await wait(duration)
     }
 
+    /// Waits for a timeout on user code, which takes real time even if a test advances the clock; a simulation controls both.
+    ///
+    /// It sleeps in 50 slices, so that a backlog delays the timeout as much as code that suspends that often.
+    package func sleep(forUserCode duration: Duration) async throws {
+        guard executor == nil else { return try await wait(duration) }
+        for _ in 0..<50 { try await Task.sleep(for: duration / 50) }
+    }
+
     /// A number from 0 to 1, by which those that do the same do not all come at once.
     package func chance() -> Double {
         Double(randomBits() >> 11) / Double((1 << 53) - 1)

@@ -2,23 +2,18 @@
 
 package import Logging
 import Synchronization
+import ThreadPoolMonitoring
 
 /// Stops the renewal of leases whose holder cannot run because its thread pool is blocked.
 ///
-/// Renewals run on the event loop, so they would otherwise keep a frozen process in charge indefinitely. Each renewal submits a
-/// heartbeat task to the pool, and the next one checks that it has run.
+/// Renewals run on the event loop, so they would otherwise keep a frozen process in charge indefinitely.
 package final class StallMonitor: Sendable {
-    private struct Heartbeat {
-        let submitted: SuspendingClock.Instant = .now
-        var wasReported: Bool = false
-        var hasTimedOut: Bool = false
-    }
+    private enum Condition { case progressing, blocked, timedOut }
 
     private let timeout: Duration
     private let logger: Logger
-    /// Each priority has its own threads.
-    private let priority: TaskPriority = Task.currentPriority
-    private let pending: Mutex<Heartbeat?> = Mutex(nil)
+    private let probe: ThreadPoolProbe = .shared(for: Task.currentPriority)
+    private let reported: Mutex<Condition> = Mutex(.progressing)
 
     /// Monitors the pool of the current task; nil in a simulation, which has no pool.
     package init?(timeout: Duration, _ runtime: Runtime, _ logger: Logger) {
@@ -26,30 +21,21 @@ package final class StallMonitor: Sendable {
         (self.timeout, self.logger) = (timeout, logger)
     }
 
+    /// Whether it has refused the latest renewal.
+    var hasTimedOut: Bool { reported.withLock { $0 == .timedOut } }
+
     func permitsRenewal(of resource: String) -> Bool {
-        let previous: Heartbeat? = pending.withLock { pending in
-            defer { pending = pending ?? Heartbeat() }
-            return pending
-        }
-        guard let heartbeat = previous else {
-            Task.detached(priority: priority) { self.pending.withLock { $0 = nil } }
-            return true
-        }
-        let stall: Duration = .now - heartbeat.submitted
-        var metadata: Logger.Metadata { ["lock": "\(resource)", "blocked": "\(stall.briefText)"] }
-        if stall >= timeout, !heartbeat.hasTimedOut {
-            pending.withLock { $0?.hasTimedOut = true }
-            logger.error(
-                "the thread pool is blocked: renewals stop, so that another process takes over",
-                metadata: metadata
-            )
-        } else if stall >= .seconds(1), stall < timeout, !heartbeat.wasReported {
-            pending.withLock { $0?.wasReported = true }
-            logger.warning(
-                "the thread pool is blocked: renewals will stop after \(timeout.briefText)",
-                metadata: metadata
+        let stall: Duration = probe.measureStall()
+        let condition: Condition = stall >= timeout ? .timedOut : stall >= .seconds(1) ? .blocked : .progressing
+        if reported.withLock({ exchange(&$0, with: condition) }) != condition, condition != .progressing {
+            logger.log(
+                level: condition == .timedOut ? .error : .warning,
+                condition == .timedOut
+                    ? "the thread pool is blocked: renewals stop, so that another process takes over"
+                    : "the thread pool is blocked: renewals will stop after \(timeout.briefText)",
+                metadata: ["lock": "\(resource)", "blocked": "\(stall.briefText)"]
             )
         }
-        return stall < timeout
+        return condition != .timedOut
     }
 }

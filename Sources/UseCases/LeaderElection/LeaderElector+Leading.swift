@@ -87,7 +87,7 @@ extension LeaderElector {
             answers.continuation.yield(await isEligible())
         }
         let patience = Task(executorPreference: runtime.executor) { [self] in
-            try? await runtime.sleep(for: configuration.retryPeriod)
+            try? await runtime.sleep(forUserCode: configuration.retryPeriod)
             answers.continuation.yield(false)
         }
         defer {

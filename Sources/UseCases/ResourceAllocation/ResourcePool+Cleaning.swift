@@ -21,6 +21,8 @@ public struct UnitCleaner: Service {
     let clean: Clean
     /// A cleaning is cancelled and counts as failed after this time; an hour by default.
     public var timeLimit: Duration = .seconds(3_600)
+    /// Renewals stop if no task of the process progresses for this time; ``timeLimit`` applies unless it is positive.
+    public var stallTimeout: Duration?
 
     /// Cleans until the task is cancelled, or the service or its client shuts down; what is being cleaned then is taken not to be clean.
     public func run() async throws {
@@ -76,7 +78,11 @@ public struct UnitCleaner: Service {
         guard let unit = try await pool.desk.decide({ $0.assignCleaning(record, time) }) else { return false }
         let lock = pool.desk.lockName(of: unit)
         var options: LockOptions = pool.lockOptions(record)
-        options.stallMonitor = StallMonitor(timeout: timeLimit, pool.runtime, pool.logger)
+        options.stallMonitor = StallMonitor(
+            timeout: stallTimeout.flatMap { $0 > .zero ? $0 : nil } ?? timeLimit,
+            pool.runtime,
+            pool.logger
+        )
         do {
             try await pool.redlock.withLock(lock, options: options) { lease in
                 guard let claim = try await pool.begin(record, [unit], under: lease) else { return }

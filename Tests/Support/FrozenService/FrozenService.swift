@@ -10,6 +10,8 @@ import ResourceAllocation
 import TaskScheduling
 
 /// Leads, runs a task, cleans a unit and coordinates sagas; each saga with the input 0 blocks a thread for good.
+///
+/// With the argument `computing` or `waiting`, it only leads, through a backlog of 5 ms tasks; with `spinning`, through endless ones.
 @main
 struct FrozenService {
     static func main() async throws {
@@ -36,6 +38,10 @@ struct FrozenService {
                 identity: "frozen",
                 configuration: .init(leaseDuration: ttl, renewDeadline: ttl * 0.9, retryPeriod: ttl / 10)
             )
+            if let kind = CommandLine.arguments.dropFirst(3).first {
+                do { try await elector.withLeadership { _ in await work(kind) } } catch { print(error) }
+                return
+            }
             let scheduler = try TaskScheduler(
                 redlock,
                 name: "jobs",
@@ -49,7 +55,7 @@ struct FrozenService {
             let pool = try await ResourcePool("lab", in: database, redlock: redlock, configuration: .init(lockTTL: ttl))
             _ = try await pool.define([UnitDefinition("board", kind: "board", protectedBy: .isolation)])
             var cleaner = pool.cleaner(for: "board") { _ in await Task { try? await idle() }.value }
-            cleaner.timeLimit = .seconds(1)
+            cleaner.stallTimeout = .seconds(1)
             let definition = try SagaDefinition<Int>(
                 "test",
                 version: 1,
@@ -72,5 +78,19 @@ struct FrozenService {
                 group.addTask { try await coordinator.run() }
             }
         #endif
+    }
+
+    /// Occupies the whole pool for two leases.
+    private static func work(_ kind: String) async {
+        // These inherit the name of the pool's threads.
+        for _ in 0..<ProcessInfo.processInfo.processorCount { Thread.detachNewThread { sleep(60) } }
+        let end = ContinuousClock.now + .seconds(6)
+        @Sendable func item() {
+            let until = kind == "spinning" ? end : min(end, .now + .milliseconds(5))
+            while .now < until { if kind == "waiting" { usleep(5_000) } }
+        }
+        await withDiscardingTaskGroup { group in
+            for _ in 0..<1_200 * sysconf(Int32(_SC_NPROCESSORS_CONF)) { group.addTask { item() } }
+        }
     }
 }

@@ -27,6 +27,8 @@ public final class SagaCoordinator: Service {
         ///
         /// Older IDs cannot be started. It is for the whole log: the shortest time of all its coordinators counts.
         public var sagaLife: Duration? = .seconds(30 * 86_400)
+        /// The shards are given up if no task of the process progresses for this time; nil means a quarter of ``lockTTL``.
+        public var stallTimeout: Duration?
 
         /// The defaults.
         public init() {}
@@ -84,11 +86,11 @@ public final class SagaCoordinator: Service {
         }
         let times = [configuration.lockTTL, configuration.callTimeout]
         guard configuration.concurrency > 0, times.allSatisfy(Duration.sensibleWaits.contains),
-            configuration.sagaLife.map({ $0 > .zero }) ?? true
+            [configuration.sagaLife, configuration.stallTimeout].compactMap(\.self).allSatisfy({ $0 > .zero })
         else {
             throw SagaError(
                 .invalidArgument,
-                "concurrency and sagaLife must be positive; lockTTL and callTimeout must be 1 ms to a day"
+                "concurrency, sagaLife and stallTimeout must be positive; lockTTL and callTimeout must be 1 ms to a day"
             )
         }
         try redlock.validate(lockTTL: configuration.lockTTL) { SagaError(.invalidArgument, $0) }
@@ -128,7 +130,11 @@ public final class SagaCoordinator: Service {
         guard !hasRun.exchange(true, ordering: .relaxed) else {
             throw SagaError(.invalidArgument, "a coordinator runs once: create a new one")
         }
-        let monitor: StallMonitor? = StallMonitor(timeout: configuration.lockTTL / 4, runtime, logger)
+        let monitor: StallMonitor? = StallMonitor(
+            timeout: configuration.stallTimeout ?? configuration.lockTTL / 4,
+            runtime,
+            logger
+        )
         try await withThrowingDiscardingTaskGroup { group in
             for dispatcher in dispatchers {
                 group.addTask { await dispatcher.run() }

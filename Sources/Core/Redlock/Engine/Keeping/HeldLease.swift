@@ -8,6 +8,8 @@ import Synchronization
 enum LossReason: Sendable {
     /// Its validity ran out: renewal did not get through, or there was none.
     case expired
+    /// Its validity ran out after the stall monitor had stopped its renewal.
+    case stalled
     /// So many nodes no longer had it that no quorum holds it.
     case takenAway
     /// It was held as long as it was meant to be at most.
@@ -189,7 +191,7 @@ final class HeldLease: @unchecked Sendable {
             guard let end = state.minimumHoldEnd, now < end, now < state.validUntil else { return nil }
             switch state.loss {
             case nil, .shutDown: return end
-            case .expired, .takenAway, .maximumHold, .ownClock: return nil
+            case .expired, .stalled, .takenAway, .maximumHold, .ownClock: return nil
             }
         }
     }
@@ -210,6 +212,11 @@ final class HeldLease: @unchecked Sendable {
 
     /// Whether the lease ends because it was not meant to be held for longer.
     var isAtHoldEnd: Bool { validUntil >= holdEnd }
+
+    /// The reason for a loss by the clock.
+    var expiryReason: LossReason {
+        isAtHoldEnd ? .maximumHold : terms.stallMonitor?.hasTimedOut == true ? .stalled : .expired
+    }
 
     /// The rank of a queued renewal.
     ///

@@ -92,7 +92,7 @@ final class LeaseKeeper: LeaseKeeping {
                 lease.nextDue = now.advanced(byNanoseconds: Self.longestTickNanoseconds)
                 leases.update(lease)
             } else if now >= lease.lossDeadline {
-                lose(lease, lease.isAtHoldEnd ? .maximumHold : .expired)
+                lose(lease, lease.expiryReason)
             } else if lease.nextRenewal > now {
                 // An extension has moved its deadline.
                 scheduleRenewal(lease, at: lease.nextRenewal)
@@ -220,7 +220,7 @@ final class LeaseKeeper: LeaseKeeping {
         case .tooLate:
             // Another extension may have succeeded meanwhile.
             guard context.now >= lease.validUntil else { return .inconclusive }
-            lose(lease, lease.isAtHoldEnd ? .maximumHold : .expired)
+            lose(lease, lease.expiryReason)
         case .inconclusive:
             let report = context.report(problems)
             lease.state.withLock { $0.problems = report }

@@ -194,6 +194,8 @@ extension LossReason {
         case .shutDown: "the client was shut down"
         case .ownClock: "the clock of this machine stood still or jumped"
         case .expired: "it could not be renewed in time"
+        case .stalled:
+            "its renewal was stopped, because the thread pool was blocked and no task progressed for stallTimeout"
         }
     }
 }

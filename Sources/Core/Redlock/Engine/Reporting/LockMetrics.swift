@@ -55,7 +55,7 @@ struct LockMetrics {
 
     func lost(_ reason: LossReason) {
         switch reason {
-        case .expired: expiries.increment()
+        case .expired, .stalled: expiries.increment()
         case .takenAway: takings.increment()
         case .maximumHold: holdEnds.increment()
         case .shutDown: shutDowns.increment()
