@@ -138,7 +138,7 @@
         }
 
         func bookRoom() throws -> SagaStage<Transfer> {
-            let hotel = try HTTPParticipant("hotel", url: "http://localhost:8080")
+            let hotel = try HTTPParticipant(name: "hotel", url: "http://localhost:8080")
             return .step("room", .post("book", to: hotel), compensation: .post("cancel", to: hotel))
         }
 
@@ -205,9 +205,9 @@
                             try await withService(Example.shippingRoutes(SagaBarrier(parcels))) { shipping in
                                 let definition = try await Example.placeOrder(
                                     orders: SagaBarrier(shop, name: "orders"),
-                                    stock: HTTPParticipant("stock", url: stock),
-                                    payments: HTTPParticipant("payments", url: payments),
-                                    shipping: HTTPParticipant("shipping", url: shipping)
+                                    stock: HTTPParticipant(name: "stock", url: stock),
+                                    payments: HTTPParticipant(name: "payments", url: payments),
+                                    shipping: HTTPParticipant(name: "shipping", url: shipping)
                                 )
                                 try await withClient { try await order(by: definition, $0) }
                             }

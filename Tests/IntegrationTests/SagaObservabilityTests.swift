@@ -38,7 +38,7 @@
                     try await RedlockClient.enrolNewSet(nodes: redis.urls)
                     let redlock = try RedlockClient(nodes: redis.urls)
                     let stages: [SagaStage<Int>] = try zip(["a", "b"], Self.httpClients).map {
-                        .retriable($0, .post("step", to: try HTTPParticipant("traced", url: url, client: $1)))
+                        .retriable($0, .post("step", to: try HTTPParticipant(name: "traced", url: url, client: $1)))
                     }
                     let definition = try SagaDefinition("traced", version: 2, shards: 1, stages: stages)
                     try await log.start(SagaDefinition("traced", version: 1, stages: stages), id: SagaID(), 1)

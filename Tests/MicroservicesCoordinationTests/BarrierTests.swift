@@ -6,6 +6,7 @@
     import Foundation
     import LocalRedis
     import MicroservicesCoordination
+    import Redlock
     import TestSupport
     import Testing
 
@@ -206,9 +207,21 @@
                 try await account.run(first.call(.compensation))
                 #expect(try await marks() == [second])
                 try await database.write { try $0.removeMarks(of: second) }
-                #expect(try await mark(SagaID(), .refuse) == [])
+                let late = SagaID()
+                #expect(try await mark(late, .refuse) == [])
                 try await database.run("UPDATE saga_marks SET until_ms = until_ms - 361000")
                 #expect(try await marks() == [])
+                #expect(try await mark(SagaID(), .refuse) == [])
+                let hold = SagaCall(
+                    saga: late,
+                    step: "step",
+                    operation: .inquiry,
+                    shard: "shard",
+                    fencingToken: late.call().fencingToken,
+                    deadline: UnixTime(milliseconds: 253_370_764_800_000).date
+                )
+                await #expect(throws: SagaFailure.self) { try await SagaBarrier(database).run(hold) { _ in } }
+                #expect(try await marks().count == 1)
             }
         }
 

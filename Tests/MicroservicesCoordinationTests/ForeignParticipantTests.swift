@@ -34,7 +34,7 @@
                 let url = String(decoding: output.fileHandleForReading.availableData, as: UTF8.self).filter {
                     !$0.isWhitespace
                 }
-                let hotel = try HTTPParticipant("hotel", url: url)
+                let hotel = try HTTPParticipant(name: "hotel", url: url)
 
                 func verdict(_ call: () async throws -> BarrierOutcome) async throws -> String {
                     do { return try await call().kind.rawValue } catch is SagaFailure { return "refused" } catch let
@@ -105,10 +105,43 @@
         }
 
         @Test
+        func marksBehindHTTPLastAsLongAsTheirSaga() async throws {
+            try await Store.postgreSQL.withSite { site in
+                let (router, barrier) = (Router(), site.account.barrier)
+                router.post("mark") { request, _ in
+                    let call = try request.sagaCall
+                    return try await barrier.run(call) { _ = try $0.mark("flat", for: call, ifMarked: .refuse) }
+                }
+                try await withService(router) { url in
+                    let flats = try HTTPParticipant(name: "flats", url: url)
+                    let definition = try quickSaga([
+                        .pivot("a", .post("mark", to: flats)), .event("e", timeout: .seconds(600)),
+                    ])
+                    try await site.coordinate(definition)
+                    let id = try await site.start(definition)
+                    func marks() async throws -> [SagaMark] {
+                        try await barrier.database.read { try $0.marks(on: "flat") }
+                    }
+                    try await eventually { try await marks().contains { $0.expiry > .distantFuture } }
+                    try await site.log.signal(id, event: "e")
+                    #expect(try await site.end(of: id) == .completed)
+                    #expect(try await marks() == [])
+                }
+            }
+        }
+
+        @Test
         func emptyResponsesAndRetryAfterAreUnderstood() async throws {
             let router = Router()
             router.post("status/:code") { _, context in
                 HTTPResponse.Status(code: try context.parameters.require("code", as: Int.self))
+            }
+            router.get("status/:code") { _, _ in HTTPResponse.Status.noContent }
+            router.post("moved/:code") { _, context in
+                Response(
+                    status: .init(code: try context.parameters.require("code", as: Int.self)),
+                    headers: [.location: "/status/204"]
+                )
             }
             router.post("declared") { _, _ in
                 Response(status: .ok, headers: [try #require(.init("Saga-Result")): "performed"])
@@ -118,13 +151,18 @@
                 Response(status: .serviceUnavailable, headers: [.retryAfter: "Fri, 01 Jan 2100 00:00:00 GMT"])
             }
             try await withService(router) { url in
-                let service = try HTTPParticipant("service", url: url)
-                for path in ["status/200", "status/204", "declared"] {
+                let service = try HTTPParticipant(name: "service", url: url)
+                for path in ["status/204", "declared", "moved/307"] {
                     #expect(try await service.send(SagaID().call(), path) == BarrierOutcome(.performed))
                 }
-                #expect(
-                    try await errorCode { try await service.send(SagaID().call(), "status/202") } == .barrierMissing
-                )
+                for path in ["status/200", "status/201", "status/202"] {
+                    #expect(try await errorCode { try await service.send(SagaID().call(), path) } == .barrierMissing)
+                }
+                let lenient = try HTTPParticipant(name: "service", url: url, acceptsEmptyReplies: true)
+                #expect(try await lenient.send(SagaID().call(), "status/200").kind == .performed)
+                for path in ["moved/301", "moved/302", "moved/303"] {
+                    #expect(try await errorCode { try await lenient.send(SagaID().call(), path) } == .unanswered)
+                }
                 try await Store.sqlite.withSite { site in
                     let definition = try quickSaga([
                         .parallel(["date", "seconds"].map { .retriable($0, .post($0, to: service)) })

@@ -42,7 +42,7 @@
         func eachDecisionOfTheBarrierArrivesAsItself() async throws {
             try await Store.sqlite.withAccount { account in
                 try await withService(Self.routes(account)) { url in
-                    let bank = try HTTPParticipant("bank", url: url) { ["Authorization": "a key"] }
+                    let bank = try HTTPParticipant(name: "bank", url: url) { ["Authorization": "a key"] }
                     let (first, second) = (SagaID(), SagaID())
                     #expect(try await bank.send(first.call(), "/book") == BarrierOutcome(.performed, SagaAnswer(1)))
                     #expect(
@@ -81,7 +81,7 @@
             try await Store.sqlite.withSite { site in
                 try await withService(Self.routes(site.account)) { url in
                     let definition = try quickSaga([
-                        .retriable("a", .post("unguarded", to: HTTPParticipant("bank", url: url)))
+                        .retriable("a", .post("unguarded", to: HTTPParticipant(name: "bank", url: url)))
                     ])
                     try await site.coordinate(definition) { $0.lockTTL = .seconds(20) }
                     #expect("\(try await site.log.result(of: site.start(definition)))".contains("barrierMissing"))
@@ -96,7 +96,7 @@
                 let answer = try await ServiceRoutes(Self.routes(account)).ask(.post, "/unguarded")
                 #expect(answer.status == .badRequest && answer.body.contains("Saga-Id"))
                 #expect(try await account.cents == 0)
-                #expect(try await errorCode { try HTTPParticipant("bank", url: "bank:8080") } == .invalidArgument)
+                #expect(try await errorCode { try HTTPParticipant(name: "bank", url: "bank:8080") } == .invalidArgument)
             }
         }
     }

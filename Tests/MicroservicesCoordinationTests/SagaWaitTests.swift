@@ -107,6 +107,49 @@
         }
 
         @Test
+        func aCancellationKeepsTheAnswerOfTheCallInFlight() async throws {
+            try await Store.sqlite.withSite { site in
+                let book = SagaAction<Int>.call("hotel") { saga -> Int in
+                    try await site.log.cancel(saga.id)
+                    return 81
+                }
+                let unbook = SagaAction<Int>.call("hotel") { #expect($0.answers["a"]?.json == "81") }
+                let definition = try quickSaga([.step("a", book, compensation: unbook), .pivot("p", .nothing)])
+                try await site.coordinate(definition) { $0.lockTTL = .seconds(20) }
+                let id = try await site.start(definition)
+                #expect(try await site.end(of: id) == .compensated)
+                #expect(try await site.events(of: id) == [.aborted, .performed, .performed])
+            }
+        }
+
+        /// The control discards the outcome of its barrier, so its mark expires.
+        @Test(arguments: [true, false])
+        func marksAndAnswersSurviveEveryCrashPoint(returnsOutcome: Bool) async throws {
+            let lapses = Shared(0)
+            try await SagaCrashTester.exhaust(isInPairs: false) { site in
+                let barrier = try await site.barrier("flats")
+                let mark = SagaAction<Int>.call("flats") { saga -> BarrierOutcome in
+                    let outcome = try await barrier.run(saga.call) {
+                        try $0.mark("flat", for: saga.call, ifMarked: .refuse).count
+                    }
+                    return returnsOutcome ? outcome : BarrierOutcome(outcome.kind, outcome.answer)
+                }
+                let undo = SagaAction<Int>.call("flats") { saga -> BarrierOutcome in
+                    _ = try saga.answers.value(of: "a", as: Int.self)
+                    return try await barrier.compensate(saga.call) { _ in }
+                }
+                let check = SagaAction<Int>.transaction(in: barrier) { _, transaction -> Void in
+                    if try transaction.marks(on: "flat").isEmpty { lapses.change { $0 += 1 } }
+                }
+                let stages: [SagaStage<Int>] = [
+                    .step("a", mark, compensation: undo), .sleep("t", for: day), .pivot("p", check),
+                ]
+                return try SagaTestCase(quickSaga(attempts: 9, stages), 1) { _ in }
+            }
+            #expect((lapses.value == 0) == returnsOutcome)
+        }
+
+        @Test
         func abandonedAttemptsAreBounded() async throws {
             try await Store.sqlite.withSite { site in
                 let gate = Gate()

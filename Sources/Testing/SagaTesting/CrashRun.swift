@@ -22,6 +22,7 @@
         private let site: SagaTestSite
         private let log: SagaLog
         private let id: SagaID
+        private var definition: AnySagaDefinition
         private var audit = SagaAudit()
         private var lastToken: Int64 = 0
         /// The coordinator that has the shard; nil after its death.
@@ -37,11 +38,11 @@
         /// Enough to reach the deadline, and to use up all attempts after it, with a minute from turn to turn.
         private static let mostTurns = 1_000
 
-        private var plan: SagaPlan { testCase.definition.plan }
+        private var plan: SagaPlan { definition.plan }
         private var shard: String { plan.shard(of: id) }
 
         init(_ testCase: SagaTestCase, on site: SagaTestSite) async throws {
-            (self.testCase, self.site) = (testCase, site)
+            (self.testCase, self.site, definition) = (testCase, site, testCase.definition)
             log = try await site.makeLog()
             id = SagaID(at: site.clock.time, randomBits: 1)
         }
@@ -96,7 +97,7 @@
             try await untilAnswered { try await log.admit(name, to: shard, token) }
             let successor = SagaDriver(
                 log,
-                testCase.definition,
+                definition,
                 shard: shard,
                 token: token,
                 author: name,
@@ -142,10 +143,21 @@
         private func endWait(of step: SagaStatus.Step) async throws {
             let fault: WaitFault? = site.reach(WaitFault.allCases) { .wait(step: step.name, $0) }
             if let fault { site.tell("FAULT while \(step.name) waits: \(fault.rawValue)") }
-            if fault == .death { holder = nil }
+            if fault == .death || fault == .outage { holder = nil }
+            if fault == .deploy { try await deploy() }
             if fault == .cancelled, try await cancel() { return }
-            if fault != .eventLost, try await signal(step.name) { return }
+            if fault != .eventLost, try await signal(step.name), fault != .outage { return }
             if let end = step.nextAttempt { site.clock.skip(UnixTime(end) - site.clock.time + .milliseconds(1)) }
+            if fault == .outage { site.clock.skip(.seconds(86_400)) }
+        }
+
+        private func deploy() async throws {
+            let previous: SagaVersion = plan.version
+            (definition, holder) = (definition.nextVersion, nil)
+            try await untilAnswered {
+                try await log.register([plan])
+                _ = try await log.migrate(1, of: previous, to: plan, by: "the deploy") { $0 }
+            }
         }
 
         private func cancel() async throws -> Bool {
@@ -185,7 +197,7 @@
             switch fault {
             case .refused: return .refused("a fault")
             case .deathBeforeCall: throw CoordinatorDied()
-            case .cancelled: _ = try await cancel()
+            case .cancelled, .deathAfterCancellation: _ = try await cancel()
             case .signalled: for (event, _) in testCase.signals { _ = try await signal(event) }
             case .doubled: _ = await deliver(call, under: grant)
             case .standstill:
@@ -200,7 +212,7 @@
             // What happens before its result is logged.
             switch fault {
             case .answerLost: return .unknown("no answer")
-            case .deathAfterCall: throw CoordinatorDied()
+            case .deathAfterCall, .deathAfterCancellation: throw CoordinatorDied()
             case .deathUntilDeadline, .deathWithDelayedCall:
                 site.clock.skip(SagaTestCase.deadline)
                 throw CoordinatorDied()
@@ -218,7 +230,7 @@
                 // A participant does not refuse what it may have accepted before.
                 case .refused: call.operation == .action && !begunCalls.contains(call)
                 case .doubled: isRepeatable(call)
-                case .cancelled: call.operation == .action
+                case .cancelled, .deathAfterCancellation: call.operation == .action
                 case .signalled: !testCase.signals.isEmpty
                 default: true
                 }

@@ -17,6 +17,7 @@ package struct SagaAudit: Sendable {
         case neverEnds = "a saga does not end"
         case cancellationLost = "a cancelled saga has completed"
         case signalLost = "an accepted event has timed out"
+        case waitAborted = "the deadline has ended a wait"
     }
 
     package struct Finding: Sendable, CustomStringConvertible {
@@ -47,7 +48,9 @@ package struct SagaAudit: Sendable {
         let compensation = firstCompensations[call.saga]
         if call.operation == .compensation {
             firstCompensations[call.saga] = compensation ?? call
-        } else if let compensation, compensation.shard == call.shard, compensation.fencingToken < call.fencingToken {
+        } else if call.operation != .inquiry, let compensation, compensation.shard == call.shard,
+            compensation.fencingToken < call.fencingToken
+        {
             found(.hangingAction, call.saga, call.step)
         }
     }
@@ -86,6 +89,10 @@ package struct SagaAudit: Sendable {
     ) {
         if saga.result == nil { found(.neverEnds, saga.id) }
         if saga.state == .completed, cancelled.contains(saga.id) { found(.cancellationLost, saga.id) }
+        let lastForward: SagaEvent.Kind? = timeline.map(\.event.kind).prefix { $0 != .aborted }.last {
+            $0 != .signalled && $0 != .migrated
+        }
+        if lastForward == .waiting, saga.abortReason?.hasPrefix("the deadline") == true { found(.waitAborted, saga.id) }
         for step in saga.steps.map(\.name) {
             let kinds: [SagaEvent.Kind] = timeline.filter { $0.event.step == step }.map(\.event.kind)
             if kinds.drop(while: { $0 != .signalled }).contains(.timedOut) { found(.signalLost, saga.id, step) }

@@ -21,6 +21,7 @@
             "the call is delayed until the saga is over, the coordinator dies, and the deadline passes"
         case standstill = "the coordinator stands still, and makes the call after its successor has begun"
         case cancelled = "the saga is cancelled during the call"
+        case deathAfterCancellation = "the saga is cancelled during the call, and the coordinator dies after it"
         case signalled = "the events arrive during the call"
     }
 
@@ -29,6 +30,8 @@
         case death = "the coordinator dies"
         case cancelled = "the saga is cancelled"
         case eventLost = "the event never arrives"
+        case outage = "the event arrives in time, and no coordinator runs until a day after the end of the wait"
+        case deploy = "the saga is migrated to a new version"
     }
 
     /// A fault at one point of a run.

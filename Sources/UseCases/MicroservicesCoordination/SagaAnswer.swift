@@ -44,7 +44,7 @@ public struct SagaAnswer: Hashable, Sendable, Codable {
 
 /// The answers that the log has of the steps of one saga.
 public struct SagaAnswers: Hashable, Sendable, CustomStringConvertible {
-    let byStep: [String: SagaAnswer]
+    var byStep: [String: SagaAnswer]
 
     /// Each step with its JSON, by name.
     public var description: String { byStep.map { "\($0): \($1.json)" }.sorted().joined(separator: ", ") }
@@ -54,13 +54,15 @@ public struct SagaAnswers: Hashable, Sendable, CustomStringConvertible {
 
     /// The value that a step has answered.
     ///
-    /// - Throws: ``SagaError`` with `undecodable`, also if there is no answer. In a step, that makes the saga stuck.
+    /// - Throws: ``SagaError`` with `undecodable`, also if there is no answer. In a step, that makes the saga stuck, but a
+    ///   compensation that lacks the answer of its own action is repeated after an inquiry.
     public func value<Value: Decodable>(of step: String, as type: Value.Type = Value.self) throws(SagaError) -> Value {
-        guard let answer = byStep[step] else {
-            throw SagaError(.undecodable, "the log has no answer of \(step): only earlier stages have one for certain")
-        }
-        return try SagaJSON.value(type, of: answer.json, "the answer of \(step)")
+        guard let answer = byStep[step] else { throw .noAnswer(of: step) }
+        return try SagaJSON.value(type, of: answer.json, Self.subject(step))
     }
+
+    /// Stored in the reason of a stuck step, where a corrected signal finds it.
+    static func subject(_ step: String) -> String { "the answer of \(step)" }
 }
 
 /// Inputs and answers as texts.

@@ -71,6 +71,13 @@ public struct SagaError: Error, Hashable, Sendable, CustomStringConvertible {
         SagaError(.unknownSaga, "there is no saga \(id) in this log: it was never started here, or it is purged")
     }
 
+    /// Ends the message of an action that has failed before it could have an effect.
+    package static let unsentNote: String = "; no request was sent"
+
+    static func noAnswer(of step: String) -> SagaError {
+        SagaError(.undecodable, "the log has no answer of \(step): only earlier stages have one for certain")
+    }
+
     static func tooOld(_ id: SagaID) -> SagaError {
         SagaError(.tooOld, "the saga \(id) predates the last purge, so its outcome is unknown")
     }
@@ -86,7 +93,7 @@ extension SagaError: StorageErrorTranslation {
 
         default:
             self.init(
-                error.rejection == nil ? .storeUnavailable : .storeRejected,
+                error.isReportedAsRejection ? .storeRejected : .storeUnavailable,
                 error.rejection ?? "the database has failed: \(error)"
             )
         }

@@ -3,6 +3,7 @@
 #if AsyncHTTPClient
 
     public import AsyncHTTPClient
+    import Logging
     public import MicroservicesCoordination
     import NIOCore
     import NIOHTTP1
@@ -25,20 +26,25 @@
         /// What it is called in time lines, statistics and traces.
         public let name: String
         private let url: String
+        private let acceptsEmptyReplies: Bool
+        /// Reports unproven successes, if the program has not chosen to accept them.
+        var logger: Logger?
         private let client: HTTPClient
         private let headers: @Sendable () async throws -> [String: String]
 
-        /// A participant.
+        /// Creates a participant whose successes must have the header `Saga-Result` or the status 204.
         ///
         /// - Parameters:
         ///   - name: such as `payments`.
         ///   - url: what stands before each path, such as `https://payments.internal/v1`.
+        ///   - acceptsEmptyReplies: also counts an empty 200 or 201 as a success, although a proxy may have sent it.
         ///   - client: keeps the connections.
         ///   - headers: answers further headers for each request, such as `Authorization`. They are never logged.
         /// - Throws: `SagaError` with `invalidArgument` if the URL is not one of HTTP.
         public init(
-            _ name: String,
+            name: String,
             url: String,
+            acceptsEmptyReplies: Bool = false,
             client: HTTPClient = .shared,
             headers: @escaping @Sendable () async throws -> [String: String] = { [:] }
         ) throws(SagaError) {
@@ -46,6 +52,7 @@
                 throw SagaError(.invalidArgument, "the URL of \(name) must begin with http:// or https://")
             }
             (self.name, self.client, self.headers) = (name, client, headers)
+            self.acceptsEmptyReplies = acceptsEmptyReplies
             self.url = url.hasSuffix("/") ? url : url + "/"
         }
 
@@ -77,7 +84,23 @@
             if client.tracer == nil || client.tracer is NoOpTracer {
                 InstrumentationSystem.instrument.inject(.current ?? .topLevel, into: &request.headers, using: Headers())
             }
-            return try await reply(in: client.execute(request, deadline: .distantFuture)).outcome(from: name)
+            let response: HTTPClientResponse = try await client.execute(request, deadline: .distantFuture)
+            guard response.history.allSatisfy({ $0.request.method == request.method }) else {
+                throw SagaError(
+                    .unanswered,
+                    "a redirect of \(name) turned the \(method) into a GET: correct the URL, or redirect with 307 or 308"
+                )
+            }
+            let reply: SagaReply = try await reply(in: response)
+            guard reply.isUnproven, acceptsEmptyReplies else { return try reply.outcome(from: name) }
+            logger?.warning(
+                "an empty response without Saga-Result counts as a success, although a proxy may have sent it: use HTTPParticipant(name:url:)",
+                metadata: [
+                    "participant": "\(name)", "saga": "\(call.saga)", "step": "\(call.step)",
+                    "operation": "\(call.operation)",
+                ]
+            )
+            return BarrierOutcome(.performed)
         }
 
         private func reply(in response: HTTPClientResponse) async throws -> SagaReply {
@@ -103,7 +126,8 @@
                 status: Int(response.status.code),
                 result: result,
                 body: body,
-                retryAfterMilliseconds: pause
+                retryAfterMilliseconds: pause,
+                hasMarks: response.headers.first(name: SagaHeader.marks.rawValue) == "true"
             )
         }
     }
@@ -117,7 +141,15 @@
             to participant: HTTPParticipant,
             body: @escaping @Sendable (SagaContext<Input>) throws -> any Encodable
         ) -> SagaAction {
-            SagaAction(participant: participant.name) { try await participant.send($0.call, path, body: body($0)) }
+            SagaAction(participant: participant.name) { saga in
+                let content: any Encodable
+                do {
+                    content = try body(saga)
+                } catch let error as SagaError where error.code == .undecodable && saga.call.operation == .action {
+                    throw SagaError(.undecodable, error.message + SagaError.unsentNote)
+                }
+                return try await participant.send(saga.call, path, body: content)
+            }
         }
 
         /// A request whose body is the input of the saga.

@@ -18,6 +18,8 @@
         case result = "Saga-Result"
         /// Of an answer: in milliseconds, as `Retry-After` knows whole seconds only.
         case retryAfter = "Saga-Retry-After"
+        /// In a response: `true` if the step has marks.
+        case marks = "Saga-Marks"
     }
 
     extension SagaCall {

@@ -78,6 +78,7 @@
         fileprivate func response(of contentType: String) -> Response {
             var headers: HTTPFields = [.contentType: "\(contentType); charset=utf-8"]
             headers[SagaHeader.result.fieldName] = result
+            headers[SagaHeader.marks.fieldName] = hasMarks ? "true" : nil
             headers[SagaHeader.retryAfter.fieldName] = retryAfterMilliseconds.map { "\($0)" }
             return Response(
                 status: .init(code: status),

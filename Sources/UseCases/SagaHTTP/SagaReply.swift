@@ -15,13 +15,22 @@
         /// The answer as JSON, or the reason as plain text.
         let body: String
         var retryAfterMilliseconds: Int64?
+        var hasMarks: Bool = false
+
+        /// Whether this is an empty success that a proxy may have sent; not 202, which promises no result.
+        var isUnproven: Bool { result == nil && [200, 201].contains(status) && body.allSatisfy(\.isWhitespace) }
 
         private static let (refused, postponed) = ("refused", "postponed")
     }
 
     extension SagaReply {
         init(_ outcome: BarrierOutcome) {
-            self.init(status: 200, result: outcome.kind.rawValue, body: outcome.answer.json)
+            self.init(
+                status: 200,
+                result: outcome.kind.rawValue,
+                body: outcome.answer.json,
+                hasMarks: outcome.hasMarks == true
+            )
         }
 
         /// Nil for an error that is not of a saga.
@@ -59,20 +68,21 @@
                 return error
             }
             if let kind = result.flatMap(BarrierOutcome.Kind.init) {
-                return try BarrierOutcome(kind, isBodyEmpty ? .empty : SagaAnswer(json: body))
+                return try BarrierOutcome(kind, isBodyEmpty ? .empty : SagaAnswer(json: body), hasMarks: hasMarks)
             }
             if let code = result.flatMap(SagaError.Code.init) { throw failure(code, body) }
             switch result {
-            case Self.refused: throw SagaFailure.abort(reason: body)
+            case Self.refused:
+                SagaFailure.barrierRefusal.get()?.set()
+                throw SagaFailure.abort(reason: body)
             case Self.postponed:
                 throw SagaFailure.retry(after: retryAfterMilliseconds.map { .milliseconds($0) }, reason: body)
-            // Not 202, which says that the work is still to be done.
-            case nil where isBodyEmpty && [200, 201, 204].contains(status): return BarrierOutcome(.performed)
+            case nil where status == 204: return BarrierOutcome(.performed)
             case nil where (200..<300).contains(status):
                 throw SagaError(
                     .barrierMissing,
-                    "\(participant) has answered \(status) without the header Saga-Result, so a repeat could have a second effect: "
-                        + "its route must return the outcome of a barrier"
+                    "\(participant) has answered \(status) without the header Saga-Result, which proves neither an effect nor that a repeat is safe: "
+                        + "check the URL and any proxy; the route must return the outcome of a barrier"
                 )
             // Without the body: an error page may repeat the headers of the request.
             default: throw failure(.unanswered, "\(participant) has answered with the status \(status)")

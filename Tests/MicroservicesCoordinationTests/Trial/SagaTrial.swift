@@ -22,6 +22,8 @@
             var migratedCount = 0
             /// How many sagas were driven under more than one token.
             var takenOverCount = 0
+            /// How many sagas completed although a coordinator served one of their waits a whole deadline late.
+            var lateCount = 0
             /// From the end of the last fault to the end of the last saga.
             var timeToSettle = Duration.zero
             /// What the barriers have made of the calls.
@@ -38,6 +40,8 @@
         var bankFaults = TrialPlan([], over: .zero, seed: 0)
         /// From when on sagas of the second version are started too.
         var deploy: Duration?
+        /// That of most sagas.
+        var deadline = Duration.seconds(600)
 
         private static let (accountCount, firstBalance) = (200, 2_000)
 
@@ -61,10 +65,10 @@
                     try await log.statistics().definitions.first?.coordinators.count == 4
                 }
 
-                async let starts: Void = startSagas(plan, in: log)
+                async let cancelled = startSagas(plan, in: log)
                 async let faultsOfBanks: Void = banks.inject(bankFaults)
                 try await coordinators.inject(coordinatorFaults)
-                _ = try await (starts, faultsOfBanks)
+                (outcome.audit.cancelled, _) = try await (cancelled, faultsOfBanks)
                 let calm = ContinuousClock.now
                 while try await !log.sagas(in: [.running, .compensating], limit: 1).isEmpty, .now < calm + .seconds(60)
                 {
@@ -100,7 +104,10 @@
         }
 
         /// Starts them in pairs, which want the same two accounts in opposite orders.
-        private func startSagas(_ plan: BankPlan, in log: SagaLog) async throws {
+        ///
+        /// - Returns: the sagas whose cancellation was accepted.
+        private func startSagas(_ plan: BankPlan, in log: SagaLog) async throws -> Set<SagaID> {
+            var interventions: [SagaID: Task<Bool, Never>] = [:]
             let (versions, began) = (try [1, 2].map(plan.transfer), ContinuousClock.now)
             for number in stride(from: 0, to: sagaCount, by: 2) {
                 let time = length * number / sagaCount
@@ -112,12 +119,25 @@
                     let (id, transfer) = (
                         SagaID(), Transfer(source: source, target: target, cents: .random(in: 1...1_000))
                     )
-                    let deadline = Duration.seconds(Int.random(in: 0..<5) == 0 ? 2 : 600)
+                    let deadline = Int.random(in: 0..<5) == 0 ? .seconds(2) : deadline
                     try await eventually("the log takes a saga") {
                         (try? await log.start(version, id: id, transfer, deadline: deadline)) != nil
                     }
+                    if plan.hasWaits { interventions[id] = Task { await Self.signalAndCancel(id, in: log) } }
                 }
             }
+            var cancelled: Set<SagaID> = []
+            for (id, task) in interventions where await task.value { cancelled.insert(id) }
+            return cancelled
+        }
+
+        /// Signals early, in time or late, and returns whether it has then cancelled the saga.
+        private static func signalAndCancel(_ id: SagaID, in log: SagaLog) async -> Bool {
+            try? await Task.sleep(for: .milliseconds(Int.random(in: 0...6_000)))
+            _ = try? await log.signal(id, event: "approval")
+            guard Int.random(in: 0..<4) == 0 else { return false }
+            try? await Task.sleep(for: .milliseconds(Int.random(in: 0...500)))
+            return (try? await log.cancel(id)) != nil
         }
 
         private func judge(_ plan: BankPlan, _ log: SagaLog, _ told: TrialLog, _ outcome: inout Outcome) async throws {
@@ -134,6 +154,11 @@
                 let timeline = try await log.timeline(of: saga.id)
                 outcome.audit.judge(saga, timeline)
                 if timeline.contains(where: { $0.event.kind == .migrated }) { outcome.migratedCount += 1 }
+                let waits = timeline.filter { [.waiting, .resumed].contains($0.event.kind) }
+                let isLate = zip(waits, waits.dropFirst()).contains {
+                    $0.event.kind == .waiting && .seconds($1.time.timeIntervalSince($0.time) - 5) > deadline
+                }
+                if isLate, saga.state == .completed { outcome.lateCount += 1 }
                 if Set(timeline.compactMap(\.fencingToken)).count > 1 { outcome.takenOverCount += 1 }
             }
             for row in try told.rows("SELECT result, count(*) FROM call GROUP BY result") {

@@ -11,7 +11,7 @@
     import Testing
     import TrialSupport
 
-    /// Sagas in real processes: 40 s, or 12 minutes with `REDLOCK_SAGA_TRIAL=full`.
+    /// Sagas in real processes: 40 s, or 17 minutes with `REDLOCK_SAGA_TRIAL=full`.
     @Suite(.serialized)
     struct SagaTrialTests {
         private static let isFull = isFullTrial("REDLOCK_SAGA_TRIAL")
@@ -77,6 +77,37 @@
                 outcome.timeToSettle < .seconds(30)
             )
             #expect(outcome.audit.findings.isEmpty)
+        }
+
+        @Test(.enabled(if: isFull))
+        func waitingSagasSurviveOutages() async throws {
+            var trial = SagaTrial(sagaCount: 1_000, length: .seconds(270))
+            (trial.plan.hasWaits, trial.plan.shardCount, trial.deadline) = (true, 8, .seconds(20))
+            // All coordinators are frozen twice, for longer than any wait and deadline together.
+            let outages = [60, 190].flatMap { start in
+                (0..<4).map { (TrialFault.stop(.seconds(40)), Duration.seconds(start), $0) }
+            }
+            let kills = [5..<60, 101..<190, 231..<270].joined().filter { $0.isMultiple(of: 5) }.map {
+                (TrialFault.kill, Duration.seconds($0), $0)
+            }
+            let deploys = (0..<4).map { (TrialFault.deploy(edition: 2), Duration.seconds(141 + $0), $0) }
+            trial.coordinatorFaults = TrialPlan(
+                repeated: [],
+                single: outages + kills + deploys,
+                over: trial.length,
+                seed: 1
+            )
+            (trial.deploy, trial.bankFaults) = (.seconds(141), TrialPlan([(.kill, 6)], over: trial.length, seed: 2))
+            let outcome = try await trial.run()
+            let states = Dictionary(grouping: outcome.sagas, by: \.state.rawValue).mapValues(\.count)
+            print(
+                states,
+                outcome.faults,
+                "cancelled: \(outcome.audit.cancelled.count), served late: \(outcome.lateCount)"
+            )
+            #expect(outcome.sagas.count(where: \.state.isFinal) == trial.sagaCount)
+            #expect(outcome.audit.findings.isEmpty && outcome.missingCents == 0)
+            #expect(outcome.lateCount > 0 && outcome.migratedCount > 0 && !outcome.audit.cancelled.isEmpty)
         }
 
         private static func control(

@@ -247,6 +247,10 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case cancelledAtPivot
     /// A coordinator overwrites a signal or a cancellation.
     case interventionOverwritten
+    /// A late coordinator aborts a waiting saga.
+    case deadlineEndsWait
+    /// A compensation is stuck without the answer of its action.
+    case answerNotRecovered
 
     // MARK: Topologies
 

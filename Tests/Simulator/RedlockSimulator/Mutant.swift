@@ -214,6 +214,8 @@ extension Mutant {
         mistake(of: .sagas, .noStageBeyond, [.crash]),
         mistake(of: .sagas, .cancelledAtPivot, []),
         mistake(of: .sagas, .interventionOverwritten, []),
+        mistake(of: .sagas, .deadlineEndsWait, [.crash]),
+        mistake(of: .sagas, .answerNotRecovered, [.crash, .ledgerLoss]),
         mistake(of: .sagas, .answerNotStored, [.ledgerLoss]),
         mistake(of: .sagas, .refusalNotStored, []),
         mistake(of: .sagas, .decisionNotLoggedFirst, [.crash]),

@@ -39,6 +39,8 @@
         package var mistake: String?
         /// A mistake of the banks: their barriers know a step by a number that grows with each call.
         package var numbersCalls = false
+        /// Adds an event and a timer before the pivot, and has compensations read the answers of their actions.
+        package var hasWaits: Bool = false
 
         package static let lockTTL = Duration.seconds(2)
         private static let client = HTTPClient(configuration: .init(timeout: .init(connect: .seconds(1))))
@@ -72,6 +74,10 @@
                 .pivot("credit", book { Booking(account: $0.target, cents: $0.cents) }),
                 .retriable("bonus", book { Booking(account: $0.source, cents: 1) }),
             ]
+            if hasWaits {
+                stages.insert(.sleep("delay", for: .seconds(3)), at: 2)
+                stages.insert(.event("approval", timeout: .seconds(5)), at: 1)
+            }
             if version > 1 { stages.append(.retriable("receipt", try book { Booking(account: $0.target, cents: 0) })) }
             let transfer = try SagaDefinition(
                 "transfer",
@@ -89,7 +95,7 @@
             _ booking: @escaping @Sendable (Transfer) -> Booking
         ) throws -> SagaAction<Transfer> {
             let banks = try ports.map {
-                try HTTPParticipant("bank", url: "http://127.0.0.1:\($0)", client: Self.client)
+                try HTTPParticipant(name: "bank", url: "http://127.0.0.1:\($0)", client: Self.client)
             }
             return .call("bank") { saga -> BarrierOutcome in
                 // In a task of its own: what is on its way arrives, also when the coordinator has lost its shard.
@@ -101,7 +107,10 @@
                         return try await banks[booking.account % banks.count].send(saga.call, "book", body: booking)
                     }
                 }
-                if mayBeOvertaken, Int.random(in: 0..<20) == 0 {
+                if hasWaits, saga.call.operation == .compensation {
+                    _ = try saga.answers.value(of: saga.call.step, as: Int.self)
+                }
+                if mayBeOvertaken, saga.call.operation == .action, Int.random(in: 0..<20) == 0 {
                     send(after: longestDelay * 4)
                     throw SagaFailure.abort(reason: "the coordinator gives up on a call that is on its way")
                 }

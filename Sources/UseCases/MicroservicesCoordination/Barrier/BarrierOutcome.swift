@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Redlock
+package import Redlock
 
 /// What a barrier answers to a call that has succeeded.
 public struct BarrierOutcome: Hashable, Sendable, Codable {
@@ -18,9 +18,11 @@ public struct BarrierOutcome: Hashable, Sendable, Codable {
     public let kind: Kind
     /// What the code of the step has answered.
     public let answer: SagaAnswer
+    /// Nil unless the step has marks, as in the encoding of an older barrier.
+    package let hasMarks: Bool?
 
-    package init(_ kind: Kind, _ answer: SagaAnswer = .empty) {
-        (self.kind, self.answer) = (kind, answer)
+    package init(_ kind: Kind, _ answer: SagaAnswer = .empty, hasMarks: Bool = false) {
+        (self.kind, self.answer, self.hasMarks) = (kind, answer, hasMarks ? true : nil)
     }
 }
 
@@ -38,6 +40,19 @@ extension SagaError {
 }
 
 extension SagaFailure {
+    /// Set when a barrier refuses a call.
+    ///
+    /// Unlike a refusal by other code, that proves that no earlier attempt had an effect.
+    package static let barrierRefusal: TaskLocal<AtomicFlag?> = TaskLocal(wrappedValue: nil)
+
     /// What a barrier keeps when an inquiry comes before the action.
     static let notArrivedReason = "it was not done when the coordinator asked"
+}
+
+extension Result where Failure == any Error {
+    /// Returns this verdict of a barrier, and sets `SagaFailure.barrierRefusal` if it is a refusal.
+    func notingRefusal() -> Self {
+        if case .failure(SagaFailure.abort) = self { SagaFailure.barrierRefusal.get()?.set() }
+        return self
+    }
 }

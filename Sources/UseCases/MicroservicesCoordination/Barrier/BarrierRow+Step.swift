@@ -1,22 +1,41 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import FencedStorage
+import Redlock
 
 /// The statements around a step whose effect is in the same transaction.
 extension BarrierRow {
     /// Returns the verdict on a repeated or late call; nil if the step must run.
     func begin() throws -> Result<BarrierOutcome, any Error>? {
         guard let found = try enter(writing: BarrierState(phase: .done)) else { return nil }
+        if found.phase == .done, case .success(let repeated) = found.verdict(on: call) {
+            return .success(BarrierOutcome(repeated.kind, repeated.answer, hasMarks: try updateMarks()))
+        }
         if let verdict = found.verdict(on: call) { return verdict }
         // An external attempt has left the row unfinished.
         if call.operation != .compensation { try write(BarrierState(phase: .done)) }
         return nil
     }
 
-    func complete(with answer: SagaAnswer) throws -> BarrierOutcome {
+    /// Holds or releases the marks of the step if the call requests it, and returns whether it has any.
+    private func updateMarks() throws -> Bool {
+        let deadline: UnixTime = UnixTime(call.deadline)
+        switch MarkStep.Request.allCases.first(where: { call.operation == .inquiry && $0.deadline == deadline }) {
+        case .hold:
+            try transaction.run("UPDATE saga_marks SET until_ms = \(deadline) WHERE \(sql: key) AND until_ms > 0")
+            if try transaction.row("SELECT step FROM saga_marks WHERE \(sql: key) AND until_ms = 0") != nil {
+                throw SagaFailure.abort(reason: MarkStep.lostReason)
+            }
+        case .release: try transaction.run("DELETE FROM saga_marks WHERE \(sql: key)")
+        case nil: break
+        }
+        return try transaction.row("SELECT step FROM saga_marks WHERE \(sql: key) LIMIT 1") != nil
+    }
+
+    func complete(with answer: SagaAnswer, hasMarks: Bool) throws -> BarrierOutcome {
         let state: BarrierState = .left(by: call.operation, answering: answer)
         if state != BarrierState(phase: .done) { try write(state) }
-        return BarrierOutcome(.performed, answer)
+        return BarrierOutcome(.performed, answer, hasMarks: hasMarks)
     }
 
     /// Stores the refusal of an action that was rolled back, unless another attempt has decided since.

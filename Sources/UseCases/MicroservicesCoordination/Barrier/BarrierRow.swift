@@ -50,7 +50,7 @@ struct BarrierRow {
         }
     ]
 
-    private var key: SQL { "saga = \(call.saga) AND step = \(call.step)" }
+    var key: SQL { "saga = \(call.saga) AND step = \(call.step)" }
 
     /// Admits the coordinator, and locks the row of the step.
     ///

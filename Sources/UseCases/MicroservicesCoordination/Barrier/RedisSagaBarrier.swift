@@ -85,7 +85,9 @@ public final class RedisSagaBarrier: Sendable {
         }
         if let kind = BarrierOutcome.Kind(rawValue: verdict) { return try BarrierOutcome(kind, SagaAnswer(json: text)) }
         switch verdict {
-        case "refused": throw SagaFailure.abort(reason: text)
+        case "refused":
+            SagaFailure.barrierRefusal.get()?.set()
+            throw SagaFailure.abort(reason: text)
         case "postponed": throw SagaFailure.retry(reason: text)
         case "blocked": throw SagaError.blockedByCompensation(call)
         case "stale":

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import FencedStorage
+import Redlock
 
 extension SagaBarrier {
     /// Runs an action at most once, inside a transaction of your own driver.
@@ -54,12 +55,15 @@ extension SagaBarrier {
         try await transaction.rows("SAVEPOINT saga_barrier")
         do {
             if let verdict = try await transaction.withRow(of: call, { try $0.begin() }) {
-                return verdict
+                return verdict.notingRefusal()
             }
             let answer: SagaAnswer
-            do { answer = try await body() } catch { throw SagaFailure(violatedConstraint: error) ?? error }
+            let hasMarks: AtomicFlag = AtomicFlag()
+            do { answer = try await SagaMark.wasSet.withValue(hasMarks, operation: body) } catch {
+                throw SagaFailure(violatedConstraint: error) ?? error
+            }
             return .success(
-                try await transaction.withRow(of: call) { try $0.complete(with: answer) }
+                try await transaction.withRow(of: call) { try $0.complete(with: answer, hasMarks: hasMarks.isSet) }
             )
         } catch {
             return try await transaction.rollBack(call, after: error)

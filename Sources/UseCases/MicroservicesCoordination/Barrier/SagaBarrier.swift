@@ -91,11 +91,13 @@ public struct SagaBarrier: Sendable {
             return try await decide(call) { row in
                 if let verdict = try row.begin() { return verdict }
                 let answer: SagaAnswer
-                do { answer = try SagaAnswer(body(row.transaction)) } catch {
+                let hasMarks: AtomicFlag = AtomicFlag()
+                do { answer = try SagaMark.wasSet.withValue(hasMarks) { try SagaAnswer(body(row.transaction)) } } catch
+                {
                     throw SagaFailure(violatedConstraint: error) ?? error
                 }
                 try witness?(call, row.transaction)
-                return .success(try row.complete(with: answer))
+                return .success(try row.complete(with: answer, hasMarks: hasMarks.isSet))
             }
         } catch SagaFailure.abort(let reason) where call.operation == .action {
             return try await keepRefusal(of: call, reason.forTimeline)
@@ -129,7 +131,10 @@ public struct SagaBarrier: Sendable {
         _ body: @escaping @Sendable (BarrierRow) throws -> Result<Value, any Error>
     ) async throws -> Value {
         try call.validate()
-        return try await database.writeSagas { try body(BarrierRow(call: call, transaction: $0)) }.get()
+        let verdict: Result<Value, any Error> = try await database.writeSagas {
+            try body(BarrierRow(call: call, transaction: $0))
+        }
+        return try verdict.notingRefusal().get()
     }
 
     /// Forgets the sagas whose IDs are older than a time, and refuses their calls with `tooOld` from then on.

@@ -12,7 +12,8 @@ import Redlock
 
 /// Says that a saga has changed something and may still undo that: a semantic lock, in the database of a participant.
 ///
-/// A mark goes with the compensation of its step, when a later step removes it, or five minutes after the deadline of its saga.
+/// A mark ends with the compensation of its step, or when a later step removes it. Otherwise it ends with a saga that has waits,
+/// and five minutes after the deadline of any other.
 public struct SagaMark: Hashable, Sendable {
     /// What a saga does that finds the mark of another.
     @nonexhaustive public enum Rule: Hashable, Sendable {
@@ -33,6 +34,8 @@ public struct SagaMark: Hashable, Sendable {
 
     /// At the deadline, the compensation only begins.
     fileprivate static let grace = Duration.seconds(300)
+    /// Set when the body of a barrier marks a resource, which saves a query in all other steps.
+    static let wasSet: TaskLocal<AtomicFlag?> = TaskLocal(wrappedValue: nil)
 }
 
 extension SQLTransaction {
@@ -56,27 +59,37 @@ extension SQLTransaction {
         if dialect == .postgreSQL {
             _ = try rows("SELECT pg_advisory_xact_lock(hashtextextended(\(resource), 5381904127733))")
         }
-        let others = try marks(on: resource).filter { $0.saga != call.saga }
+        // Voids the expired marks of others, so that a late coordinator cannot revive them.
+        let now: UnixTime = try time()
+        if rule != .show {
+            try run(
+                "UPDATE saga_marks SET until_ms = 0 WHERE resource = \(resource) AND saga <> \(call.saga) AND until_ms BETWEEN 1 AND \(now)"
+            )
+        }
+        let others = try marks(on: resource, at: "\(now)").filter { $0.saga != call.saga }
         if let other = others.first, rule != .show {
             let reason = "\(resource) is marked by the saga \(other.saga)"
             throw rule == .wait ? SagaFailure.retry(reason: reason) : .abort(reason: reason)
         }
-        let expiry = try max(UnixTime(call.deadline), time()) + SagaMark.grace
+        let expiry = max(UnixTime(call.deadline), now) + SagaMark.grace
         try run(
             """
             INSERT INTO saga_marks (resource, saga, step, until_ms)
             VALUES (\(resource), \(call.saga), \(call.step), \(expiry)) ON CONFLICT DO NOTHING
             """
         )
+        SagaMark.wasSet.get()?.set()
         return others
     }
 
     /// The marks on a resource that have not expired, oldest saga first; for readers too.
     ///
     /// - Throws: `StorageError`.
-    public func marks(on resource: String) throws -> [SagaMark] {
+    public func marks(on resource: String) throws -> [SagaMark] { try marks(on: resource, at: dialect.clock) }
+
+    private func marks(on resource: String, at time: SQL) throws -> [SagaMark] {
         try rows(
-            "SELECT saga, step, until_ms FROM saga_marks WHERE resource = \(resource) AND until_ms > \(sql: dialect.clock) ORDER BY saga, step"
+            "SELECT saga, step, until_ms FROM saga_marks WHERE resource = \(resource) AND until_ms > \(sql: time) ORDER BY saga, step"
         ).map {
             try SagaMark(saga: $0.get("saga"), step: $0.get("step"), expiry: $0.get("until_ms", as: UnixTime.self).date)
         }

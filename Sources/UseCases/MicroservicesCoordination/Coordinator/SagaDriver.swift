@@ -1,23 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import FencedStorage
+import FencedStorage
 package import Logging
 package import Redlock
-
-/// A call with all that its code needs.
-package struct PreparedCall: Sendable {
-    package let planned: PlannedCall
-    package let call: SagaCall
-    let code: CallCode
-    let record: SagaRecord
-
-    /// The locks of its stage.
-    package func lockNames() throws -> [String] { try code.lockNames(record.input) }
-
-    package func perform(under grant: (any FencedGrant)?) async throws -> BarrierOutcome {
-        try await code.perform(SagaContext(input: record.input, call: call, answers: record.saga.answers, grant: grant))
-    }
-}
 
 /// Drives the sagas of one shard under one token: it asks the ``Saga`` what to do, logs, calls, and logs again.
 package struct SagaDriver: Sendable {
@@ -77,7 +62,7 @@ package struct SagaDriver: Sendable {
         return record.saga.due != nil
     }
 
-    /// Logs results, also if a signal has changed the saga during the calls: they would otherwise be repeated.
+    /// Logs results, also if a signal or a cancellation has changed the saga during the calls.
     private func write(
         _ results: [CallResult],
         of calls: [PlannedCall],
@@ -108,15 +93,16 @@ package struct SagaDriver: Sendable {
         // Marks expire by this deadline, and must outlast the waits ahead. An undecodable input fails the call itself.
         let ahead: some Sequence<String> = definition.plan.stages[record.saga.progress.stage...].lazy.flatMap(\.steps)
         let waits: Duration = (try? definition.waitTime(of: ahead, input: record.input, at: now)) ?? .zero
+        let mark: MarkStep? = MarkStep(planned.step)
         let call = SagaCall(
             saga: record.saga.id,
-            step: planned.step,
+            step: mark?.owner ?? planned.step,
             operation: planned.operation,
             shard: log.lockName(of: shard),
             fencingToken: token,
-            deadline: (record.saga.deadline + waits).date
+            deadline: (mark?.request.deadline ?? record.saga.deadline + waits).date
         )
-        return PreparedCall(planned: planned, call: call, code: definition.code(of: planned), record: record)
+        return PreparedCall(planned: planned, call: call, definition: definition, record: record)
     }
 
     /// Returns only when the log has all events of the saga for certain.
@@ -167,6 +153,9 @@ extension Logger {
                 return values.compactMapValues { $0.map { .string($0) } }
             }
             switch event.kind {
+            case .refused where event.step.flatMap(MarkStep.init) != nil,
+                .failed where event.step.flatMap(MarkStep.init) != nil:
+                error("the marks of a saga could not be held or released: see redlock saga show", metadata: metadata)
             case .stuck: error("a step of a saga is stuck: see redlock saga show", metadata: metadata)
             case .aborted: info("a saga was aborted, and is being compensated", metadata: metadata)
             case .failed: notice("a call of a saga has failed", metadata: metadata)

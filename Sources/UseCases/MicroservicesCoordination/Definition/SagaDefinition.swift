@@ -111,9 +111,9 @@ public protocol SagaDefining: Sendable {
 
 /// A definition whose input is JSON, as a coordinator finds it in the log.
 public struct AnySagaDefinition: Sendable {
-    package let plan: SagaPlan
+    package fileprivate(set) var plan: SagaPlan
     /// The plan as the log stores it.
-    let planText: String?
+    fileprivate(set) var planText: String?
     let retryPolicy: SagaRetryPolicy
     fileprivate var codeOfCalls: [PlannedCall: CallCode] = [:]
     /// What converts the inputs of older versions.
@@ -128,7 +128,19 @@ public struct AnySagaDefinition: Sendable {
         return try steps.reduce(.zero) { min(cap, $0 + max(.zero, try waits[$1]?(input, now) ?? .zero)) }
     }
 
+    /// The same steps as the next version, to which the crash tester migrates.
+    package var nextVersion: AnySagaDefinition {
+        var next: AnySagaDefinition = self
+        next.plan.number += 1
+        next.planText = try? StoredJSON.text(of: next.plan)
+        return next
+    }
+
     func code(of call: PlannedCall) -> CallCode {
+        if let owner = MarkStep(call.step)?.owner {
+            return codeOfCalls[PlannedCall(step: owner, operation: .retriableAction)]
+                ?? code(of: PlannedCall(step: owner, operation: .action))
+        }
         guard let code = codeOfCalls[call] else {
             preconditionFailure("\(plan.version) plans a call without code: \(call)")
         }

@@ -4,7 +4,7 @@ import FencedStorage
 
 extension SagaLog {
     /// - Throws: ``SagaError`` with `unknownVersion` if the log knows one of the versions with other steps.
-    func register(_ plans: [SagaPlan]) async throws {
+    package func register(_ plans: [SagaPlan]) async throws {
         try await database.writeSagas { transaction in
             if let conflict = try transaction.register(plans).values.first { throw conflict }
         }

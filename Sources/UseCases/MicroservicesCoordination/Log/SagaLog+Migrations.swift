@@ -45,7 +45,7 @@ extension SagaLog {
     /// That needs no lock: a coordinator that still drives one of them finds its row changed.
     ///
     /// - Returns: the sagas that were moved, or are stuck as they cannot be.
-    func migrate(
+    package func migrate(
         _ limit: Int,
         of version: SagaVersion,
         to newer: SagaPlan,

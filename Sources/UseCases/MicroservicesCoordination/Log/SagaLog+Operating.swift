@@ -78,7 +78,7 @@ extension SagaLog {
         let now = try transaction.time()
         return try transaction.rows(
             """
-            SELECT \(sql: Saga.columns), ended_ms, plan, \(sql: hasCoordinator(at: now)) AS has_coordinator
+            SELECT \(sql: Saga.columns), plan, \(sql: hasCoordinator(at: now)) AS has_coordinator
             FROM sagas JOIN saga_definitions USING (version) WHERE \(sql: selection)
             """
         ).map { row in

@@ -3,7 +3,8 @@
 extension SagaLog {
     /// Delivers an event to a saga, which need not have reached it yet.
     ///
-    /// A repeat with the same payload changes nothing, so retry after `outcomeUnknown`.
+    /// A repeat with the same payload changes nothing, so retry after `outcomeUnknown`. Another payload replaces the first only
+    /// while a step is stuck on it; that step is then retried.
     ///
     /// - Parameters:
     ///   - id: a saga that has been started.

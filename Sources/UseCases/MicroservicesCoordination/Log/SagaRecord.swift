@@ -24,11 +24,12 @@ package struct SagaRecord: Sendable {
 
 extension Saga {
     /// What ``init(_:plan:)`` reads.
-    static let columns: SQL = "id, progress, started_ms, deadline_ms"
+    static let columns: SQL = "id, progress, started_ms, deadline_ms, ended_ms"
 
     init(_ row: SQLRow, plan: SagaPlan) throws {
         let id: SagaID = try row.get("id")
         try self.init(id: id, plan: plan, started: row.get("started_ms"), deadline: row.get("deadline_ms"))
+        hasEnded = try row.get("ended_ms", as: UnixTime?.self) != nil
         guard let text: String = try row.get("progress") else { return }
         progress = try SagaJSON.value(Progress.self, of: text, "the row of the saga \(id)")
         guard plan.stages.indices.contains(progress.stage) else {

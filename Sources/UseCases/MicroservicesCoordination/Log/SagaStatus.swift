@@ -79,8 +79,11 @@ public struct SagaStatus: Hashable, Sendable {
         (started, deadline, self.ended) = (saga.started.date, saga.deadline.date, ended?.date)
         duration = max(.zero, (ended ?? now) - saga.started)
         isOrphaned = ended == nil && !hasCoordinator
+        let failingMarkSteps: [String] = (saga.activeSteps + saga.stuckSteps).filter {
+            MarkStep($0) != nil && saga[$0].setback != nil
+        }
         steps = saga.plan.stages.enumerated().flatMap { place, stage in
-            stage.steps.map { name in
+            (stage.steps + (place == saga.progress.stage ? failingMarkSteps : [])).map { name in
                 let step = saga[name]
                 let state: Step.State =
                     if place > saga.progress.stage { .notReached } else if step.isStuck { .stuck } else if step.isUndone

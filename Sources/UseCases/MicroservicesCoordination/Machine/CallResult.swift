@@ -43,6 +43,9 @@ extension SagaError {
 }
 
 extension String {
+    /// Whether this is the logged reason of an error with one of the codes.
+    func isReason(of codes: SagaError.Code...) -> Bool { codes.contains { hasPrefix("\($0): ") } }
+
     /// One line of a bounded length, which is safe to show in a terminal.
     var forTimeline: String { printable(limit: 500) }
 }

@@ -18,6 +18,8 @@ extension Saga {
             progress.migratedInput = try input()
             unloggedEvents.append(SagaEvent(.migrated, detail: "from \(plan.version) to \(newer.version)"))
             plan = newer
+            // Only the release of marks was left, which now follows the added stages.
+            if unansweredSteps.isEmpty, !isCompensating, progress.stage + 1 < plan.stages.count { progress.stage += 1 }
         } catch {
             let reason =
                 (error as? SagaError)?.reason ?? "the migration to \(newer.version) has failed: \(error)".forTimeline

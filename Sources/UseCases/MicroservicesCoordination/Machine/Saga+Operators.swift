@@ -37,6 +37,8 @@ extension Saga {
     ) throws(SagaError) {
         try requireStuck(step)
         switch resolution {
+        case .undone where MarkStep(step) != nil && unansweredSteps.isEmpty:
+            throw SagaError(.invalidArgument, "\(step) cannot be undone: retry it, or resolve it as done")
         case .done where isCompensating:
             throw SagaError(
                 .invalidArgument,

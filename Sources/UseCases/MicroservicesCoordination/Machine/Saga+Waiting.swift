@@ -1,31 +1,45 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import RedisTransport
 import Redlock
 
 extension Saga {
-    /// Signals are stored among the steps, under names that no step can have: older clients preserve those, but drop new fields.
-    static let signalPrefix: String = "signal:"
-
-    private subscript(signal event: String) -> SagaAnswer? {
-        get { self[Self.signalPrefix + event].answer }
-        set { progress.steps[Self.signalPrefix + event] = newValue.map { Step(answer: $0) } }
-    }
-
     /// Until when a step waits; nil if it needs a coordinator now, or is no wait.
     func wakeTime(of step: String) -> UnixTime? {
         self[step].wakeTime.flatMap { isCompensating || self[signal: step] != nil ? nil : $0 }
+    }
+
+    /// Since when the deadline is suspended, because a wait has yet to begin or a signal may be corrected.
+    ///
+    /// It is stored as a signal is, so that older clients preserve it.
+    var deadlineSuspension: UnixTime? {
+        get { self["deadline:suspended"].wakeTime }
+        set { progress.steps["deadline:suspended"] = newValue.map { Step(wakeTime: $0) } }
+    }
+
+    /// Whether the current stage is a wait that only needs a coordinator to begin it.
+    var isAboutToWait: Bool {
+        plan.stages[progress.stage].wait != nil && !isCompensating
+            && unansweredSteps.contains { self[$0].wakeTime == nil }
+            && activeSteps.contains { self[$0].setback == nil }
+    }
+
+    /// Postpones the deadline by the time for which it was suspended, so that a late coordinator changes no outcome.
+    mutating func resumeDeadline(at now: UnixTime) {
+        guard let since = deadlineSuspension ?? (progress.stage == 0 && isAboutToWait ? started : nil), !isCompensating,
+            !unansweredSteps.contains(where: { self[$0].isStuck })
+        else { return }
+        (deadline, deadlineSuspension) = (deadline + max(.zero, now - since), nil)
     }
 
     /// Begins the wait of the active step if necessary, and ends it if it is over.
     ///
     /// - Returns: false if the step is still waiting.
     mutating func endWait(of step: String, at now: UnixTime, _ waitTime: (String) throws -> Duration) -> Bool {
+        deadlineSuspension = nil
         if isCompensating {
             markUndone(step)
             unloggedEvents.append(SagaEvent(.emptyCompensation, step: step))
         } else if let payload = self[signal: step] {
-            deadline = deadline - max(.zero, (self[step].wakeTime ?? now) - now)
             resume(step, with: payload, as: .resumed, at: now)
         } else if let wakeTime = self[step].wakeTime {
             guard now >= wakeTime else { return false }
@@ -53,55 +67,10 @@ extension Saga {
     }
 
     private mutating func resume(_ step: String, with answer: SagaAnswer, as kind: SagaEvent.Kind, at now: UnixTime) {
+        // The deadline already includes the planned length of the wait.
+        deadline = deadline + (now - (self[step].wakeTime ?? now))
         self[step] = Step(answer: answer)
         unloggedEvents.append(SagaEvent(kind, step: step))
         advance(at: now)
-    }
-
-    // MARK: Requests from outside
-
-    /// Stores an event for the coordinator to consume; a repeat changes nothing.
-    mutating func signal(_ event: String, _ payload: SagaAnswer, at now: UnixTime) throws(SagaError) {
-        let events: [String] = plan.stages.filter { $0.wait ?? .timer != .timer }.flatMap(\.steps)
-        guard events.contains(event) else {
-            throw SagaError(
-                .invalidArgument,
-                "\(plan.version) has no event \(event.printable()); it has \(events.isEmpty ? "none" : events.joined(separator: ", "))"
-            )
-        }
-        if let first = self[signal: event] {
-            guard first != payload else { return }
-            throw SagaError(.repeatedWithOtherInput, "\(id) has already received \(event) with another payload")
-        }
-        // After the pivot, a required event is the only way forward, however late it is.
-        let hasTimedOut: Bool =
-            self[event].wakeTime.map { $0 <= now } == true && (canTurnBack || plan.wait(of: event) != .event)
-        guard !isCompensating, self[event].answer == nil, !hasTimedOut else {
-            throw SagaError(
-                .notWaiting,
-                "\(id) no longer waits for \(event): \(progress.abortReason ?? "the wait has ended")"
-            )
-        }
-        self[signal: event] = payload
-        self[event].setback = nil
-        unloggedEvents.append(SagaEvent(.signalled, step: event))
-    }
-
-    /// Has the saga compensated; a repeat changes nothing.
-    mutating func cancel(reason: String?) throws(SagaError) {
-        guard !isCompensating else { return }
-        guard canTurnBack, state != .completed else {
-            throw SagaError(
-                .notCancellable,
-                "\(id) cannot be cancelled: it has \(state == .completed ? "completed" : "reached its pivot")"
-            )
-        }
-        abort(because: "cancelled" + (reason.map { ": \($0.forTimeline)" } ?? ""))
-    }
-
-    /// Whether the results of calls that were planned from an earlier state still apply to this one.
-    func awaitsResults(of calls: [PlannedCall], plannedFrom earlier: Saga) -> Bool {
-        progress.stage == earlier.progress.stage && isCompensating == earlier.isCompensating
-            && calls.allSatisfy { self[$0.step] == earlier[$0.step] }
     }
 }

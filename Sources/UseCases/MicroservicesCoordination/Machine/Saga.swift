@@ -47,6 +47,8 @@ package struct Saga: Hashable, Sendable {
     /// Waits postpone it by their length.
     var deadline: UnixTime
     var progress = Progress()
+    /// Whether its row was read after its end, which an older coordinator logs without releasing marks.
+    var hasEnded: Bool = false
     /// What has happened, and is not in the log yet.
     var unloggedEvents: [SagaEvent] = []
 
@@ -65,11 +67,14 @@ package struct Saga: Hashable, Sendable {
     /// Whether the deadline can still turn it back.
     ///
     /// From the pivot on it cannot: a call may be on its way.
-    var canTurnBack: Bool { !isCompensating && role == .compensable }
+    var canTurnBack: Bool { !isCompensating && role == .compensable && !unansweredSteps.isEmpty }
+
+    /// The steps of the current stage that have no answer; empty only after the last stage.
+    var unansweredSteps: [String] { plan.stages[progress.stage].steps.filter { self[$0].answer == nil } }
 
     /// The steps that have work left and were reached, stage by stage, in the order of that work.
     private var openStages: [[String]] {
-        guard isCompensating else { return [plan.stages[progress.stage].steps.filter { self[$0].answer == nil }] }
+        guard isCompensating else { return [nextMarkStep.map { [$0] } ?? unansweredSteps] }
         // The stage without answers is included. There a compensation is real, or it blocks an action that is on its way.
         let reached = plan.stages.prefix(progress.stage + 1)
         return reached.reversed().filter { $0.role == .compensable }.map { $0.steps.filter { !self[$0].isUndone } }
@@ -99,7 +104,9 @@ package struct Saga: Hashable, Sendable {
     }
 
     var answers: SagaAnswers {
-        SagaAnswers(byStep: progress.steps.filter { !$0.key.hasPrefix(Self.signalPrefix) }.compactMapValues(\.answer))
+        SagaAnswers(
+            byStep: progress.steps.filter { !$0.key.utf8.contains(UInt8(ascii: ":")) }.compactMapValues(\.answer)
+        )
     }
 
     // MARK: Calling
@@ -108,7 +115,8 @@ package struct Saga: Hashable, Sendable {
     mutating func nextCalls(at now: UnixTime, waitTime: (_ step: String) throws -> Duration = { _ in .zero })
         -> [PlannedCall]
     {
-        if canTurnBack, now >= deadline, !activeSteps.isEmpty { abortAtDeadline() }
+        resumeDeadline(at: now)
+        if canTurnBack, now >= deadline, activeSteps.contains(where: { self[$0].wakeTime == nil }) { abortAtDeadline() }
         while let step = activeSteps.first, plan.wait(of: step) != nil {
             guard endWait(of: step, at: now, waitTime) else { return [] }
         }
@@ -118,6 +126,7 @@ package struct Saga: Hashable, Sendable {
 
     private mutating func beginOperation(of step: String) -> SagaCall.Operation? {
         if isCompensating { return .compensation }
+        if MarkStep(step) != nil { return .inquiry }
         if role.isRepeatable { return role == .retriable ? .retriableAction : .action }
         guard self[step].isInDoubt else {
             self[step].isInDoubt = true
@@ -150,11 +159,18 @@ package struct Saga: Hashable, Sendable {
         for (call, result) in results {
             let step = call.step
             unloggedEvents.append(SagaEvent(call, result))
+            if isCompensating, call.operation != .compensation {
+                receiveAfterCancellation(result, of: step)
+                continue
+            }
+            if MarkStep(step) != nil, receiveMarkResult(result, of: step) { continue }
             switch result {
             case .answered(let outcome) where outcome.kind == .emptyCompensation && self[step].answer != nil:
                 leaveToOperator(step, because: "it is done, and the barrier has found nothing to undo: undo it by hand")
             case .answered where isCompensating: markUndone(step)
-            case .answered(let outcome): self[step] = Step(answer: outcome.answer)
+            case .answered(let outcome):
+                self[step] = Step(answer: outcome.answer)
+                if outcome.hasMarks == true, role.isRepeatable { noteMarks(of: step) }
             case .refused(let reason) where isCompensating || role == .retriable:
                 leaveToOperator(step, because: "refused, though it must succeed: \(reason)")
             case .refused(let reason):
@@ -164,7 +180,10 @@ package struct Saga: Hashable, Sendable {
                 if call.operation == .action { self[step].isInDoubt = false }
                 planRetry(of: step, because: reason, after: pause)
             case .unknown(let reason, let pause): planRetry(of: step, because: reason, after: pause)
-            case .needsOperator(let reason): leaveToOperator(step, because: reason)
+            case .needsOperator(let reason):
+                let isCorrectable: Bool = call.operation != .inquiry && namesPayload(reason)
+                leaveToOperator(step, because: reason + (isCorrectable ? Self.correctionAdvice : ""))
+                if awaitsCorrection(step) { deadlineSuspension = deadlineSuspension ?? now }
             }
         }
         if let refusal { abort(because: refusal) }
@@ -175,9 +194,11 @@ package struct Saga: Hashable, Sendable {
 
     /// Enters the next stage if this one is done.
     mutating func advance(at now: UnixTime) {
-        guard !isCompensating, openStages[0].isEmpty, progress.stage + 1 < plan.stages.count else { return }
-        // The last moment to turn back, if the pivot is next.
-        if canTurnBack, now >= deadline { abortAtDeadline() } else { progress.stage += 1 }
+        if !isCompensating, unansweredSteps.isEmpty, progress.stage + 1 < plan.stages.count {
+            // The last moment to turn back, if the pivot is next.
+            if role == .compensable, now >= deadline { abortAtDeadline() } else { progress.stage += 1 }
+        }
+        if isAboutToWait { deadlineSuspension = now }
     }
 
     private mutating func abortAtDeadline() {
@@ -186,6 +207,7 @@ package struct Saga: Hashable, Sendable {
     }
 
     mutating func abort(because reason: String) {
+        for step in unansweredSteps where awaitsCorrection(step) { abandonStuckAction(of: step) }
         // Compensations count their own failures.
         for step in activeSteps { self[step].setback = nil }
         progress.abortReason = reason

@@ -45,12 +45,12 @@ package struct SagaPlan: Hashable, Sendable, Codable {
     }
 
     let name: String
-    let number: Int
+    var number: Int
     package let stages: [Stage]
     let shardCount: Int
     let compensationOrder: CompensationOrder
 
-    var version: SagaVersion { SagaVersion(name: name, number: number) }
+    package var version: SagaVersion { SagaVersion(name: name, number: number) }
 
     package func wait(of step: String) -> Wait? { stages.first { $0.steps.contains(step) }?.wait }
 

@@ -66,6 +66,9 @@ final class SimulatedSagas: @unchecked Sendable {
     /// Has all calls arrive once more, before and after a purge, and tells what is wrong then.
     func problems() async throws -> [String] {
         try await deliverCallsAgain()
+        let marked: Set<SagaID> = try await Set(
+            banks[0].database.run("SELECT saga FROM saga_marks").map { try $0.get("saga") }
+        )
         for barrier in barriers { try await barrier.purge(olderThan: .milliseconds(1)) }
         try await deliverCallsAgain()
         var cents = 0
@@ -78,6 +81,8 @@ final class SimulatedSagas: @unchecked Sendable {
         var problems = audit.findings.map(\.description)
         problems += Set(started).subtracting(sagas.map(\.id)).sorted().map { "\($0) is lost" }
         problems += sagas.filter { $0.state == .stuck }.map { "\($0.id) is stuck: \($0.steps.compactMap(\.problem))" }
+        let withWaits: [SagaID] = sagas.filter { $0.steps.contains { ["delay", "added"].contains($0.name) } }.map(\.id)
+        problems += withWaits.filter(marked.contains).map { "\($0) has left a mark" }
         return problems + (cents == 0 ? [] : ["the banks are off by \(cents) cents"])
     }
 

@@ -102,6 +102,11 @@ extension Simulation {
                 try await process.sleep(nanoseconds: world.number(in: 0...150 * .millisecond))
                 let (refuses, receipt) = (call.operation == .action && world.happens(perMille: 80), sagas.calls.count)
                 let outcome = try await barriers[bank].carryOut(call) { transaction -> Int in
+                    if call.operation == .compensation {
+                        _ = try saga.answers.value(of: call.step, as: Int.self)
+                    } else if call.step == "debit" {
+                        try transaction.mark("\(call.saga)", for: call, ifMarked: .refuse)
+                    }
                     try SagaEffect.record(call, in: transaction)
                     try transaction.run("UPDATE account SET cents = cents + \(factor * saga.input)")
                     if refuses { throw SagaFailure.abort(reason: "not today") }
@@ -131,7 +136,9 @@ extension Simulation {
             version: version,
             shards: 3,
             retryPolicy: SagaRetryPolicy(longestPause: .seconds(1), attempts: .max),
-            stages: stages + (version == 1 ? [] : [.retriable("receipt", book(0, at: 1))])
+            stages: stages
+                + (version == 1
+                    ? [] : [.sleep("added", for: .milliseconds(300)), .retriable("receipt", book(0, at: 1))])
         )
         return version == 1 ? transfer : try transfer.migrating(from: 1) { (cents: Int) in cents }
     }

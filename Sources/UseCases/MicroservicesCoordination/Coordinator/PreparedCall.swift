@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Redlock
+
+/// A call with all that its code needs.
+package struct PreparedCall: Sendable {
+    package let planned: PlannedCall
+    package let call: SagaCall
+    let definition: AnySagaDefinition
+    let record: SagaRecord
+
+    var code: CallCode { definition.code(of: planned) }
+
+    /// The locks of its stage.
+    package func lockNames() throws -> [String] { try code.lockNames(record.input) }
+
+    package func perform(under grant: (any FencedGrant)?) async throws -> BarrierOutcome {
+        var answers: SagaAnswers = record.saga.answers(for: call.step)
+        func run(_ code: CallCode, _ call: SagaCall) async throws -> BarrierOutcome {
+            try await code.perform(SagaContext(input: record.input, call: call, answers: answers, grant: grant))
+        }
+        do {
+            return try await run(code, call)
+        } catch let missing as SagaError where call.operation == .compensation && missing == .noAnswer(of: call.step) {
+            // A crash or a timeout has lost the answer that the compensation needs, but the participant has it.
+            let action: CallCode = definition.code(of: PlannedCall(step: call.step, operation: .action))
+            let isFinal: AtomicFlag = AtomicFlag()
+            do {
+                let outcome: BarrierOutcome = try await SagaFailure.barrierRefusal.withValue(isFinal) {
+                    try await run(action, call.inquiry)
+                }
+                answers.byStep[call.step] = outcome.answer
+            } catch SagaError.blockedByCompensation {
+                return BarrierOutcome(.emptyCompensation)
+            } catch SagaFailure.abort {
+                guard isFinal.isSet else { throw missing }
+                return BarrierOutcome(.emptyCompensation)
+            }
+            return try await run(code, call)
+        }
+    }
+}
+
+extension SagaCall {
+    fileprivate var inquiry: SagaCall {
+        SagaCall(
+            saga: saga,
+            step: step,
+            operation: .inquiry,
+            shard: shard,
+            fencingToken: fencingToken,
+            deadline: deadline
+        )
+    }
+}

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+
+extension Saga {
+    /// Has the saga compensated; a repeat changes nothing.
+    mutating func cancel(reason: String?) throws(SagaError) {
+        guard !isCompensating else { return }
+        guard canTurnBack else {
+            throw SagaError(
+                .notCancellable,
+                "\(id) cannot be cancelled: it has \(unansweredSteps.isEmpty ? "completed" : "reached its pivot")"
+            )
+        }
+        for step in stuckSteps where self[step].setback?.reason.isEffectOutsideBarrier == false {
+            abandonStuckAction(of: step)
+        }
+        abort(because: "cancelled" + (reason.map { ": \($0.forTimeline)" } ?? ""))
+    }
+
+    /// Has a stuck step compensated, unless it has never been called: its compensation may fail on the same data.
+    mutating func abandonStuckAction(of step: String) {
+        guard let setback = self[step].setback.take(), setback.failures == 0,
+            setback.reason.firstRange(of: SagaError.unsentNote) != nil
+        else { return }
+        markUndone(step)
+    }
+
+    /// Whether the results of calls that were planned from an earlier state still apply to this one.
+    func awaitsResults(of calls: [PlannedCall], plannedFrom earlier: Saga) -> Bool {
+        let isCancelled: Bool = isCompensating && !earlier.isCompensating
+        return progress.stage == earlier.progress.stage
+            && calls.allSatisfy { self[$0.step] == (isCancelled ? Step() : earlier[$0.step]) }
+    }
+
+    /// Keeps the answer of an action that was in flight, for its compensation.
+    mutating func receiveAfterCancellation(_ result: CallResult, of step: String) {
+        switch result {
+        case .answered(let outcome): self[step].answer = outcome.answer
+        case .needsOperator(let reason) where reason.isEffectOutsideBarrier: leaveToOperator(step, because: reason)
+        default: break
+        }
+    }
+}
+
+extension String {
+    /// Whether a step that failed for this reason may have an effect that its compensation would not find.
+    fileprivate var isEffectOutsideBarrier: Bool { isReason(of: .barrierMissing, .partialEffect) }
+}

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import RedisTransport
+import Redlock
+
+extension Saga {
+    /// Signals are stored among the steps, under names that no step can have: older clients preserve those, but drop new fields.
+    private static let signalPrefix: String = "signal:"
+
+    subscript(signal event: String) -> SagaAnswer? {
+        get { self[Self.signalPrefix + event].answer }
+        set { progress.steps[Self.signalPrefix + event] = newValue.map { Step(answer: $0) } }
+    }
+
+    /// Stores an event for the coordinator to consume; a repeat changes nothing.
+    mutating func signal(_ event: String, _ payload: SagaAnswer, at now: UnixTime) throws(SagaError) {
+        let events: [String] = plan.stages.filter { $0.wait ?? .timer != .timer }.flatMap(\.steps)
+        guard events.contains(event) else {
+            throw SagaError(
+                .invalidArgument,
+                "\(plan.version) has no event \(event.printable()); it has \(events.isEmpty ? "none" : events.joined(separator: ", "))"
+            )
+        }
+        if let first = self[signal: event] {
+            guard first != payload || isStuckOnEarlierPayload(of: event) else { return }
+            return try correct(event, to: payload)
+        }
+        // After the pivot, a required event is the only way forward, however late it is.
+        let hasTimedOut: Bool =
+            self[event].wakeTime.map { $0 <= now } == true && (canTurnBack || plan.wait(of: event) != .event)
+        guard !isCompensating, self[event].answer == nil, !hasTimedOut else {
+            throw SagaError(
+                .notWaiting,
+                "\(id) no longer waits for \(event): \(progress.abortReason ?? "the wait has ended")"
+            )
+        }
+        self[signal: event] = payload
+        self[event].setback = nil
+        unloggedEvents.append(SagaEvent(.signalled, step: event))
+    }
+}

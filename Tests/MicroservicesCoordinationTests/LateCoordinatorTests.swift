@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Redlock
+import Testing
+
+@testable import MicroservicesCoordination
+
+/// The decisions about a waiting saga whose coordinator is a week late.
+struct LateCoordinatorTests {
+    private struct Run {
+        var saga: Saga
+        var now = UnixTime(milliseconds: 0)
+
+        init(_ stages: [SagaStage<Int>]) throws {
+            saga = try Saga(
+                id: SagaID(),
+                plan: quickSaga(stages).erased.plan,
+                started: now,
+                deadline: now + .seconds(100)
+            )
+        }
+
+        /// Makes one round of calls, and returns their steps.
+        @discardableResult
+        mutating func serve(isLate: Bool = false, _ result: CallResult = .answered(BarrierOutcome(.performed)))
+            -> String
+        {
+            if isLate { now = now + .seconds(7 * 86_400) }
+            let calls = saga.nextCalls(at: now) { _ in .seconds(1_000) }
+            if !calls.isEmpty {
+                saga.receive(calls.map { ($0, result) }, at: now, retrying: SagaRetryPolicy(), chance: 0)
+            }
+            return calls.map { ($0.operation == .compensation ? "-" : "") + $0.step }.joined()
+        }
+    }
+
+    private let step = SagaStage<Int>.step("a", .nothing, compensation: .nothing)
+    private let pivot = SagaStage<Int>.pivot("p", .nothing)
+    private let timer = SagaStage<Int>.sleep("t", for: .zero)
+    private let event = SagaStage<Int>.event("e", timeout: .zero)
+
+    @Test(arguments: [false, true])
+    func waitsUseNoneOfTheDeadline(beginsWithCall: Bool) throws {
+        var run = try Run(
+            (beginsWithCall ? [step] : []) + [timer, event, .event("o", timeout: .zero, onTimeout: .proceed), pivot]
+        )
+        if beginsWithCall { run.serve() }
+        for _ in 1...2 { run.serve(isLate: true) }
+        try run.saga.signal("e", .empty, at: run.now)
+        #expect([run.serve(isLate: true), run.serve(isLate: true)] == ["", "p"])
+        #expect(run.saga.deadline - run.now == .seconds(100))
+    }
+
+    @Test
+    func aCallAfterAWaitStillHasADeadline() throws {
+        var run = try Run([timer, step, pivot])
+        #expect([run.serve(), run.serve(isLate: true, .unknown("down")), run.serve(isLate: true)] == ["", "a", "-a"])
+    }
+
+    @Test(arguments: [
+        ("undecodable: the answer of e cannot be read", true), ("invalidArgument: limit", true),
+        ("barrierMissing: 200", false),
+    ])
+    func aStepThatIsStuckOnAPayloadIsCorrectedOrCancelled(reason: String, isPayload: Bool) throws {
+        var run = try Run([event, step, pivot])
+        try run.saga.signal("e", SagaAnswer("500"), at: run.now)
+        run.serve(.needsOperator(reason))
+        var cancelled = run
+        try cancelled.saga.cancel(reason: nil)
+        #expect(cancelled.serve() == (isPayload ? "-a" : ""))
+        try? run.saga.signal("e", SagaAnswer(500), at: run.now)
+        #expect([run.serve(isLate: true), run.serve()] == (isPayload ? ["a", "p"] : ["", ""]))
+        #expect(run.saga.answers["e"]?.json == (isPayload ? "500" : "\"500\""))
+    }
+
+    @Test(arguments: [("offer expired", SagaState.completed), (MarkStep.lostReason, .compensated)])
+    func aLateHoldAbortsOnlyIfTheMarkIsLost(refusal: String, state: SagaState) throws {
+        var run = try Run([step, timer, pivot])
+        run.serve(.answered(BarrierOutcome(.performed, hasMarks: true)))
+        #expect(run.serve(isLate: true, .refused(refusal)) == "hold-marks:a")
+        for _ in 1...3 { run.serve(isLate: true) }
+        #expect(run.saga.state == state)
+    }
+
+    @Test(arguments: [false, true])
+    func aCorrectionRepeatsAPivotOnlyIfItsActionFailedOnThePayload(wasUnanswered: Bool) throws {
+        var run = try Run([event, step, .pivot("p", .nothing, whenUnanswered: .ask(.nothing))])
+        try run.saga.signal("e", SagaAnswer(500), at: run.now)
+        run.serve()
+        if wasUnanswered { run.serve(.unknown("lost")) }
+        run.serve(isLate: true, .needsOperator("undecodable: the answer of e cannot be read"))
+        try run.saga.signal("e", SagaAnswer(50), at: run.now)
+        #expect(run.saga.nextCalls(at: run.now).map(\.operation) == [wasUnanswered ? .inquiry : .action])
+        #expect(["a", "p"].map { run.saga.answers(for: $0)["e"]?.json } == ["500", "50"])
+    }
+
+    @Test(arguments: [false, true])
+    func anActionThatWasNeverSentNeedsNoCompensation(wasUnanswered: Bool) throws {
+        var run = try Run([step, pivot])
+        if wasUnanswered { run.serve(.unknown("lost")) }
+        run.now = run.now + .seconds(1)
+        run.serve(.needsOperator("undecodable: the body" + SagaError.unsentNote))
+        try run.saga.cancel(reason: nil)
+        #expect(run.saga.state == (wasUnanswered ? .compensating : .compensated))
+    }
+
+    @Test
+    func aSagaThatAnOlderCoordinatorHasEndedIsCompleted() throws {
+        var run = try Run([timer, pivot])
+        for _ in 1...2 { run.serve(isLate: true, .answered(BarrierOutcome(.performed, hasMarks: true))) }
+        #expect(run.saga.state == .running)
+        run.saga.hasEnded = true
+        #expect(run.saga.state == .completed)
+    }
+
+    @Test
+    func marksAreHeldOnceADeployAddsAWait() throws {
+        var run = try Run([step, pivot])
+        run.serve(.answered(BarrierOutcome(.performed, hasMarks: true)))
+        var unchanged = run
+        run.saga.migrate(to: try quickSaga(version: 2, [step, pivot, timer]).erased.plan) { "1" }
+        #expect((1...4).map { _ in run.serve(isLate: true) } == ["hold-marks:a", "p", "", "release-marks:a"])
+        #expect([unchanged.serve(), unchanged.serve()] == ["p", ""])
+        #expect(run.saga.state == .completed && unchanged.saga.state == .completed)
+    }
+}
