@@ -37,7 +37,10 @@
             let clients = [locks.makeClient(), locks.makeClient()]
             let tasks = clients.enumerated().map { number, client in
                 Task {
-                    try await LeaderElector(client, name: "leader", identity: "\(number)").run { _ in
+                    let elector = try LeaderElector(client, name: "leader", identity: "\(number)") {
+                        (try? await Task.sleep(for: .milliseconds(10))) != nil
+                    }
+                    try await elector.run { _ in
                         leaders.change { $0.append(number) }
                         try await Task.sleep(for: .seconds(600))
                     }
@@ -55,9 +58,24 @@
         }
 
         @Test
-        func scheduler() async throws {
+        func storesHaveTheDateOfTheLocks() async throws {
+            let locks = try await InMemoryLocks()
+            let sessions = try SessionManager(store: .inMemory(), redlock: locks.makeClient())
+            let cookies = try await sessions.withSession(cookieHeaders: []) { try $0.signIn(as: "ann") }
+                .setCookieHeaders
+            await locks.jump(by: .seconds(400 * 86_400))
+            #expect(try await sessions.withSession(cookieHeaders: cookies) { $0.user }.value == nil)
+            let row = try await locks.makeDatabase().run(
+                "SELECT CURRENT_TIMESTAMP AS now, julianday('1970-01-01') AS epoch"
+            )[0]
+            #expect(try abs(locks.date.timeIntervalSince(row.get("now"))) < 60 && locks.date > .now + 86_400)
+            #expect(try row.get("epoch") == 2_440_587.5)
+        }
+
+        @Test(arguments: [false, true])
+        func scheduler(usesSQL: Bool) async throws {
             let (locks, runs) = (try await InMemoryLocks(), Shared(0))
-            let ledger = try await ScheduleLedger.sql(locks.makeDatabase())
+            let ledger = usesSQL ? try await ScheduleLedger.sql(locks.makeDatabase()) : .inMemory()
             let scheduler = try TaskScheduler(locks.makeClient(), name: "jobs", ledger: ledger, worker: "one")
             try scheduler.add(ScheduledTask("report", schedule: .cron("*/30 * * * *")) { _ in runs.change { $0 += 1 } })
             let task = Task { try await scheduler.run() }

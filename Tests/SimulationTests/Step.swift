@@ -21,7 +21,7 @@ struct Step {
     /// The digest of the script that it runs.
     var script: String?
     /// Does it to the simulated server; returns the answer if it can be compared.
-    let simulate: (SimulatedServer) -> RESPValue?
+    var simulate: (SimulatedServer) -> RESPValue?
 
     /// What a client sends.
     static func command(

@@ -48,6 +48,7 @@ public final class SessionManager: Sendable {
         self.configuration = configuration
         self.redlock = redlock
         self.logger = logger ?? .silent
+        if let redlock { store.memoryClock?.follow(redlock.runtime) }
         runtime = redlock?.runtime ?? .system
         cleanup = PeriodicCleanup(of: "ended sessions", every: .seconds(600), runtime, self.logger)
     }

@@ -21,6 +21,8 @@
         private static let mostStatements = 256
 
         private let database: OpaquePointer
+        /// Must outlive the connection.
+        private let clock: SQLiteClock?
         private let busyTimeout: Duration
         private var isClosed: Bool = false
         /// The prepared statements, by their texts.
@@ -33,8 +35,11 @@
         private var endOfWait = ContinuousClock.now
 
         /// Opens a database; see ``SQLiteConnection``.
-        init(path: String?, busyTimeout: Duration, keepsJournalMode: Bool = false) throws(StorageError) {
-            database = try Self.open(path ?? ":memory:")
+        init(path: String?, busyTimeout: Duration, keepsJournalMode: Bool = false, clock: SQLiteClock? = nil)
+            throws(StorageError)
+        {
+            database = try Self.open(path ?? ":memory:", clock)
+            self.clock = clock
             self.busyTimeout = busyTimeout.bounded
             installHandlers()
             redlock_sqlite_refuse_quoted_texts(database)
@@ -136,16 +141,6 @@
             return statement
         }
 
-        /// Has a function of SQL with one argument do something else.
-        func replaceFunction(
-            _ name: String,
-            _ context: UnsafeMutableRawPointer,
-            _ function: @convention(c) (OpaquePointer?, Int32, UnsafeMutablePointer<OpaquePointer?>?) -> Void,
-            release: @convention(c) (UnsafeMutableRawPointer?) -> Void
-        ) {
-            sqlite3_create_function_v2(database, name, 1, SQLITE_UTF8, context, function, nil, nil, release)
-        }
-
         // MARK: Waiting
 
         private var mustStop: Bool { isCancelled?.isSet ?? false }
@@ -175,10 +170,10 @@
     // MARK: Opening
 
     extension SQLiteSession {
-        private static func open(_ path: String) throws(StorageError) -> OpaquePointer {
+        private static func open(_ path: String, _ clock: SQLiteClock?) throws(StorageError) -> OpaquePointer {
             var database: OpaquePointer?
             let flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX
-            let code = sqlite3_open_v2(path, &database, flags, nil)
+            let code = sqlite3_open_v2(path, &database, flags, clock?.name.baseAddress)
             if code == SQLITE_OK, let database { return database }
             // Also what could not be opened has to be closed.
             defer { sqlite3_close(database) }

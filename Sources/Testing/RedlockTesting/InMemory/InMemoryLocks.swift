@@ -4,6 +4,12 @@ public import Logging
 import RedisTransport
 public import Redlock
 
+#if canImport(FoundationEssentials)
+    public import FoundationEssentials
+#else
+    public import Foundation
+#endif
+
 /// A lock server inside the test process, whose clients are real `RedlockClient`s that need neither Redis nor Lua.
 ///
 /// Its clock runs in real time, and a test can move it forward.
@@ -77,6 +83,9 @@ public final class InMemoryLocks: Sendable {
 
     /// The time of the clients, for comparisons with `Lease.validUntil`.
     public var now: ContinuousClock.Instant { .now + loop.lead }
+
+    /// The date of the clients and their stores; use it in place of `Date()` after moving the clock.
+    public var date: Date { Date(timeIntervalSince1970: Double(loop.wallMicroseconds) / 1e6) }
 
     /// Moves the clock forward timer by timer, so that automatic renewals keep their leases.
     ///

@@ -4,12 +4,17 @@ import Hiredis
 import Redlock
 
 extension InMemoryServer {
-    /// The remaining milliseconds of each owner.
-    private func owners(of key: Key) -> [OwnerToken: Int64] {
-        holders[key, default: [:]].mapValues { $0 - now }.filter { $0.value > 0 }
+    /// The remaining milliseconds of each owner; Redis keeps a key, but not a share, during its last millisecond.
+    private func owners(of keys: LockKeys) -> [OwnerToken: Int64] {
+        holders[keys.holding, default: [:]].mapValues { $0 - now }.filter { $0.value >= (keys.lock.isShared ? 1 : 0) }
     }
 
-    func life(of key: Key) -> Int64? { owners(of: key).values.max() }
+    func life(of key: Key) -> Int64? { (holders[key]?.values.max()).map { $0 - now }.flatMap { $0 >= 0 ? $0 : nil } }
+
+    private func removeExpiredOwners(of keys: LockKeys) {
+        let rest: [OwnerToken: Int64] = holders[keys.holding, default: [:]].filter { $0.value > now }
+        holders[keys.holding] = rest.isEmpty ? nil : rest
+    }
 
     /// For how long the current holders exclude a request for one name; nil if they do not.
     func exclusion(of keys: LockKeys) -> Int64? {
@@ -23,9 +28,10 @@ extension InMemoryServer {
     func acquire(_ command: Acquire) -> RESPValue {
         let keys: LockKeys = command.keys
         func reply(_ code: Int64, _ number: Int = 0) -> RESPValue {
-            keys.lockCount == 1 ? .integer(code) : .array([.integer(code), .integer(Int64(number))])
+            keys.lockCount == 1 && keys.lock.slotCount == nil
+                ? .integer(code) : .array([.integer(code), .integer(Int64(number))])
         }
-        if let count = keys.lock.slotCount, let agreed = numbers[Key(keys[.agreement])], agreed != count,
+        if let count = keys.lock.slotCount, let agreed = number(at: keys[.agreement]), agreed != count,
             keys.profile.keys(of: .slot(keys.lock.names[0], count: Int(agreed))).slots.contains(where: {
                 life(of: $0.holding) != nil
             })
@@ -37,32 +43,40 @@ extension InMemoryServer {
                 return reply(-1 - life, keys.lockCount > 1 ? index + 1 : 0)
             }
         }
-        if let turn = command.turn, let delay = take(turn, in: keys) { return reply(-1 - delay) }
+        if let turn = command.turn, keys.lock.names.count == 1, let delay = take(turn, in: keys) {
+            return reply(-1 - delay)
+        }
 
-        let slot: Int? = keys.slots.firstIndex { life(of: $0.holding) == nil }
-        let granted: [LockKeys] = slot.map { [keys.slots[$0]] } ?? keys.parts
-        if let count = keys.lock.slotCount { numbers[Key(keys[.agreement])] = Int64(count) }
-        for part in granted { holders[part.holding, default: [:]][command.ownerToken] = now + command.ttlMilliseconds }
+        let slots: [LockKeys] = keys.slots
+        let slot: Int? = slots.indices.map { ($0 + command.firstSlot) % slots.count }.first {
+            life(of: slots[$0].holding) == nil
+        }
+        let granted: [LockKeys] = slot.map { [slots[$0]] } ?? keys.parts
+        if let count = keys.lock.slotCount {
+            numbers[Key(keys[.agreement])] = (Int64(count), now + TokenCounter.lifeMilliseconds)
+        }
+        for part in granted {
+            removeExpiredOwners(of: part)
+            holders[part.holding, default: [:]][command.ownerToken] = now + command.ttlMilliseconds
+        }
         guard !keys.lock.isShared else { return .integer(1) }
-        let counter: Int64 = granted.map { numbers[Key($0[.fence])] ?? clock() }.reduce(0, max)
-        for part in granted { numbers[Key(part[.fence])] = counter + command.tokenCount }
-        return reply(counter + 1, slot ?? 0)
+        return reply(takeTokens(from: granted.map { $0[.fence] }, for: command), slot ?? 0)
     }
 
     func extend(_ command: Extend) -> Int64 {
-        let keys: [Key] = command.keys.parts.map(\.holding)
-        let lives: [Int64] = keys.map {
-            owners(of: $0)[command.ownerToken] ?? (command.keys.lock.isShared || life(of: $0) == nil ? -2 : -3)
+        let parts: [LockKeys] = command.keys.parts
+        let lives: [Int64] = parts.map {
+            owners(of: $0)[command.ownerToken] ?? (command.keys.lock.isShared || life(of: $0.holding) == nil ? -2 : -3)
         }
         let shortest: Int64 = lives.reduce(.max, min)
-        for (key, life) in zip(keys, lives) where shortest > 0 {
-            holders[key]?[command.ownerToken] = now + max(life, command.ttlMilliseconds)
+        for (part, life) in zip(parts, lives) where shortest >= 0 {
+            holders[part.holding]?[command.ownerToken] = now + max(life, command.ttlMilliseconds)
         }
         return shortest
     }
 
     func keep(_ command: Keep) -> Int64 {
-        let held: [LockKeys] = command.keys.parts.filter { owners(of: $0.holding)[command.ownerToken] != nil }
+        let held: [LockKeys] = command.keys.parts.filter { owners(of: $0)[command.ownerToken] != nil }
         for part in held {
             holders[part.holding]?[command.ownerToken] = now + command.lifeMilliseconds
             hint(part)
@@ -72,14 +86,16 @@ extension InMemoryServer {
 
     func release(_ command: Release) -> Int64 {
         let candidates: [LockKeys] = command.keys.lock.slotCount == nil ? command.keys.parts : command.keys.slots
-        let held: [LockKeys] = candidates.filter { owners(of: $0.holding)[command.ownerToken] != nil }
+        let held: [LockKeys] = candidates.filter {
+            life(of: $0.holding) != nil && holders[$0.holding]?[command.ownerToken] != nil
+        }
         guard !held.isEmpty else { return 0 }
         var outcome: Int64 = 1
         for part in held {
             holders[part.holding]?[command.ownerToken] = nil
-            guard life(of: part.holding) == nil else { continue }
-            holders[part.holding] = nil
-            if wake(part, for: command.turnMilliseconds, heir: command.heir) { outcome = 2 }
+            removeExpiredOwners(of: part)
+            guard holders[part.holding] == nil else { continue }
+            if wake(part, for: command.turnMilliseconds, heir: part.lock.isShared ? nil : command.heir) { outcome = 2 }
         }
         return outcome + (held.count < command.keys.lockCount ? 2 : 0)
     }
@@ -94,14 +110,19 @@ extension InMemoryServer {
     }
 
     func read(_ keys: LockKeys) -> RESPValue {
-        let owner: (key: OwnerToken, value: Int64)? = owners(of: Key(keys[.lock])).first
-        let shares: [RESPValue] = owners(of: Key(keys[.readers])).sorted { $0.value < $1.value }.flatMap {
-            [.text($0.secretText), .integer($1)]
+        let lockLife: Int64? = life(of: Key(keys[.lock]))
+        let owner: OwnerToken? = lockLife == nil ? nil : holders[Key(keys[.lock])]?.keys.first
+        let readers: [OwnerToken: Int64] = holders[Key(keys[.readers]), default: [:]].mapValues { $0 - now }.filter {
+            $0.value > 0
         }
+        let shares: [RESPValue] = readers.sorted { ($0.value, $0.key.secretText) < ($1.value, $1.key.secretText) }
+            .flatMap {
+                [.text($0.secretText), .integer($1)]
+            }
         return .array([
-            .text(owner?.key.secretText), .integer(owner?.value ?? -2),
-            .text(numbers[Key(keys[.fence])].map { "\($0)" }),
-            .integer(Int64(self[keys].places.count)), .array(shares),
+            .text(owner?.secretText), .integer(lockLife ?? -2),
+            .text(number(at: keys[.fence]).map { "\($0)" }),
+            .integer(Int64(self[keys].tickets.count)), .array(shares),
         ])
     }
 }

@@ -5,95 +5,143 @@ import Redlock
 
 extension InMemoryServer {
     struct Queue {
-        /// In the order of their tickets.
-        var places: [(member: QueueMember, ticket: Int64, expiry: Int64)] = []
+        var tickets: [QueueMember: Int64] = [:]
+        /// When each member is presumed gone; the next `enqueue` removes it then.
+        var deadlines: [QueueMember: Int64] = [:]
+        var expiry: Int64 = 0
         /// The member that was woken last.
         var turn: (member: QueueMember, expiry: Int64)?
 
-        mutating func remove(_ member: QueueMember) {
-            places.removeAll { $0.member == member }
+        var members: [QueueMember] { tickets.members() }
+
+        mutating func remove(_ member: QueueMember) { (tickets[member], deadlines[member]) = (nil, nil) }
+
+        mutating func endPlace(of member: QueueMember) {
+            remove(member)
             if turn?.member == member { turn = nil }
         }
     }
 
     subscript(keys: LockKeys) -> Queue {
         get {
-            let queue: Queue = queues[Key(keys[.queue])] ?? Queue()
-            return Queue(
-                places: queue.places.filter { $0.expiry > now },
-                turn: queue.turn.flatMap { $0.expiry > now ? $0 : nil }
-            )
+            var queue: Queue = queues[Key(keys[.queue])] ?? Queue()
+            if queue.expiry < now { (queue.tickets, queue.deadlines) = ([:], [:]) }
+            if queue.turn?.expiry ?? 0 < now { queue.turn = nil }
+            return queue
         }
         set { queues[Key(keys[.queue])] = newValue }
     }
 
     /// Removes a member that is about to be granted the lock, or returns for how long others have precedence.
     func take(_ turn: Acquire.Turn, in keys: LockKeys) -> Int64? {
-        if turn.isFair || turn.member.isReader, self[keys].turn?.member != turn.member {
-            if let delay = precedence(over: turn.member, turn.ticket, in: keys) { return delay }
-            let hasPredecessor: Bool = turn.isFair || hasWriter(before: turn.ticket, in: keys)
-            if hasPredecessor, wake(keys, for: turn.milliseconds, before: turn.ticket) { return turn.milliseconds }
+        if turn.isFair || keys.lock.isShared, self[keys].turn?.member != turn.member {
+            if let rest = restOfTurn(excluding: turn.member, in: keys) { return rest }
+            if keys.lock.isShared {
+                if let delay = yieldToWriter(turn, in: keys) { return delay }
+            } else if wake(keys, for: turn.milliseconds, before: turn) {
+                return turn.milliseconds
+            }
         }
-        self[keys].remove(turn.member)
+        self[keys].endPlace(of: turn.member)
+        for reader in self[keys].members.prefix(8).prefix(while: \.isReader) where keys.lock.isShared {
+            self[keys].tickets[reader] = nil
+            if notify(reader, rank: 0, keys) { break }
+        }
         return nil
     }
 
-    /// The rest of another member's turn, or the wait of an earlier writer for the current readers.
-    private func precedence(over member: QueueMember, _ ticket: Int64, in keys: LockKeys) -> Int64? {
-        if let turn = self[keys].turn, turn.member != member, !(member.isReader && turn.member.isReader) {
-            return max(0, turn.expiry - now)
+    private func restOfTurn(excluding member: QueueMember, in keys: LockKeys) -> Int64? {
+        guard let turn = self[keys].turn, turn.member != member, !(member.isReader && turn.member.isReader) else {
+            return nil
         }
-        return member.isReader && hasWriter(before: ticket, in: keys) ? life(of: Key(keys[.readers])) : nil
+        return max(0, turn.expiry - now)
     }
 
-    private func hasWriter(before ticket: Int64, in keys: LockKeys) -> Bool {
-        self[keys].places.contains { $0.ticket < ticket && !$0.member.isReader }
+    private func writers(before ticket: Int64, in keys: LockKeys) -> [QueueMember] {
+        self[keys].tickets.members(below: ticket).prefix(64).filter { !$0.isReader }
+    }
+
+    /// An earlier writer waits for the current readers, or gets its turn.
+    private func yieldToWriter(_ turn: Acquire.Turn, in keys: LockKeys) -> Int64? {
+        let shares: Int64 = life(of: Key(keys[.readers])) ?? 0
+        for writer in writers(before: turn.ticket, in: keys) {
+            if shares > 0, notify(writer, rank: nil, keys) { return shares }
+            self[keys].tickets[writer] = nil
+            guard shares == 0, notify(writer, rank: 0, keys) else { continue }
+            self[keys].turn = (writer, now + turn.milliseconds)
+            return turn.milliseconds
+        }
+        return nil
     }
 
     func enqueue(_ command: Enqueue) -> RESPValue {
-        let keys: LockKeys = command.keys
-        let life: Int64? = exclusion(of: keys) ?? precedence(over: command.member, command.ticket, in: keys)
+        let (keys, member): (LockKeys, QueueMember) = (command.keys, command.member)
+        for gone in self[keys].deadlines.members(below: now + 1).prefix(8) { self[keys].remove(gone) }
+        var delay: Int64? = exclusion(of: keys) ?? restOfTurn(excluding: member, in: keys)
+        if delay == nil, keys.lock.isShared, self[keys].turn?.member != member {
+            for writer in writers(before: command.ticket, in: keys) {
+                if notify(writer, rank: nil, keys) {
+                    delay = life(of: Key(keys[.readers]))
+                    break
+                }
+                self[keys].remove(writer)
+            }
+        }
         var queue: Queue = self[keys]
         defer { self[keys] = queue }
-        queue.places.removeAll { $0.member == command.member }
-        guard life != nil || command.isEvenIfFree else { return .integer(0) }
-        let rank: Int = queue.places.count { $0.ticket <= command.ticket }
-        queue.places.insert((command.member, command.ticket, now + command.lifeMilliseconds), at: rank)
-        return .array([.integer(life ?? -2), .integer(Int64(rank))])
+        queue.remove(member)
+        guard delay != nil || command.isEvenIfFree else { return .integer(0) }
+        queue.expiry = now + command.lifeMilliseconds
+        (queue.tickets[member], queue.deadlines[member]) = (command.ticket, queue.expiry)
+        return .array([.integer(delay ?? -2), .integer(Int64(queue.members.prefix { $0 != member }.count))])
     }
 
     func leaveQueue(_ command: LeaveQueue) -> Bool {
         let keys: LockKeys = command.keys
-        self[keys].remove(command.member)
-        let isFree: Bool =
-            (self[keys].places.first?.member.isReader == true ? life(of: Key(keys[.lock])) : exclusion(of: keys)) == nil
-        return isFree && self[keys].turn == nil && wake(keys, for: command.turnMilliseconds)
+        let wasQueued: Bool = self[keys].tickets[command.member] != nil
+        self[keys].endPlace(of: command.member)
+        let passesTurn: Bool =
+            keys.lock.slotCount == nil
+            ? life(of: Key(keys[.lock])) == nil && (!wasQueued || self[keys].members.first?.isReader == true)
+            : exclusion(of: keys) == nil && !wasQueued
+        return passesTurn && wake(keys, for: command.turnMilliseconds)
     }
 
     /// Gives the turn to the first waiter that is subscribed, and returns whether there was one.
-    func wake(_ keys: LockKeys, for time: Int64, heir: QueueMember? = nil, before ticket: Int64 = .max) -> Bool {
-        let members: [QueueMember] = self[keys].places.filter { $0.ticket < ticket }.map(\.member)
-        for member in members.filter({ $0 == heir }) + members {
-            self[keys].remove(member)
-            guard notify(member, rank: 0, keys) else { continue }
-            self[keys].turn = (member, now + time)
-            hint(keys, wakingReaders: member.isReader)
+    func wake(_ keys: LockKeys, for time: Int64, heir: QueueMember? = nil, before caller: Acquire.Turn? = nil) -> Bool {
+        for _ in 0..<8 {
+            let waiting: [QueueMember] = self[keys].members
+            guard let first = waiting.first(where: { $0 == heir }) ?? waiting.first, first != caller?.member,
+                let ticket = self[keys].tickets[first], ticket < caller?.ticket ?? .max
+            else { return false }
+            self[keys].tickets[first] = nil
+            guard notify(first, rank: 0, keys) else { continue }
+            self[keys].turn = (first, now + time)
+            var areReaders: Bool = first.isReader
+            for (rank, other) in zip(1..., waiting.prefix(4).filter { $0 != first }) {
+                areReaders = areReaders && other.isReader
+                _ = notify(other, rank: areReaders ? 0 : rank, keys)
+            }
             return true
         }
         return false
     }
 
     /// Has the first waiters poll the lock, one after another.
-    func hint(_ keys: LockKeys, wakingReaders: Bool = false) {
-        let members: [QueueMember] = self[keys].places.map(\.member)
-        let readerCount: Int = wakingReaders ? members.prefix(while: \.isReader).count : 0
-        for (rank, member) in zip(1...(readerCount + 4), members) {
-            _ = notify(member, rank: rank <= readerCount ? 0 : rank, keys)
-        }
+    func hint(_ keys: LockKeys) {
+        for (rank, member) in zip(1...4, self[keys].members) { _ = notify(member, rank: rank, keys) }
     }
 
-    private func notify(_ member: QueueMember, rank: Int, _ keys: LockKeys) -> Bool {
-        let wakeUp: (channel: String, message: String) = member.wakeUp(rank: rank, in: keys)
+    /// Returns whether the member is subscribed; it ignores a message without a rank.
+    private func notify(_ member: QueueMember, rank: Int?, _ keys: LockKeys) -> Bool {
+        let wakeUp: (channel: String, message: String) = member.wakeUp(rank: rank ?? -1, in: keys)
         return publish(wakeUp.channel, wakeUp.message)
+    }
+}
+
+extension [QueueMember: Int64] {
+    /// In the order of a sorted set.
+    fileprivate func members(below limit: Int64 = .max) -> [QueueMember] {
+        filter { $0.value < limit }.sorted { ($0.value, $0.key.text) < ($1.value, $1.key.text) }.map(\.key)
     }
 }

@@ -23,7 +23,8 @@ final class InMemoryServer {
     var publish: (_ channel: String, _ message: String) -> Bool = { _, _ in false }
     /// The expiry of each owner of a lock or a share, in milliseconds.
     var holders: [Key: [OwnerToken: Int64]] = [:]
-    var numbers: [Key: Int64] = [:]
+    var numbers: [Key: (value: Int64, expiry: Int64)] = [:]
+    private(set) var enrolmentTime: Int64 = 0
     var queues: [Key: Queue] = [:]
     private var records: [Key: String] = [:]
     private var lists: [Key: [String]] = [:]
@@ -46,13 +47,13 @@ final class InMemoryServer {
         case .read(let keys), .readOnly(let keys): return read(keys)
         // A single node never lags behind a quorum, and this one has no foreign data.
         case .raise, .repair, .removeForeign: return .integer(0)
-        case .raiseByHand(let command):
-            let counter: Int64 = max(numbers[Key(command.counterKey)] ?? clock(), command.atLeast)
-            numbers[Key(command.counterKey)] = counter
-            return .integer(counter)
+        case .raiseByHand(let command): return .integer(raise(command))
         case .enrol(let command):
             let key: Key = Key(command.recordKey)
-            if records[key] ?? "" == command.expected { records[key] = "\(command.before) \(clock()) \(command.after)" }
+            if records[key] ?? "" == command.expected {
+                enrolmentTime = clock()
+                records[key] = "\(command.before) \(enrolmentTime) \(command.after)"
+            }
             return .text(records[key])
         case .replaceRecord(let command):
             guard records[Key(command.recordKey)] == command.expected else { return .integer(0) }
@@ -77,14 +78,14 @@ final class InMemoryServer {
             )
         case "EVAL" where words[1] == Script.probe.text: return .integer(1)
         case "CONFIG", "ZRANGE": return .array([])
-        case "GET": return .text(records[key] ?? numbers[key].map { "\($0)" })
+        case "GET": return .text(records[key] ?? number(at: key.text).map { "\($0)" })
         case "LRANGE": return .array(tail.map(RESPValue.text))
         case "SCAN":
             let keys: [String] = holders.keys.filter { life(of: $0) != nil }.map(\.text)
             return .array([.text("0"), .array(keys.filter { fnmatch(words[3], $0, 0) == 0 }.map(RESPValue.text))])
         case "RPUSH": lists[key, default: []].append(words[2])
         case "LTRIM": lists[key] = tail
-        // Only locks expire, and there are no scripts to load.
+        // Histories do not expire, and there are no scripts to load.
         case "PEXPIRE", "SCRIPT": break
         default: return .error("ERR the in-memory server does not support \(words[0])")
         }

@@ -17,13 +17,13 @@ package final class MemorySessionStorage: SessionStorage {
     }
 
     private let state = Mutex(State())
-    private let wallTime: @Sendable () -> Duration
+    let clock: MemoryStoreClock
 
-    package init(wallTime: @escaping @Sendable () -> Duration = Runtime.system.wallTime) {
-        self.wallTime = wallTime
+    package init(wallTime: (@Sendable () -> Duration)? = nil) {
+        clock = MemoryStoreClock(wallTime)
     }
 
-    private var now: UnixTime { UnixTime(milliseconds: wallTime().milliseconds) }
+    private var now: UnixTime { clock.now }
 
     package func read(_ digest: SessionDigest) async throws -> SessionSnapshot {
         let now = self.now

@@ -17,6 +17,8 @@ public struct SessionStore: Sendable {
 
     private let storage: any SessionStorage
 
+    var memoryClock: MemoryStoreClock? { (storage as? MemorySessionStorage)?.clock }
+
     package init(_ storage: any SessionStorage) {
         self.storage = storage
     }

@@ -48,16 +48,16 @@ package final class MemoryLedger: LedgerStorage {
     }
 
     private let state = Mutex(State())
-    private let wallTime: @Sendable () -> Duration
+    let clock: MemoryStoreClock
 
     /// An empty ledger.
     ///
     /// - Parameter wallTime: its clock, since 1970.
-    package init(wallTime: @escaping @Sendable () -> Duration = Runtime.system.wallTime) {
-        self.wallTime = wallTime
+    package init(wallTime: (@Sendable () -> Duration)? = nil) {
+        clock = MemoryStoreClock(wallTime)
     }
 
-    private var now: UnixTime { UnixTime(milliseconds: wallTime().milliseconds) }
+    private var now: UnixTime { clock.now }
 
     package func decide<Answer: Sendable>(
         about task: TaskKey,

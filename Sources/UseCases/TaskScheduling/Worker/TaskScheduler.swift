@@ -86,6 +86,7 @@ public final class TaskScheduler: Sendable {
         self.worker = worker
         self.configuration = configuration
         storage = ledger.storage
+        (ledger.storage as? MemoryLedger)?.clock.follow(redlock.runtime)
         runLimit = RunLimit(configuration.maximumConcurrentRuns)
         timetables = ledger.timetables
         view = LedgerView(worker: worker, lockTTL: configuration.lockTTL)
