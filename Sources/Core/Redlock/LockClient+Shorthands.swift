@@ -4,6 +4,26 @@
 
 extension LockClient {
     /// Runs the body under a lock.
+    ///
+    /// The lease is renewed while the body runs, and released when it returns or throws. If the lease is lost, the body
+    /// is cancelled.
+    ///
+    /// ```swift
+    /// try await redlock.withLock("invoices/42", wait: .seconds(5)) { lease in
+    ///     try await sendInvoice(under: lease)
+    /// }
+    /// ```
+    ///
+    /// - Parameters:
+    ///   - resource: the name of the lock, 1 to 512 bytes without control characters.
+    ///   - ttl: the lifetime of the lease without a renewal; 10 s by default.
+    ///   - wait: how long to wait for other holders; without limit by default.
+    ///   - isolation: the actor of the caller; keep the default.
+    ///   - body: the work, which receives the lease.
+    /// - Returns: the result of the body.
+    /// - Throws: the error of the body; `CancellationError`; ``RedlockError`` with `lost` if the lease was lost,
+    ///   whatever the body returned, `timedOut` if the wait ended, `quorumUnavailable` if too few nodes can vote,
+    ///   `heldByTask` if the task would wait for itself, or `invalidArgument` for an argument outside its limits.
     @_disfavoredOverload
     public func withLock<Result>(
         _ resource: String,
@@ -16,6 +36,24 @@ extension LockClient {
     }
 
     /// Acquires a lock.
+    ///
+    /// You must release the lease. A loss does not cancel your work, so check ``Lease/isValid``.
+    ///
+    /// ```swift
+    /// let lease = try await redlock.acquire("invoices/42", wait: .seconds(5))
+    /// await sendInvoice(under: lease)
+    /// await lease.release()
+    /// ```
+    ///
+    /// - Parameters:
+    ///   - resource: the name of the lock, 1 to 512 bytes without control characters.
+    ///   - ttl: the lifetime of the lease without a renewal; 10 s by default.
+    ///   - wait: how long to wait for other holders; without limit by default.
+    ///   - renewal: `.automatic` renews the lease until its release; by default, you extend it.
+    /// - Returns: the lease.
+    /// - Throws: `CancellationError`; ``RedlockError`` with `timedOut` if the wait ended, `quorumUnavailable` if too
+    ///   few nodes can vote, `heldByTask` if the task would wait for itself, or `invalidArgument` for an argument
+    ///   outside its limits.
     @_disfavoredOverload
     public func acquire(
         _ resource: String,
@@ -27,6 +65,23 @@ extension LockClient {
     }
 
     /// Acquires a lock without waiting, or returns nil.
+    ///
+    /// You must release the lease. A loss does not cancel your work, so check ``Lease/isValid``.
+    ///
+    /// ```swift
+    /// if let lease = try await redlock.tryAcquire("invoices/42", ttl: .seconds(30)) {
+    ///     await sendInvoice(under: lease)
+    ///     await lease.release()
+    /// }
+    /// ```
+    ///
+    /// - Parameters:
+    ///   - resource: the name of the lock, 1 to 512 bytes without control characters.
+    ///   - ttl: the lifetime of the lease without a renewal.
+    ///   - renewal: `.automatic` renews the lease until its release; by default, you extend it.
+    /// - Returns: the lease, or nil if the lock is held.
+    /// - Throws: `CancellationError`; ``RedlockError`` with `quorumUnavailable` if too few nodes can vote, or
+    ///   `invalidArgument` for an argument outside its limits.
     @_disfavoredOverload
     public func tryAcquire(
         _ resource: String,
@@ -39,6 +94,27 @@ extension LockClient {
 
 extension RedlockClient {
     /// Runs the body under a shared or exclusive lock.
+    ///
+    /// The lease is renewed while the body runs, and released when it returns or throws. If the lease is lost, the body
+    /// is cancelled.
+    ///
+    /// ```swift
+    /// try await redlock.withLock("catalog", mode: .shared, wait: .seconds(5)) { _ in
+    ///     try await readCatalog()
+    /// }
+    /// ```
+    ///
+    /// - Parameters:
+    ///   - resource: the name of the lock, 1 to 512 bytes without control characters.
+    ///   - mode: `.exclusive`, or `.shared`, whose lease has no fencing token.
+    ///   - ttl: the lifetime of the lease without a renewal; 10 s by default.
+    ///   - wait: how long to wait for other holders; without limit by default.
+    ///   - isolation: the actor of the caller; keep the default.
+    ///   - body: the work, which receives the lease.
+    /// - Returns: the result of the body.
+    /// - Throws: the error of the body; `CancellationError`; ``RedlockError`` with `lost` if the lease was lost,
+    ///   whatever the body returned, `timedOut` if the wait ended, `quorumUnavailable` if too few nodes can vote,
+    ///   `heldByTask` if the task would wait for itself, or `invalidArgument` for an argument outside its limits.
     @_disfavoredOverload
     public func withLock<Mode: LockMode, Result>(
         _ resource: String,
@@ -52,6 +128,25 @@ extension RedlockClient {
     }
 
     /// Acquires a shared or exclusive lock.
+    ///
+    /// You must release the lease. A loss does not cancel your work, so check ``Lease/isValid``.
+    ///
+    /// ```swift
+    /// let lease = try await redlock.acquire("catalog", mode: .shared, wait: .seconds(5))
+    /// await readCatalog()
+    /// await lease.release()
+    /// ```
+    ///
+    /// - Parameters:
+    ///   - resource: the name of the lock, 1 to 512 bytes without control characters.
+    ///   - mode: `.exclusive`, or `.shared`, whose lease has no fencing token.
+    ///   - ttl: the lifetime of the lease without a renewal; 10 s by default.
+    ///   - wait: how long to wait for other holders; without limit by default.
+    ///   - renewal: `.automatic` renews the lease until its release; by default, you extend it.
+    /// - Returns: the lease.
+    /// - Throws: `CancellationError`; ``RedlockError`` with `timedOut` if the wait ended, `quorumUnavailable` if too
+    ///   few nodes can vote, `heldByTask` if the task would wait for itself, or `invalidArgument` for an argument
+    ///   outside its limits.
     @_disfavoredOverload
     public func acquire<Mode: LockMode>(
         _ resource: String,
@@ -64,6 +159,24 @@ extension RedlockClient {
     }
 
     /// Acquires a shared or exclusive lock without waiting, or returns nil.
+    ///
+    /// You must release the lease. A loss does not cancel your work, so check ``Lease/isValid``.
+    ///
+    /// ```swift
+    /// if let lease = try await redlock.tryAcquire("catalog", mode: .shared, ttl: .seconds(30)) {
+    ///     await readCatalog()
+    ///     await lease.release()
+    /// }
+    /// ```
+    ///
+    /// - Parameters:
+    ///   - resource: the name of the lock, 1 to 512 bytes without control characters.
+    ///   - mode: `.exclusive`, or `.shared`, whose lease has no fencing token.
+    ///   - ttl: the lifetime of the lease without a renewal.
+    ///   - renewal: `.automatic` renews the lease until its release; by default, you extend it.
+    /// - Returns: the lease, or nil if the lock is held.
+    /// - Throws: `CancellationError`; ``RedlockError`` with `quorumUnavailable` if too few nodes can vote, or
+    ///   `invalidArgument` for an argument outside its limits.
     @_disfavoredOverload
     public func tryAcquire<Mode: LockMode>(
         _ resource: String,
@@ -75,6 +188,26 @@ extension RedlockClient {
     }
 
     /// Runs the body under several locks.
+    ///
+    /// The lease is renewed while the body runs, and released when it returns or throws. If the lease is lost, the body
+    /// is cancelled.
+    ///
+    /// ```swift
+    /// try await redlock.withLock(["accounts/1", "accounts/2"], wait: .seconds(5)) { lease in
+    ///     try await transfer(under: lease)
+    /// }
+    /// ```
+    ///
+    /// - Parameters:
+    ///   - resources: up to 64 names in any order; all are acquired, or none.
+    ///   - ttl: the lifetime of the lease without a renewal; 10 s by default.
+    ///   - wait: how long to wait for other holders; without limit by default.
+    ///   - isolation: the actor of the caller; keep the default.
+    ///   - body: the work, which receives the lease.
+    /// - Returns: the result of the body.
+    /// - Throws: the error of the body; `CancellationError`; ``RedlockError`` with `lost` if the lease was lost,
+    ///   whatever the body returned, `timedOut` if the wait ended, `quorumUnavailable` if too few nodes can vote,
+    ///   `heldByTask` if the task would wait for itself, or `invalidArgument` for an argument outside its limits.
     @_disfavoredOverload
     public func withLock<Result>(
         _ resources: [String],
@@ -87,6 +220,24 @@ extension RedlockClient {
     }
 
     /// Acquires several locks.
+    ///
+    /// You must release the lease. A loss does not cancel your work, so check ``Lease/isValid``.
+    ///
+    /// ```swift
+    /// let lease = try await redlock.acquire(["accounts/1", "accounts/2"], wait: .seconds(5))
+    /// await transfer(under: lease)
+    /// await lease.release()
+    /// ```
+    ///
+    /// - Parameters:
+    ///   - resources: up to 64 names in any order; all are acquired, or none.
+    ///   - ttl: the lifetime of the lease without a renewal; 10 s by default.
+    ///   - wait: how long to wait for other holders; without limit by default.
+    ///   - renewal: `.automatic` renews the lease until its release; by default, you extend it.
+    /// - Returns: the lease.
+    /// - Throws: `CancellationError`; ``RedlockError`` with `timedOut` if the wait ended, `quorumUnavailable` if too
+    ///   few nodes can vote, `heldByTask` if the task would wait for itself, or `invalidArgument` for an argument
+    ///   outside its limits.
     @_disfavoredOverload
     public func acquire(
         _ resources: [String],
@@ -98,6 +249,23 @@ extension RedlockClient {
     }
 
     /// Acquires several locks without waiting, or returns nil.
+    ///
+    /// You must release the lease. A loss does not cancel your work, so check ``Lease/isValid``.
+    ///
+    /// ```swift
+    /// if let lease = try await redlock.tryAcquire(["accounts/1", "accounts/2"], ttl: .seconds(30)) {
+    ///     await transfer(under: lease)
+    ///     await lease.release()
+    /// }
+    /// ```
+    ///
+    /// - Parameters:
+    ///   - resources: up to 64 names in any order; all are acquired, or none.
+    ///   - ttl: the lifetime of the lease without a renewal.
+    ///   - renewal: `.automatic` renews the lease until its release; by default, you extend it.
+    /// - Returns: the lease, or nil if any of the locks is held.
+    /// - Throws: `CancellationError`; ``RedlockError`` with `quorumUnavailable` if too few nodes can vote, or
+    ///   `invalidArgument` for an argument outside its limits.
     @_disfavoredOverload
     public func tryAcquire(
         _ resources: [String],
@@ -108,6 +276,28 @@ extension RedlockClient {
     }
 
     /// Runs the body under a slot of a semaphore.
+    ///
+    /// The lease is renewed while the body runs, and released when it returns or throws. If the lease is lost, the body
+    /// is cancelled.
+    ///
+    /// ```swift
+    /// try await redlock.withSlot(of: "exports", limit: 4, wait: .seconds(5)) { lease in
+    ///     try await export(under: lease)
+    /// }
+    /// ```
+    ///
+    /// - Parameters:
+    ///   - resource: the name of the semaphore, 1 to 512 bytes without control characters.
+    ///   - limit: the number of slots, 1 to 256; all holders must use the same.
+    ///   - ttl: the lifetime of the lease without a renewal; 10 s by default.
+    ///   - wait: how long to wait for other holders; without limit by default.
+    ///   - isolation: the actor of the caller; keep the default.
+    ///   - body: the work, which receives the lease.
+    /// - Returns: the result of the body.
+    /// - Throws: the error of the body; `CancellationError`; ``RedlockError`` with `lost` if the lease was lost,
+    ///   whatever the body returned, `timedOut` if the wait ended, `quorumUnavailable` if too few nodes can vote,
+    ///   `slotCountRefused` if the holders use another limit, `heldByTask` if the task would wait for itself, or
+    ///   `invalidArgument` for an argument outside its limits.
     @_disfavoredOverload
     public func withSlot<Result>(
         of resource: String,
@@ -121,6 +311,25 @@ extension RedlockClient {
     }
 
     /// Acquires a slot of a semaphore.
+    ///
+    /// You must release the lease. A loss does not cancel your work, so check ``Lease/isValid``.
+    ///
+    /// ```swift
+    /// let lease = try await redlock.acquireSlot(of: "exports", limit: 4, wait: .seconds(5))
+    /// await export(under: lease)
+    /// await lease.release()
+    /// ```
+    ///
+    /// - Parameters:
+    ///   - resource: the name of the semaphore, 1 to 512 bytes without control characters.
+    ///   - limit: the number of slots, 1 to 256; all holders must use the same.
+    ///   - ttl: the lifetime of the lease without a renewal; 10 s by default.
+    ///   - wait: how long to wait for other holders; without limit by default.
+    ///   - renewal: `.automatic` renews the lease until its release; by default, you extend it.
+    /// - Returns: the lease.
+    /// - Throws: `CancellationError`; ``RedlockError`` with `timedOut` if the wait ended, `quorumUnavailable` if too
+    ///   few nodes can vote, `slotCountRefused` if the holders use another limit, `heldByTask` if the task would wait
+    ///   for itself, or `invalidArgument` for an argument outside its limits.
     @_disfavoredOverload
     public func acquireSlot(
         of resource: String,
@@ -133,6 +342,24 @@ extension RedlockClient {
     }
 
     /// Acquires a slot of a semaphore without waiting, or returns nil.
+    ///
+    /// You must release the lease. A loss does not cancel your work, so check ``Lease/isValid``.
+    ///
+    /// ```swift
+    /// if let lease = try await redlock.tryAcquireSlot(of: "exports", limit: 4, ttl: .seconds(30)) {
+    ///     await export(under: lease)
+    ///     await lease.release()
+    /// }
+    /// ```
+    ///
+    /// - Parameters:
+    ///   - resource: the name of the semaphore, 1 to 512 bytes without control characters.
+    ///   - limit: the number of slots, 1 to 256; all holders must use the same.
+    ///   - ttl: the lifetime of the lease without a renewal.
+    ///   - renewal: `.automatic` renews the lease until its release; by default, you extend it.
+    /// - Returns: the lease, or nil if all slots are held.
+    /// - Throws: `CancellationError`; ``RedlockError`` with `quorumUnavailable` if too few nodes can vote,
+    ///   `slotCountRefused` if the holders use another limit, or `invalidArgument` for an argument outside its limits.
     @_disfavoredOverload
     public func tryAcquireSlot(
         of resource: String,
