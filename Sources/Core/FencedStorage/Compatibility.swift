@@ -1,8 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// The API of 0.1.0 that later releases renamed or replaced.
+// The API and behaviour that later releases renamed or replaced.
 
 public import Redlock
+import Synchronization
+
+#if canImport(Glibc)
+    import Glibc
+#elseif canImport(Musl)
+    import Musl
+#else
+    import Darwin
+#endif
 
 /// Declared in `Redlock`.
 public typealias FencedGrant = Redlock.FencedGrant
@@ -52,16 +61,38 @@ extension StorageError {
     public var path: String { file ?? "" }
 }
 
+extension StorageError {
+    private static let legacyCodes: Atomic<Bool> = Atomic(
+        getenv("REDLOCK_LEGACY_STORE_ERRORS").map { String(cString: $0) } == "1"
+    )
+
+    /// Whether every module of this process reports permanent store errors as `storeUnavailable`, as 0.2.0 did.
+    ///
+    /// The default is false, unless the environment has `REDLOCK_LEGACY_STORE_ERRORS=1`.
+    public static var reportsRejectionsAsUnavailable: Bool {
+        get { legacyCodes.load(ordering: .relaxed) }
+        set { legacyCodes.store(newValue, ordering: .relaxed) }
+    }
+}
+
+/// The store whose default `highestToken` is forwarding to the other overload.
+private let forwardingStore: TaskLocal<ObjectIdentifier?> = TaskLocal(wrappedValue: nil)
+
 extension FencedStore {
     /// Returns the highest token of the resource with this name or storage key.
     @_disfavoredOverload
     public func highestToken(of resource: String) async throws -> FencingToken? {
-        try await highestToken(of: FencedResource(storageKey: resource))
+        guard forwardingStore.get() != ObjectIdentifier(Self.self) else {
+            throw StorageError(.invalidArgument, "\(Self.self) must implement highestToken(of:) for a FencedResource")
+        }
+        return try await highestToken(of: FencedResource(storageKey: resource))
     }
 
     /// Forwards to a store that takes only storage keys.
     @available(*, deprecated, message: "implement highestToken(of:) for a FencedResource")
     public func highestToken(of resource: FencedResource) async throws -> FencingToken? {
-        try await highestToken(of: resource.storageKey)
+        try await forwardingStore.withValue(ObjectIdentifier(Self.self)) {
+            try await highestToken(of: resource.storageKey)
+        }
     }
 }

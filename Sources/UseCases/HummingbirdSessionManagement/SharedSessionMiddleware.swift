@@ -61,6 +61,7 @@
         private let sessions: SessionManager
         private let access: SessionAccess
         private var convertsAllErrors: Bool = false
+        private var wrapsResponseErrors: Bool = true
 
         /// A middleware for the routes behind it.
         ///
@@ -78,6 +79,15 @@
         public func convertingAllErrors() -> Self {
             var middleware: Self = self
             middleware.convertsAllErrors = true
+            return middleware
+        }
+
+        /// Rethrows your own `HTTPResponseError` unchanged, as 0.2.0 did, so that outer middleware can catch it by type.
+        ///
+        /// Its response then lacks the cache headers. Of nested instances, the outermost decides.
+        public func rethrowingResponseErrors() -> Self {
+            var middleware: Self = self
+            middleware.wrapsResponseErrors = false
             return middleware
         }
 
@@ -121,7 +131,7 @@
                 error.headers.keepOutOfCaches()
                 throw error
             } catch let error as any HTTPResponseError {
-                throw UncacheableError(underlying: error)
+                throw wrapsResponseErrors ? UncacheableError(underlying: error) : error
             } catch let error where convertsAllErrors && !(error is SessionError) {
                 context.logger.error(
                     "a request has failed",

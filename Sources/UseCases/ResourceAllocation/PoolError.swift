@@ -90,7 +90,7 @@ extension PoolError: StorageErrorTranslation {
         case .invalidArgument: self.init(.invalidArgument, error.message)
         default:
             self.init(
-                error.rejection == nil ? .storeUnavailable : .storeRejected,
+                error.isReportedAsRejection ? .storeRejected : .storeUnavailable,
                 error.rejection ?? "the pool cannot be used now: \(error)"
             )
         }

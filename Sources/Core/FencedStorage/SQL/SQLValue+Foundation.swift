@@ -16,10 +16,12 @@
 
 extension UUID: SQLConvertible {
     /// Lower-case text, as PostgreSQL prints a `uuid`.
-    public var sqlValue: SQLValue { .text(uuidString.lowercased()) }
+    public var sqlValue: SQLValue { customSQLValue ?? .text(uuidString.lowercased()) }
 
     /// Reads text, or the 16 bytes that GRDB stores.
-    public init?(_ value: SQLValue) {
+    public init?(_ value: SQLValue) { self.init(value, builtIn: Self.init(stored:)) }
+
+    private init?(stored value: SQLValue) {
         switch value {
         case .text(let text): self.init(uuidString: text)
         case .blob(let bytes) where bytes.count == 16:
@@ -31,13 +33,15 @@ extension UUID: SQLConvertible {
 
 extension Decimal: SQLConvertible {
     /// The exact digits, for a `numeric` column in PostgreSQL or a `text` column in SQLite.
-    public var sqlValue: SQLValue { .text(description) }
+    public var sqlValue: SQLValue { customSQLValue ?? .text(description) }
 
     /// Reads a number or its digits.
-    public init?(_ value: SQLValue) {
+    public init?(_ value: SQLValue) { self.init(value, builtIn: Self.init(stored:)) }
+
+    private init?(stored value: SQLValue) {
         switch value {
         case .integer(let number): self.init(number)
-        case .real(let number): self.init(.text("\(number)"))
+        case .real(let number): self.init(stored: .text("\(number)"))
         case .text("NaN"): self = .nan
         // Decimal alone would accept any text that begins with a number.
         case .text(let text) where Double(text) != nil && text.utf8.allSatisfy("0123456789+-.eE".utf8.contains):
@@ -50,6 +54,7 @@ extension Decimal: SQLConvertible {
 extension Date: SQLConvertible {
     /// UTC to the microsecond, such as `2030-01-02 03:04:05.000000Z`, which sorts by time.
     public var sqlValue: SQLValue {
+        if let customSQLValue { return customSQLValue }
         guard let microseconds = Int(exactly: (timeIntervalSince1970 * 1e6).rounded()) else {
             return .text(timeIntervalSince1970 < 0 ? "-infinity" : "infinity")
         }
@@ -67,7 +72,9 @@ extension Date: SQLConvertible {
     }
 
     /// Reads an ISO 8601 date or timestamp, which is UTC unless it has an offset.
-    public init?(_ value: SQLValue) {
+    public init?(_ value: SQLValue) { self.init(value, builtIn: Self.init(stored:)) }
+
+    private init?(stored value: SQLValue) {
         switch value {
         case .text("infinity"): self = .distantFuture
         case .text("-infinity"): self = .distantPast
