@@ -94,14 +94,14 @@ struct LateCoordinatorTests {
         #expect(["a", "p"].map { run.saga.answers(for: $0)["e"]?.json } == ["500", "50"])
     }
 
-    @Test(arguments: [false, true])
-    func anActionThatWasNeverSentNeedsNoCompensation(wasUnanswered: Bool) throws {
-        var run = try Run([step, pivot])
-        if wasUnanswered { run.serve(.unknown("lost")) }
-        run.now = run.now + .seconds(1)
-        run.serve(.needsOperator("undecodable: the body" + SagaError.unsentNote))
-        try run.saga.cancel(reason: nil)
-        #expect(run.saga.state == (wasUnanswered ? .compensating : .compensated))
+    @Test
+    func aParallelStepInDoubtKeepsItsPayload() throws {
+        var run = try Run([event, .parallel([step, .step("b", .nothing, compensation: .nothing)]), pivot])
+        try run.saga.signal("e", SagaAnswer(500), at: run.now)
+        run.serve(.unknown("lost"))
+        run.saga.leaveToOperator("b", because: "undecodable: the answer of e cannot be read")
+        try run.saga.signal("e", SagaAnswer(50), at: run.now)
+        #expect(["a", "b", "p"].map { run.saga.answers(for: $0)["e"]?.json } == ["500", "50", "50"])
     }
 
     @Test

@@ -71,9 +71,6 @@ public struct SagaError: Error, Hashable, Sendable, CustomStringConvertible {
         SagaError(.unknownSaga, "there is no saga \(id) in this log: it was never started here, or it is purged")
     }
 
-    /// Ends the message of an action that has failed before it could have an effect.
-    package static let unsentNote: String = "; no request was sent"
-
     static func noAnswer(of step: String) -> SagaError {
         SagaError(.undecodable, "the log has no answer of \(step): only earlier stages have one for certain")
     }

@@ -141,15 +141,7 @@
             to participant: HTTPParticipant,
             body: @escaping @Sendable (SagaContext<Input>) throws -> any Encodable
         ) -> SagaAction {
-            SagaAction(participant: participant.name) { saga in
-                let content: any Encodable
-                do {
-                    content = try body(saga)
-                } catch let error as SagaError where error.code == .undecodable && saga.call.operation == .action {
-                    throw SagaError(.undecodable, error.message + SagaError.unsentNote)
-                }
-                return try await participant.send(saga.call, path, body: content)
-            }
+            SagaAction(participant: participant.name) { try await participant.send($0.call, path, body: body($0)) }
         }
 
         /// A request whose body is the input of the saga.

@@ -11,17 +11,9 @@ extension Saga {
             )
         }
         for step in stuckSteps where self[step].setback?.reason.isEffectOutsideBarrier == false {
-            abandonStuckAction(of: step)
+            self[step].setback = nil
         }
         abort(because: "cancelled" + (reason.map { ": \($0.forTimeline)" } ?? ""))
-    }
-
-    /// Has a stuck step compensated, unless it has never been called: its compensation may fail on the same data.
-    mutating func abandonStuckAction(of step: String) {
-        guard let setback = self[step].setback.take(), setback.failures == 0,
-            setback.reason.firstRange(of: SagaError.unsentNote) != nil
-        else { return }
-        markUndone(step)
     }
 
     /// Whether the results of calls that were planned from an earlier state still apply to this one.

@@ -4,9 +4,11 @@ extension Saga {
     /// Ends the reason of a step whose own code could not read a payload.
     static let correctionAdvice: String = "; signal the event again to correct it"
 
-    private var signalledEvents: [String] { plan.stages.flatMap(\.steps).filter { self[signal: $0] != nil } }
+    private var signalledEvents: [String] {
+        plan.stages.filter { $0.wait != nil }.flatMap(\.steps).filter { self[signal: $0] != nil }
+    }
 
-    /// The payload with which a step succeeded before a correction; it is stored as a signal is.
+    /// The payload with which a step may have had its effect before a correction; it is stored as a signal is.
     private subscript(payload event: String, of step: String) -> SagaAnswer? {
         get { self["payload:\(event):\(step)"].answer }
         set { progress.steps["payload:\(event):\(step)"] = newValue.map { Step(answer: $0) } }
@@ -15,7 +17,6 @@ extension Saga {
     /// The answers as a step has seen them, so that its compensation reverses what its action did.
     func answers(for step: String) -> SagaAnswers {
         var answers: SagaAnswers = answers
-        guard self[step].answer != nil else { return answers }
         for event in signalledEvents { answers.byStep[event] = self[payload: event, of: step] ?? answers[event] }
         return answers
     }
@@ -29,7 +30,7 @@ extension Saga {
                 "\(id) has already received \(event) with another payload, which can be replaced only while a step is stuck on it"
             )
         }
-        for step in steps(after: event) where self[step].answer != nil {
+        for step in steps(after: event) where self[step].answer != nil || unansweredSteps.contains(step) {
             self[payload: event, of: step] = stuck.contains(step) ? nil : self[payload: event, of: step] ?? earlier
         }
         for step in stuck {

@@ -207,9 +207,8 @@ package struct Saga: Hashable, Sendable {
     }
 
     mutating func abort(because reason: String) {
-        for step in unansweredSteps where awaitsCorrection(step) { abandonStuckAction(of: step) }
         // Compensations count their own failures.
-        for step in activeSteps { self[step].setback = nil }
+        for step in activeSteps + unansweredSteps.filter(awaitsCorrection) { self[step].setback = nil }
         progress.abortReason = reason
         unloggedEvents.append(SagaEvent(.aborted, detail: reason))
     }
