@@ -114,6 +114,20 @@ struct LateCoordinatorTests {
     }
 
     @Test
+    func aCancelledCallHasItsMarksHeldUntilItsCompensation() throws {
+        var run = try Run([step, timer, pivot])
+        let call = run.saga.nextCalls(at: run.now)[0]
+        try run.saga.cancel(reason: nil)
+        run.saga.receive(
+            [(call, .answered(BarrierOutcome(.performed, hasMarks: true)))],
+            at: run.now,
+            retrying: SagaRetryPolicy(),
+            chance: 0
+        )
+        #expect([run.serve(.unknown("lost")), run.serve(), run.serve()] == ["hold-marks:a", "-a", ""])
+    }
+
+    @Test
     func marksAreHeldOnceADeployAddsAWait() throws {
         var run = try Run([step, pivot])
         run.serve(.answered(BarrierOutcome(.performed, hasMarks: true)))

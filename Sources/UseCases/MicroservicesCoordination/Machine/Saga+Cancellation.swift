@@ -26,7 +26,9 @@ extension Saga {
     /// Keeps the answer of an action that was in flight, for its compensation.
     mutating func receiveAfterCancellation(_ result: CallResult, of step: String) {
         switch result {
-        case .answered(let outcome): self[step].answer = outcome.answer
+        case .answered(let outcome):
+            self[step].answer = outcome.answer
+            if outcome.hasMarks == true { noteMarks(of: step) }
         case .needsOperator(let reason) where reason.isEffectOutsideBarrier: leaveToOperator(step, because: reason)
         default: break
         }

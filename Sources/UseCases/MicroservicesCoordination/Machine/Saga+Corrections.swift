@@ -59,10 +59,11 @@ extension Saga {
     private func isStuck(_ step: String, onPayloadOf event: String) -> Bool {
         guard self[step].isStuck, let reason = self[step].setback?.reason else { return false }
         guard !namesPayload(reason) else { return reason.namesPayload(of: event) }
-        // A participant does not name the event, so its rejection counts only if no step can have used the payload.
+        // A participant does not name the event, so its rejection counts only if no step can have used the payload,
+        // or if that has already been corrected.
         let later: [String] = steps(after: event)
         return reason.isReason(of: .undecodable, .invalidArgument) && later.contains(step)
-            && later.allSatisfy { self[$0].answer == nil }
+            && (self[payload: event, of: step] == nil ? later : [step]).allSatisfy { self[$0].answer == nil }
     }
 }
 

@@ -38,6 +38,8 @@ extension Saga {
     /// Returns false for a result that needs a retry.
     mutating func receiveMarkResult(_ result: CallResult, of step: String) -> Bool {
         switch result {
+        // One attempt protects a compensation that becomes stuck; retries would delay it.
+        case _ where isCompensating: self[step] = Step(answer: .empty)
         case .postponed, .unknown: return false
         case .refused(MarkStep.lostReason) where canTurnBack: abort(because: MarkStep.lostReason)
         case .refused(MarkStep.lostReason): leaveToOperator(step, because: MarkStep.lostReason)
@@ -51,10 +53,10 @@ extension Saga {
     var nextMarkStep: String? {
         guard !hasEnded else { return nil }
         return progress.steps.keys.compactMap { name -> String? in
-            guard let mark = MarkStep(name), mark.request == .hold else { return nil }
+            guard let mark = MarkStep(name), mark.request == .hold, !self[mark.owner].isUndone else { return nil }
             guard self[name].answer != nil else { return plan.stages.contains { $0.wait != nil } ? name : nil }
             let release: String = MarkStep(.release, of: mark.owner).name
-            return unansweredSteps.isEmpty && self[release].answer == nil ? release : nil
+            return !isCompensating && unansweredSteps.isEmpty && self[release].answer == nil ? release : nil
         }.min()
     }
 }

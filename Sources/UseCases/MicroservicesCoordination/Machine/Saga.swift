@@ -74,7 +74,7 @@ package struct Saga: Hashable, Sendable {
 
     /// The steps that have work left and were reached, stage by stage, in the order of that work.
     private var openStages: [[String]] {
-        guard isCompensating else { return [nextMarkStep.map { [$0] } ?? unansweredSteps] }
+        guard isCompensating else { return [unansweredSteps] }
         // The stage without answers is included. There a compensation is real, or it blocks an action that is on its way.
         let reached = plan.stages.prefix(progress.stage + 1)
         return reached.reversed().filter { $0.role == .compensable }.map { $0.steps.filter { !self[$0].isUndone } }
@@ -82,6 +82,7 @@ package struct Saga: Hashable, Sendable {
 
     /// The steps that a coordinator works on now; all are of one stage.
     var activeSteps: [String] {
+        if let step = nextMarkStep { return self[step].isStuck ? [] : [step] }
         for steps in openStages where !steps.isEmpty {
             let active = steps.filter { !self[$0].isStuck }
             if !active.isEmpty || plan.compensationOrder == .strict { return active }
@@ -89,7 +90,7 @@ package struct Saga: Hashable, Sendable {
         return []
     }
 
-    var stuckSteps: [String] { openStages.joined().filter { self[$0].isStuck } }
+    var stuckSteps: [String] { (openStages.joined() + [nextMarkStep].compactMap(\.self)).filter { self[$0].isStuck } }
 
     var state: SagaState {
         if !activeSteps.isEmpty { return isCompensating ? .compensating : .running }
@@ -125,8 +126,8 @@ package struct Saga: Hashable, Sendable {
     }
 
     private mutating func beginOperation(of step: String) -> SagaCall.Operation? {
-        if isCompensating { return .compensation }
         if MarkStep(step) != nil { return .inquiry }
+        if isCompensating { return .compensation }
         if role.isRepeatable { return role == .retriable ? .retriableAction : .action }
         guard self[step].isInDoubt else {
             self[step].isInDoubt = true
@@ -159,11 +160,11 @@ package struct Saga: Hashable, Sendable {
         for (call, result) in results {
             let step = call.step
             unloggedEvents.append(SagaEvent(call, result))
+            if MarkStep(step) != nil, receiveMarkResult(result, of: step) { continue }
             if isCompensating, call.operation != .compensation {
                 receiveAfterCancellation(result, of: step)
                 continue
             }
-            if MarkStep(step) != nil, receiveMarkResult(result, of: step) { continue }
             switch result {
             case .answered(let outcome) where outcome.kind == .emptyCompensation && self[step].answer != nil:
                 leaveToOperator(step, because: "it is done, and the barrier has found nothing to undo: undo it by hand")
@@ -208,7 +209,9 @@ package struct Saga: Hashable, Sendable {
 
     mutating func abort(because reason: String) {
         // Compensations count their own failures.
-        for step in activeSteps + unansweredSteps.filter(awaitsCorrection) { self[step].setback = nil }
+        for step in activeSteps + unansweredSteps.filter({ !self[$0].isStuck || awaitsCorrection($0) }) {
+            self[step].setback = nil
+        }
         progress.abortReason = reason
         unloggedEvents.append(SagaEvent(.aborted, detail: reason))
     }
