@@ -102,6 +102,10 @@ struct LateCoordinatorTests {
         run.saga.leaveToOperator("b", because: "undecodable: the answer of e cannot be read")
         try run.saga.signal("e", SagaAnswer(50), at: run.now)
         #expect(["a", "b", "p"].map { run.saga.answers(for: $0)["e"]?.json } == ["500", "50", "50"])
+        run.saga.leaveToOperator("a", because: "invalidArgument: limit")
+        #expect(throws: SagaError.self) { try run.saga.signal("e", SagaAnswer(500), at: run.now) }
+        try run.saga.signal("e", SagaAnswer(50), at: run.now)
+        #expect(run.saga.answers(for: "a")["e"]?.json == "50")
     }
 
     @Test

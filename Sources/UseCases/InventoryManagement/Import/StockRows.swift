@@ -90,6 +90,7 @@ struct StockRows {
     /// Skipping the header of a second table would read its rows by the columns of the first.
     private mutating func isHeader(_ cells: ArraySlice<String>) throws(StockError) -> Bool {
         let (header, quantity): (StockHeader, Int) = (columns.header, columns.sources[0].columns[0])
+        // The length check skips long descriptions, and allows for a byte order mark and quotes.
         guard cells.dropFirst(quantity).first.flatMap({ Int($0) }) == nil,
             cells.contains(where: {
                 $0.utf8.count <= header.titles[columns.sku].utf8.count + 5

@@ -23,11 +23,15 @@ extension Saga {
 
     /// Replaces a payload that has made steps stuck, and retries them.
     mutating func correct(_ event: String, to payload: SagaAnswer) throws(SagaError) {
-        let stuck: [String] = stuckSteps.filter { isStuck($0, onPayloadOf: event) }
+        // A redelivery of the withdrawn payload is no correction.
+        let stuck: [String] = stuckSteps.filter {
+            isStuck($0, onPayloadOf: event) && self[payload: event, of: $0] != payload
+        }
         guard let earlier = self[event].answer, !stuck.isEmpty else {
             throw SagaError(
                 .repeatedWithOtherInput,
-                "\(id) has already received \(event) with another payload, which can be replaced only while a step is stuck on it"
+                "\(id) has already received \(event) with another payload, which can be replaced only while a step is stuck on it; "
+                    + "a participant's rejection counts only until another step has succeeded since the event"
             )
         }
         for step in steps(after: event) where self[step].answer != nil || unansweredSteps.contains(step) {

@@ -117,12 +117,17 @@ package struct Saga: Hashable, Sendable {
         -> [PlannedCall]
     {
         resumeDeadline(at: now)
-        if canTurnBack, now >= deadline, activeSteps.contains(where: { self[$0].wakeTime == nil }) { abortAtDeadline() }
+        if canTurnBack, now >= deadline, activeSteps.contains(where: isSubjectToDeadline) { abortAtDeadline() }
         while let step = activeSteps.first, plan.wait(of: step) != nil {
             guard endWait(of: step, at: now, waitTime) else { return [] }
         }
         let steps = activeSteps.filter { self[$0].setback?.nextAttempt ?? now <= now }
         return steps.compactMap { step in beginOperation(of: step).map { PlannedCall(step: step, operation: $0) } }
+    }
+
+    /// A wait is exempt, and so is the first attempt to hold marks.
+    private func isSubjectToDeadline(_ step: String) -> Bool {
+        MarkStep(step) == nil ? self[step].wakeTime == nil : self[step].setback != nil
     }
 
     private mutating func beginOperation(of step: String) -> SagaCall.Operation? {
