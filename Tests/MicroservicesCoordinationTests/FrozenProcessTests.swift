@@ -11,7 +11,7 @@
 
     @Suite(.timeLimit(.minutes(3)))
     struct FrozenProcessTests {
-        @Test(arguments: ["computing", "waiting", "spinning"])
+        @Test(arguments: ["computing", "waiting", "spinning", "polling"])
         func aLeaderKeepsItsLeaseWhileTasksComplete(kind: String) async throws {
             _ = try await withFolder { folder in
                 try await withLocalRedis(nodes: 1) { redis in
@@ -24,7 +24,8 @@
                     try await eventually { !process.isRunning }
                     let error = String(decoding: output.fileHandleForReading.availableData, as: UTF8.self)
                     #expect(process.terminationStatus == 0)
-                    #expect(kind == "spinning" ? error.contains("no task progressed") : error.isEmpty, "\(error)")
+                    let isFrozen = ["spinning", "polling"].contains(kind)
+                    #expect(isFrozen ? error.contains("no task progressed") : error.isEmpty, "\(error)")
                 }
             }
         }

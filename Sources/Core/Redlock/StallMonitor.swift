@@ -12,13 +12,13 @@ package final class StallMonitor: Sendable {
 
     private let timeout: Duration
     private let logger: Logger
-    private let probe: ThreadPoolProbe = .shared(for: Task.currentPriority)
+    private let probe: ThreadPoolProbe
     private let reported: Mutex<Condition> = Mutex(.progressing)
 
     /// Monitors the pool of the current task; nil in a simulation, which has no pool.
     package init?(timeout: Duration, _ runtime: Runtime, _ logger: Logger) {
         guard runtime.executor == nil else { return nil }
-        (self.timeout, self.logger) = (timeout, logger)
+        (self.timeout, self.logger, probe) = (timeout, logger, .current)
     }
 
     /// Whether it has refused the latest renewal.

@@ -11,7 +11,8 @@ import TaskScheduling
 
 /// Leads, runs a task, cleans a unit and coordinates sagas; each saga with the input 0 blocks a thread for good.
 ///
-/// With the argument `computing` or `waiting`, it only leads, through a backlog of 5 ms tasks; with `spinning`, through endless ones.
+/// With the argument `computing` or `waiting`, it only leads, through a backlog of 5 ms tasks; with `spinning` or `polling`,
+/// through endless ones.
 @main
 struct FrozenService {
     static func main() async throws {
@@ -82,12 +83,14 @@ struct FrozenService {
 
     /// Occupies the whole pool for two leases.
     private static func work(_ kind: String) async {
-        // These inherit the name of the pool's threads.
-        for _ in 0..<ProcessInfo.processInfo.processorCount { Thread.detachNewThread { sleep(60) } }
+        // Activity outside the pool is no progress.
+        Task.detached(priority: .background) {
+            while (try? await Task.sleep(for: .milliseconds(5))) != nil { DispatchQueue.global().async { usleep(100) } }
+        }
         let end = ContinuousClock.now + .seconds(6)
         @Sendable func item() {
-            let until = kind == "spinning" ? end : min(end, .now + .milliseconds(5))
-            while .now < until { if kind == "waiting" { usleep(5_000) } }
+            let until = ["spinning", "polling"].contains(kind) ? end : min(end, .now + .milliseconds(5))
+            while .now < until { if ["waiting", "polling"].contains(kind) { usleep(5_000) } }
         }
         await withDiscardingTaskGroup { group in
             for _ in 0..<1_200 * sysconf(Int32(_SC_NPROCESSORS_CONF)) { group.addTask { item() } }
