@@ -23,7 +23,7 @@ func checkRelease(_ redlock: RedlockClient) async throws {
     try await file.write(lease, [1])
     expect(try await highest(file, 7), lease.fencingToken)
     let missing = try await failure(FileGuardError.self) { try await FileGuard(path: "missing/a").write(lease, [1]) }
-    expect(missing.map { path(of: $0).contains("missing") }, true)
+    expect(missing.map { path(of: $0) }, "missing")
     await lease.release()
     expect(try roundTrip()?.array?.first?.string, "1 2 three")
     expect(try await OwnStore().highestToken(of: FencedResource("a")), nil)
