@@ -114,7 +114,18 @@ struct LateCoordinatorTests {
         for _ in 1...2 { run.serve(isLate: true, .answered(BarrierOutcome(.performed, hasMarks: true))) }
         #expect(run.saga.state == .running)
         run.saga.hasEnded = true
+        #expect(run.saga.state == .completed && run.saga.markOwners == ["p"])
+    }
+
+    @Test(arguments: [false, true], [false, true])
+    func onlyAHeldMarkWithARejectedReleaseIsLeftForTheSweep(isHeld: Bool, isReleased: Bool) throws {
+        var run = try Run([step, timer])
+        let accepted = CallResult.answered(BarrierOutcome(.performed, hasMarks: true))
+        run.serve(accepted)
+        run.serve(isHeld ? accepted : .refused("no"))
+        for _ in 1...2 { run.serve(isLate: true, isReleased ? accepted : .refused("no")) }
         #expect(run.saga.state == .completed)
+        #expect(run.saga.markOwners == (isHeld && !isReleased ? ["a"] : []))
     }
 
     @Test

@@ -149,6 +149,35 @@
             #expect((lapses.value == 0) == returnsOutcome)
         }
 
+        @Test(arguments: Store.allCases)
+        func theNextCoordinatorReleasesTheMarksOfACompletedSaga(store: Store) async throws {
+            try await store.withSite { site in
+                let (barrier, calls) = (site.account.barrier, Shared(0))
+                let mark = SagaAction<Int>.call("flats") { saga -> BarrierOutcome in
+                    calls.change { $0 += 1 }
+                    guard saga.call.deadline > Date(), calls.value != 3 else {
+                        throw SagaFailure.abort(reason: "expired")
+                    }
+                    guard calls.value != 4 else { throw SagaFailure.retry(reason: "restarting") }
+                    return try await barrier.run(saga.call) {
+                        try $0.mark("flat", for: saga.call, ifMarked: .refuse).count
+                    }
+                }
+                let definition = try quickSaga([.step("a", mark, compensation: .nothing), .sleep("t", for: .zero)])
+                let first = try await site.coordinate(definition) { $0.lockTTL = .seconds(15) }
+                let id = try await site.start(definition)
+                #expect(try await site.end(of: id) == .completed)
+                await first.stop()
+                #expect(try await barrier.database.read { try $0.marks(on: "flat") }.count == 1)
+                let ended = try await site.log.status(of: id).ended
+
+                try await site.coordinate(definition, as: "second")
+                try await eventually { try await site.events(of: id).last == .duplicate }
+                #expect(try await barrier.database.read { try $0.marks(on: "flat") }.isEmpty)
+                #expect(try await site.log.status(of: id).ended == ended)
+            }
+        }
+
         @Test
         func abandonedAttemptsAreBounded() async throws {
             try await Store.sqlite.withSite { site in

@@ -8,10 +8,10 @@ extension BarrierRow {
     /// Returns the verdict on a repeated or late call; nil if the step must run.
     func begin() throws -> Result<BarrierOutcome, any Error>? {
         guard let found = try enter(writing: BarrierState(phase: .done)) else { return nil }
-        if found.phase == .done, case .success(let repeated) = found.verdict(on: call) {
+        if let verdict = found.verdict(on: call) {
+            guard found.phase == .done, case .success(let repeated) = verdict else { return verdict }
             return .success(BarrierOutcome(repeated.kind, repeated.answer, hasMarks: try updateMarks()))
         }
-        if let verdict = found.verdict(on: call) { return verdict }
         // An external attempt has left the row unfinished.
         if call.operation != .compensation { try write(BarrierState(phase: .done)) }
         return nil

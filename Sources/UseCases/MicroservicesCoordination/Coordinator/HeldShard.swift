@@ -5,6 +5,8 @@ import Redlock
 /// A shard from the admission of this coordinator to the release of its lock.
 final class HeldShard: Sendable {
     let driver: SagaDriver
+    /// Set once the releases that its completed sagas lack have been sent.
+    let isSwept: AtomicFlag = AtomicFlag()
     private let lease: Lease<Fenced>
     private let inbox = AsyncStream.makeStream(of: (record: SagaRecord, readAt: UnixTime).self)
     private let leaving = AtomicFlag()

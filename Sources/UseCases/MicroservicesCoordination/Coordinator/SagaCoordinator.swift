@@ -138,6 +138,7 @@ public final class SagaCoordinator: Service {
         try await withThrowingDiscardingTaskGroup { group in
             for dispatcher in dispatchers {
                 group.addTask { await dispatcher.run() }
+                if dispatcher.definition.plan.hasWaits { group.addTask { await self.sweepMarks(of: dispatcher) } }
                 for shard in dispatcher.definition.plan.shards {
                     group.addTask { try await self.campaign(for: shard, dispatcher, monitor) }
                 }

@@ -62,6 +62,28 @@ package struct SagaDriver: Sendable {
         return record.saga.due != nil
     }
 
+    /// Releases the marks that a completed saga still holds, without reopening it.
+    ///
+    /// - Returns: false if a call needs a retry.
+    func releaseMarks(of record: SagaRecord, calling call: ([PreparedCall]) async throws -> [CallResult]) async throws
+        -> Bool
+    {
+        var record: SagaRecord = record
+        var isSettled: Bool = true
+        for owner in record.saga.markOwners {
+            let mark: MarkStep = MarkStep(.release, of: owner)
+            let planned: PlannedCall = PlannedCall(step: mark.name, operation: .inquiry)
+            let result: CallResult = try await call([prepare(planned, of: record, at: record.saga.deadline)])[0]
+            record.saga.unloggedEvents.append(SagaEvent(planned, result))
+            if !record.saga.receiveMarkResult(result, of: mark) { isSettled = false }
+        }
+        logger.tellEvents(of: record.saga)
+        // Failures are not stored, because their number has no bound.
+        record.saga.unloggedEvents.removeAll { $0.detail != nil }
+        guard !record.saga.unloggedEvents.isEmpty else { return isSettled }
+        return try await commit(record, while: { false }) && isSettled
+    }
+
     /// Logs results, also if a signal or a cancellation has changed the saga during the calls.
     private func write(
         _ results: [CallResult],
@@ -108,15 +130,7 @@ package struct SagaDriver: Sendable {
     /// Returns only when the log has all events of the saga for certain.
     private func write(_ record: inout SagaRecord, while mayGoOn: () -> Bool) async throws {
         guard !record.saga.unloggedEvents.isEmpty else { return }
-        let id = Int64(log.runtime.randomBits() >> 1)
-        guard
-            try await commit(
-                SagaWrite(record: record, author: author, token: token, definition: definition, id: id),
-                while: mayGoOn
-            )
-        else {
-            throw SagaChanged()
-        }
+        guard try await commit(record, while: mayGoOn) else { throw SagaChanged() }
         log.results.logged(record.saga)
         SagaMetrics.logged(record.saga)
         logger.tellEvents(of: record.saga)
@@ -127,7 +141,9 @@ package struct SagaDriver: Sendable {
     /// Sends a write until the log answers.
     ///
     /// An answer that is given up costs a repeated call, or the time of an operator.
-    private func commit(_ write: SagaWrite, while mayGoOn: () -> Bool) async throws -> Bool {
+    private func commit(_ record: SagaRecord, while mayGoOn: () -> Bool) async throws -> Bool {
+        let id = Int64(log.runtime.randomBits() >> 1)
+        let write = SagaWrite(record: record, author: author, token: token, definition: definition, id: id)
         let graceEnd: ContinuousClock.Instant = log.runtime.now() + .milliseconds(600)
         return try await SagaError.translating {
             try await Retry(log.runtime).run(

@@ -48,6 +48,19 @@ extension SagaLog {
         return due
     }
 
+    /// The completed sagas of each shard whose marks may still be held.
+    func completedSagasWithMarks(in shards: [String]) async throws -> [String: [SagaID]] {
+        let pattern: String = "%\"\(MarkStep.Request.hold.rawValue)%"
+        return try await database.readSagas { transaction in
+            try transaction.rows(
+                """
+                SELECT id, shard FROM sagas
+                WHERE state = 'completed' AND progress LIKE \(pattern) AND \(sql: transaction.dialect.isOne("shard", of: shards))
+                """
+            ).reduce(into: [:]) { sagas, row in try sagas[row.get("shard"), default: []].append(row.get("id")) }
+        }
+    }
+
     /// Keeps a damaged row out of the way of the other sagas for a while.
     func postpone(_ id: String, until time: UnixTime) async throws {
         try await database.writeSagas {

@@ -82,7 +82,7 @@ struct SagaWrite: Sendable {
         UPDATE sagas SET version = \(sql: given["version"]), shard = \(sql: given["shard"]), state = \(sql: given["state"]),
             progress = \(sql: given["progress"]), due_ms = \(sql: given["due"]), event_count = \(sql: given["count"]),
             write_id = \(sql: given["write"]), deadline_ms = \(sql: given["deadline"]),
-            ended_ms = CASE WHEN \(sql: given["state"]) IN ('completed', 'compensated') THEN \(sql: dialect.clock) END
+            ended_ms = CASE WHEN \(sql: given["state"]) IN ('completed', 'compensated') THEN coalesce(ended_ms, \(sql: dialect.clock)) END
         FROM \(sql: given.source)
         WHERE sagas.id = \(sql: given["saga"]) AND \(sql: dialect.isOne("sagas.id", of: writes.map(\.saga.id.description)))
             AND (event_count = \(sql: given["former_count"]) OR write_id = \(sql: given["write"])) AND \(sql: isAdmitted(given, by: tokens))

@@ -10,8 +10,8 @@ struct MarkStep {
         case hold = "hold-marks:"
         case release = "release-marks:"
 
-        /// The year 9999, or 1970.
-        var deadline: UnixTime { UnixTime(milliseconds: self == .hold ? 253_370_764_800_000 : 0) }
+        /// In the year 9999, so that a participant that checks deadlines accepts both.
+        var deadline: UnixTime { UnixTime(milliseconds: self == .hold ? 253_370_764_800_000 : 253_370_851_200_000) }
     }
 
     /// The reason with which a barrier refuses to hold a mark.
@@ -36,26 +36,41 @@ extension Saga {
     mutating func noteMarks(of step: String) { self[MarkStep(.hold, of: step).name] = Step() }
 
     /// Returns false for a result that needs a retry.
-    mutating func receiveMarkResult(_ result: CallResult, of step: String) -> Bool {
+    mutating func receiveMarkResult(_ result: CallResult, of mark: MarkStep) -> Bool {
+        let step: String = mark.name
         switch result {
         // One attempt protects a compensation that becomes stuck; retries would delay it.
         case _ where isCompensating: self[step] = Step(answer: .empty)
         case .postponed, .unknown: return false
         case .refused(MarkStep.lostReason) where canTurnBack: abort(because: MarkStep.lostReason)
         case .refused(MarkStep.lostReason): leaveToOperator(step, because: MarkStep.lostReason)
+        case .answered where mark.request == .release: forgetMarks(of: mark.owner)
+        case .answered: self[step] = Step(answer: .empty)
+        // A participant that rejects both requests has kept the original expiry.
+        case _ where self[MarkStep(.hold, of: mark.owner).name].isUndone: forgetMarks(of: mark.owner)
         // Code in front of the barrier may reject a late call, which must not change the outcome of the saga.
-        case .answered, .refused, .needsOperator: self[step] = Step(answer: .empty)
+        case .refused, .needsOperator: self[step] = Step(answer: .empty, isUndone: true)
         }
         return true
+    }
+
+    private mutating func forgetMarks(of owner: String) {
+        for request in MarkStep.Request.allCases { progress.steps[MarkStep(request, of: owner).name] = nil }
+    }
+
+    /// The steps whose marks are neither released nor compensated.
+    var markOwners: [String] {
+        progress.steps.keys.compactMap(MarkStep.init).filter { $0.request == .hold && !self[$0.owner].isUndone }
+            .map(\.owner).sorted()
     }
 
     /// Marks are held before any further step, and released after the last.
     var nextMarkStep: String? {
         guard !hasEnded else { return nil }
-        return progress.steps.keys.compactMap { name -> String? in
-            guard let mark = MarkStep(name), mark.request == .hold, !self[mark.owner].isUndone else { return nil }
-            guard self[name].answer != nil else { return plan.stages.contains { $0.wait != nil } ? name : nil }
-            let release: String = MarkStep(.release, of: mark.owner).name
+        return markOwners.compactMap { owner -> String? in
+            let hold: String = MarkStep(.hold, of: owner).name
+            guard self[hold].answer != nil else { return plan.hasWaits ? hold : nil }
+            let release: String = MarkStep(.release, of: owner).name
             return !isCompensating && unansweredSteps.isEmpty && self[release].answer == nil ? release : nil
         }.min()
     }

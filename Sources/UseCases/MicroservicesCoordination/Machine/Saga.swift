@@ -165,7 +165,7 @@ package struct Saga: Hashable, Sendable {
         for (call, result) in results {
             let step = call.step
             unloggedEvents.append(SagaEvent(call, result))
-            if MarkStep(step) != nil, receiveMarkResult(result, of: step) { continue }
+            if let mark = MarkStep(step), receiveMarkResult(result, of: mark) { continue }
             if isCompensating, call.operation != .compensation {
                 receiveAfterCancellation(result, of: step)
                 continue

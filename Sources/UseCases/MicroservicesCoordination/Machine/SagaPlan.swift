@@ -54,6 +54,8 @@ package struct SagaPlan: Hashable, Sendable, Codable {
 
     package func wait(of step: String) -> Wait? { stages.first { $0.steps.contains(step) }?.wait }
 
+    var hasWaits: Bool { stages.contains { $0.wait != nil } }
+
     var shards: [String] { (0..<shardCount).map { "\(version)/\($0)" } }
 
     package func shard(of saga: SagaID) -> String { "\(version)/\(saga.shardNumber(of: shardCount))" }
