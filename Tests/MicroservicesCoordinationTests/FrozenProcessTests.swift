@@ -11,7 +11,7 @@
 
     @Suite(.timeLimit(.minutes(3)))
     struct FrozenProcessTests {
-        @Test(arguments: ["computing", "waiting", "spinning", "polling"])
+        @Test(arguments: ["computing", "waiting", "elsewhere", "rejoining", "standby", "spinning", "polling"])
         func aLeaderKeepsItsLeaseWhileTasksComplete(kind: String) async throws {
             _ = try await withFolder { folder in
                 try await withLocalRedis(nodes: 1) { redis in

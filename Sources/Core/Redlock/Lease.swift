@@ -97,7 +97,11 @@ public final class Lease<Fencing: LeaseFencing>: LeaseOfAnyKind {
     /// - Throws: ``RedlockError`` with `lost` if the lease has ended, and `leaseEnds` if too little of it is left.
     public func requireValid(for duration: Duration = .zero) throws(RedlockError) {
         let remaining = self.remaining
-        guard remaining > .zero else { throw held.lossError() }
+        guard remaining > .zero else {
+            throw held.isLost
+                ? held.lossError()
+                : RedlockError(lostLeaseOf: resource, because: "it was released or detached", nodes: [])
+        }
         guard remaining > duration else {
             throw RedlockError(
                 .leaseEnds,

@@ -8,21 +8,33 @@ import ThreadPoolMonitoring
 ///
 /// Renewals run on the event loop, so they would otherwise keep a frozen process in charge indefinitely.
 package final class StallMonitor: Sendable {
+    /// Ends the wait of a frozen process for a fair lock.
+    package struct Withdrawal: Error, CustomStringConvertible {
+        package var description: String { "it has left the queue, because the thread pool was blocked" }
+    }
+
     private enum Condition { case progressing, blocked, timedOut }
 
-    private let timeout: Duration
+    let timeout: Duration
     private let logger: Logger
     private let probe: ThreadPoolProbe
     private let reported: Mutex<Condition> = Mutex(.progressing)
 
     /// Monitors the pool of the current task; nil in a simulation, which has no pool.
-    package init?(timeout: Duration, _ runtime: Runtime, _ logger: Logger) {
+    package init?(timeout: Duration, _ runtime: Runtime, _ logger: Logger) async {
         guard runtime.executor == nil else { return nil }
-        (self.timeout, self.logger, probe) = (timeout, logger, .current)
+        (self.timeout, self.logger, probe) = await (timeout, logger, .current())
     }
 
     /// Whether it has refused the latest renewal.
     var hasTimedOut: Bool { reported.withLock { $0 == .timedOut } }
+
+    var isStalled: Bool { probe.measureStall() >= timeout }
+
+    /// Delays an acquisition while the pool is blocked; a holder on another executor would otherwise take back what it has just lost.
+    package func waitForProgress() async {
+        while !Task.isCancelled, isStalled { try? await Task.sleep(for: .milliseconds(100)) }
+    }
 
     func permitsRenewal(of resource: String) -> Bool {
         let stall: Duration = probe.measureStall()
@@ -33,7 +45,10 @@ package final class StallMonitor: Sendable {
                 condition == .timedOut
                     ? "the thread pool is blocked: renewals stop, so that another process takes over"
                     : "the thread pool is blocked: renewals will stop after \(timeout.briefText)",
-                metadata: ["lock": "\(resource)", "blocked": "\(stall.briefText)"]
+                metadata: [
+                    "lock": "\(resource)", "blocked": "\(stall.briefText)",
+                    "evidence": probe.observesQueue ? "job queue" : "heartbeat only",
+                ]
             )
         }
         return condition != .timedOut

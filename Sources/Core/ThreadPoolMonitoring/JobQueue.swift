@@ -4,6 +4,7 @@
     import CDispatch
     import Dispatch
     import SwiftShims
+    import Synchronization
 
     /// A read-only view of the Dispatch queue behind a cooperative pool, which the runtime never frees.
     ///
@@ -24,8 +25,10 @@
         /// Nil if the layout is not recognised.
         var snapshot: JobQueueSnapshot? {
             guard let layout = Self.layout else { return nil }
-            let words: [UInt64] = words(of: queue)
-            return JobQueueSnapshot(head: words[layout.head], occupancy: words[layout.occupancy] / layout.jobUnit)
+            return JobQueueSnapshot(
+                head: word(layout.head, of: queue),
+                occupancy: word(layout.occupancy, of: queue) / layout.jobUnit
+            )
         }
     }
 
@@ -59,10 +62,12 @@
         }
     }
 
-    /// Copies the queue's allocation by aligned words, so that none is torn.
+    private func word(_ index: Int, of queue: dispatch_queue_t) -> UInt64 {
+        UnsafeRawPointer(queue).assumingMemoryBound(to: Atomic<UInt64>.self)[index].load(ordering: .relaxed)
+    }
+
     private func words(of queue: dispatch_queue_t) -> [UInt64] {
-        let object: UnsafeRawPointer = UnsafeRawPointer(queue)
-        return (0..<_swift_stdlib_malloc_size(object) / 8).map { object.load(fromByteOffset: 8 * $0, as: UInt64.self) }
+        (0..<_swift_stdlib_malloc_size(UnsafeRawPointer(queue)) / 8).map { word($0, of: queue) }
     }
 #else
     /// Other platforms have only the heartbeat.

@@ -9,6 +9,7 @@ import Synchronization
 package final class ThreadPoolProbe: Sendable {
     private struct State {
         var queue: JobQueue?
+        var hasRunHeartbeat: Bool = false
         var snapshot: JobQueueSnapshot?
         /// Nil if no heartbeat is pending.
         var lastProgress: SuspendingClock.Instant?
@@ -19,23 +20,33 @@ package final class ThreadPoolProbe: Sendable {
     private let priority: TaskPriority = Task.currentPriority
     private let state: Mutex<State> = Mutex(State(queue: .current))
 
-    /// The probe for the priority of the current task.
-    package static var current: ThreadPoolProbe {
-        probes.withLock { probes in
+    /// Returns the probe for the priority of the current task.
+    ///
+    /// Only a job on the pool can find its queue, so the first caller on another executor waits for a heartbeat, or until it is cancelled.
+    package static func current() async -> ThreadPoolProbe {
+        let probe: ThreadPoolProbe = probes.withLock { probes in
             let probe: ThreadPoolProbe = probes[Task.currentPriority.rawValue] ?? ThreadPoolProbe()
             probes[probe.priority.rawValue] = probe
             return probe
         }
+        while !Task.isCancelled, probe.state.withLock({ $0.queue == nil && !$0.hasRunHeartbeat }) {
+            try? await Task.sleep(for: .milliseconds(5))
+        }
+        return probe
     }
 
-    /// The first heartbeat finds the queue if the caller runs on another executor.
     private init() { _ = measureStall() }
+
+    /// False if only the heartbeat is available, so that a backlog counts as a stall.
+    package var observesQueue: Bool { state.withLock { $0.queue?.snapshot != nil } }
 
     /// Returns the time without progress, and submits a heartbeat unless one is pending.
     package func measureStall() -> Duration {
         state.withLock { state in
             if state.lastProgress == nil {
-                Task.detached(priority: priority) { self.state.withLock { $0 = State(queue: .current) } }
+                Task.detached(priority: priority) {
+                    self.state.withLock { $0 = State(queue: .current, hasRunHeartbeat: true) }
+                }
             }
             let snapshot: JobQueueSnapshot? = state.queue?.snapshot
             let hasAdvanced: Bool = state.snapshot.flatMap { snapshot?.hasAdvanced(since: $0) } ?? false

@@ -41,8 +41,9 @@ extension LeaderElector {
             label: candidate.identity,
             note: note.text
         )
-        options.stallMonitor = makeStallMonitor()
+        options.stallMonitor = await makeStallMonitor()
         while !Task.isCancelled {
+            await options.stallMonitor?.waitForProgress()
             do {
                 try await redlock.withLock(names.candidacy(of: candidate.identity), mode: .shared, options: options) {
                     _ in
@@ -101,7 +102,7 @@ extension LeaderElector {
     /// How a campaign ended.
     private enum CampaignOutcome<Result: Sendable>: Sendable {
         case led(Result)
-        /// The candidate became unfit before it led.
+        /// The candidate became ineligible, or froze, before it led.
         case notEligible
     }
 
@@ -149,24 +150,26 @@ extension LeaderElector {
         _ body: @escaping @Sendable (Term) async throws -> Result
     ) async throws -> CampaignOutcome<Result> {
         do {
-            return try await redlock.withLock(name, options: options) { lease in
+            return try await redlock.withLock(name, options: termOptions()) { lease in
                 guard await isFit() else {
                     lease.planRelease(because: TermEnding.notEligible.text)
                     return .notEligible
                 }
                 return .led(try await lead(Term(lease, leader: candidate), body))
             }
+        } catch is StallMonitor.Withdrawal {
+            return .notEligible
         } catch let error as RedlockError where error.code.isOutage && error.resource == name {
             set(.outOfTouch(reason: "\(error)"))
             throw error
         }
     }
 
-    private func makeStallMonitor() -> StallMonitor? {
-        StallMonitor(timeout: configuration.stallTimeout ?? configuration.leaseDuration / 4, runtime, logger)
+    private func makeStallMonitor() async -> StallMonitor? {
+        await StallMonitor(timeout: configuration.stallTimeout ?? configuration.leaseDuration / 4, runtime, logger)
     }
 
-    private var options: LockOptions {
+    private func termOptions() async -> LockOptions {
         var options: LockOptions = LockOptions(
             ttl: configuration.leaseDuration,
             cancellationMargin: configuration.leaseDuration - configuration.renewDeadline,
@@ -179,7 +182,8 @@ extension LeaderElector {
             priority: priority,
             recordedGrants: Self.termsInHistory
         )
-        options.stallMonitor = makeStallMonitor()
+        options.stallMonitor = await makeStallMonitor()
+        await options.stallMonitor?.waitForProgress()
         return options
     }
 

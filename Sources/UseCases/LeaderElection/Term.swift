@@ -65,8 +65,13 @@ public struct Term: FencedGrant {
                 remaining > .zero
                     ? "a step of \(duration) does not fit into the term \(number) of \"\(election)\", "
                         + "of which \(remaining) are left until it is renewed"
-                    : "the term \(number) of \"\(election)\" has ended"
+                    : "the term \(number) of \"\(election)\" has ended\(lossReason)"
             )
         }
+    }
+
+    private var lossReason: String {
+        do { try lease.requireValid() } catch { return ": \(error.lossDescription ?? error.message)" }
+        return ""
     }
 }

@@ -78,7 +78,7 @@ public struct UnitCleaner: Service {
         guard let unit = try await pool.desk.decide({ $0.assignCleaning(record, time) }) else { return false }
         let lock = pool.desk.lockName(of: unit)
         var options: LockOptions = pool.lockOptions(record)
-        options.stallMonitor = StallMonitor(
+        options.stallMonitor = await StallMonitor(
             timeout: stallTimeout.flatMap { $0 > .zero ? $0 : nil } ?? timeLimit,
             pool.runtime,
             pool.logger

@@ -12,7 +12,8 @@ import TaskScheduling
 /// Leads, runs a task, cleans a unit and coordinates sagas; each saga with the input 0 blocks a thread for good.
 ///
 /// With the argument `computing` or `waiting`, it only leads, through a backlog of 5 ms tasks; with `spinning` or `polling`,
-/// through endless ones.
+/// through endless ones; with `elsewhere`, from another executor, after the backlog has begun; with `rejoining`, twice from
+/// another executor, around a freeze; with `standby`, after a freeze in the queue.
 @main
 struct FrozenService {
     static func main() async throws {
@@ -40,6 +41,45 @@ struct FrozenService {
                 configuration: .init(leaseDuration: ttl, renewDeadline: ttl * 0.9, retryPeriod: ttl / 10)
             )
             if let kind = CommandLine.arguments.dropFirst(3).first {
+                if kind == "rejoining" {
+                    try await withTaskExecutorPreference(redlock.taskExecutor) {
+                        try? await elector.withLeadership { _ in
+                            Task.detached { await work("polling") }
+                            try await idle()
+                        }
+                        try await elector.withLeadership { term in
+                            let start = ContinuousClock.now
+                            await Task.detached {}.value
+                            if .now - start > ttl / 3 { print("the term \(term.number) began during the freeze") }
+                        }
+                    }
+                    return
+                }
+                if kind == "standby" {
+                    let rival = try RedlockClient(
+                        nodes: [CommandLine.arguments[1]],
+                        configuration: .init(nodeTimeout: ttl / 10)
+                    )
+                    let lease = try await rival.acquire("leader", renewal: .automatic)
+                    async let term: Void = elector.withLeadership { _ in }
+                    try await withTaskExecutorPreference(rival.taskExecutor) {
+                        try await Task.sleep(for: .milliseconds(500))
+                        Task.detached { await work("polling") }
+                        usleep(2_500_000)
+                        await lease.release()
+                        usleep(500_000)
+                        if try await rival.inspect("leader").holder != nil { print("a frozen standby has won") }
+                    }
+                    return try await term
+                }
+                if kind == "elsewhere" {
+                    Task.detached { await work("waiting") }
+                    try await withTaskExecutorPreference(redlock.taskExecutor) {
+                        try await Task.sleep(for: .milliseconds(300))
+                        try await elector.withLeadership { _ in try await Task.sleep(for: ttl * 1.5) }
+                    }
+                    return
+                }
                 do { try await elector.withLeadership { _ in await work(kind) } } catch { print(error) }
                 return
             }

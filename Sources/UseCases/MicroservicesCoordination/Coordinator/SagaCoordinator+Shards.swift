@@ -11,10 +11,16 @@ extension SagaCoordinator {
         var options: LockOptions = LockOptions(ttl: configuration.lockTTL, isFair: true, allowsHandOver: false)
         options.stallMonitor = monitor
         while !Task.isCancelled, !isDraining.isSet {
+            await monitor?.waitForProgress()
             do {
                 try await redlock.withLock(log.lockName(of: shard), options: options) {
                     try await hold(shard, dispatcher, under: $0)
                 }
+            } catch is StallMonitor.Withdrawal {
+                logger.debug(
+                    "the coordinator left a shard's queue until its thread pool recovers",
+                    metadata: ["shard": "\(shard)"]
+                )
             } catch let error as RedlockError
                 where [.invalidArgument, .invalidConfiguration, .clientShutDown].contains(error.code)
             {

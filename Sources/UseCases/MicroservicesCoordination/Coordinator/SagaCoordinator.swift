@@ -130,7 +130,7 @@ public final class SagaCoordinator: Service {
         guard !hasRun.exchange(true, ordering: .relaxed) else {
             throw SagaError(.invalidArgument, "a coordinator runs once: create a new one")
         }
-        let monitor: StallMonitor? = StallMonitor(
+        let monitor: StallMonitor? = await StallMonitor(
             timeout: configuration.stallTimeout ?? configuration.lockTTL / 4,
             runtime,
             logger
@@ -138,7 +138,7 @@ public final class SagaCoordinator: Service {
         try await withThrowingDiscardingTaskGroup { group in
             for dispatcher in dispatchers {
                 group.addTask { await dispatcher.run() }
-                if dispatcher.definition.plan.hasWaits { group.addTask { await self.sweepMarks(of: dispatcher) } }
+                group.addTask { await self.sweepMarks(of: dispatcher) }
                 for shard in dispatcher.definition.plan.shards {
                     group.addTask { try await self.campaign(for: shard, dispatcher, monitor) }
                 }

@@ -100,7 +100,7 @@ extension TaskScheduler {
             // Each run has a token of its own.
             allowsHandOver: false
         )
-        options.stallMonitor = StallMonitor(
+        options.stallMonitor = await StallMonitor(
             timeout: task.definition.timeLimit.map { .milliseconds($0) } ?? configuration.stallTimeout,
             runtime,
             logger

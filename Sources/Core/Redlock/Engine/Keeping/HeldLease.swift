@@ -296,7 +296,9 @@ extension HeldLease {
         let isSingleServer: Bool = loss == .takenAway && context.nodeNames.count == 1
         let reason: String? =
             isSingleServer ? "the server no longer has it: an operator released it, or the server lost it" : loss?.text
-        return RedlockError(lostLeaseOf: resource, because: reason ?? "it has expired", nodes: problems)
+        let timeout: String =
+            terms.stallMonitor.flatMap { loss == .stalled ? " of \($0.timeout.briefText)" : nil } ?? ""
+        return RedlockError(lostLeaseOf: resource, because: (reason ?? "it has expired") + timeout, nodes: problems)
     }
 
     /// Whether the holder can no longer count on the lease, by the clock even if the keeper has not noticed yet.

@@ -195,7 +195,7 @@ extension LossReason {
         case .ownClock: "the clock of this machine stood still or jumped"
         case .expired: "it could not be renewed in time"
         case .stalled:
-            "its renewal was stopped, because the thread pool was blocked and no task progressed for stallTimeout"
+            "its renewal was stopped, because the thread pool was blocked and no task progressed within the stall timeout"
         }
     }
 }

@@ -40,7 +40,7 @@ struct LockMetrics {
         case .timedOut: timeouts.increment()
         case .overloaded: overloads.increment()
         case .clientShutDown: endings.increment()
-        case nil where error is CancellationError: cancellations.increment()
+        case nil where error is CancellationError || error is StallMonitor.Withdrawal: cancellations.increment()
         default: outages.increment()
         }
     }

@@ -58,8 +58,23 @@ final class WaitingRoom {
                 byNanoseconds: max(time.nanoseconds, context.nodeTimeoutNanoseconds)
             )
             operation.deadlineTimer = context.surroundings.schedule(at: deadline) { [self] in giveUp(operation) }
+        } else if operation.terms.isFair, let monitor = operation.terms.stallMonitor {
+            withdraw(operation, whenStalled: monitor)
         }
         line(for: operation.lock).join(operation, turnOfOthers: turnsOfOthers[operation.lock])
+    }
+
+    /// Each frozen standby in a fair queue would otherwise be granted the lock in turn, and hold it for a TTL.
+    private func withdraw(_ operation: AcquireOperation, whenStalled monitor: StallMonitor) {
+        let interval: Duration = min(max(monitor.timeout / 2, .milliseconds(100)), .seconds(60))
+        operation.deadlineTimer = context.schedule(inNanoseconds: interval.nanoseconds) { [self] in
+            guard operation.line != nil else { return }
+            if monitor.isStalled {
+                fail(operation, StallMonitor.Withdrawal())
+            } else {
+                withdraw(operation, whenStalled: monitor)
+            }
+        }
     }
 
     /// Ends an acquisition that its caller does not want any more; whatever its attempt set is released.
