@@ -118,14 +118,14 @@ struct LateCoordinatorTests {
     }
 
     @Test(arguments: [false, true], [false, true])
-    func onlyAHeldMarkWithARejectedReleaseIsLeftForTheSweep(isHeld: Bool, isReleased: Bool) throws {
+    func aRejectedReleaseIsLeftForTheSweep(isHeld: Bool, isReleased: Bool) throws {
         var run = try Run([step, timer])
         let accepted = CallResult.answered(BarrierOutcome(.performed, hasMarks: true))
         run.serve(accepted)
         run.serve(isHeld ? accepted : .refused("no"))
         for _ in 1...2 { run.serve(isLate: true, isReleased ? accepted : .refused("no")) }
         #expect(run.saga.state == .completed)
-        #expect(run.saga.markOwners == (isHeld && !isReleased ? ["a"] : []))
+        #expect(run.saga.markOwners == (isReleased ? [] : ["a"]))
     }
 
     @Test
@@ -140,6 +140,17 @@ struct LateCoordinatorTests {
             chance: 0
         )
         #expect([run.serve(.unknown("lost")), run.serve(), run.serve()] == ["hold-marks:a", "-a", ""])
+    }
+
+    @Test
+    func aSagaThatIsReleasingItsMarksSkipsAddedStages() throws {
+        var run = try Run([step, timer])
+        for _ in 1...3 { run.serve(.answered(BarrierOutcome(.performed, hasMarks: true))) }
+        #expect(run.serve(isLate: true, .unknown("lost")) == "release-marks:a")
+        run.saga.migrate(to: try quickSaga(version: 2, [step, timer, event, pivot]).erased.plan) { "1" }
+        #expect(throws: SagaError.self) { try run.saga.signal("e", .empty, at: run.now) }
+        #expect([run.serve(isLate: true), run.serve()] == ["release-marks:a", ""])
+        #expect(run.saga.state == .completed)
     }
 
     @Test

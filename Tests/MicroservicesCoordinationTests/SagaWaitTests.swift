@@ -178,6 +178,37 @@
             }
         }
 
+        @Test(arguments: Store.allCases)
+        func marksAreReleasedAfterAMigrationRemovesTheWait(store: Store) async throws {
+            try await store.withSite { site in
+                let (barrier, gate) = (site.account.barrier, Gate())
+                defer { gate.open() }
+                let mark = SagaAction<Int>.call("flats") { saga -> BarrierOutcome in
+                    let outcome = try await barrier.run(saga.call) {
+                        try $0.mark("flat", for: saga.call, ifMarked: .refuse).count
+                    }
+                    // The reply to the hold is lost.
+                    if saga.call.operation == .inquiry { await gate.pass() }
+                    return outcome
+                }
+                let steps: [SagaStage<Int>] = [.step("a", mark, compensation: .nothing), site.account.step("b")]
+                let definition = try quickSaga(steps + [.sleep("t", for: day)])
+                let first = try await site.coordinate(definition)
+                let id = try await site.start(definition)
+                try await gate.awaitArrivals()
+                await first.stop()
+                gate.open()
+                #expect(try await barrier.database.read { try $0.marks(on: "flat") }.count == 1)
+
+                try await site.coordinate(
+                    quickSaga(version: 2, steps).migrating(from: 1) { (input: Int) in input },
+                    as: "second"
+                )
+                #expect(try await site.end(of: id) == .completed)
+                #expect(try await barrier.database.read { try $0.marks(on: "flat") }.isEmpty)
+            }
+        }
+
         @Test
         func abandonedAttemptsAreBounded() async throws {
             try await Store.sqlite.withSite { site in

@@ -49,13 +49,15 @@ extension SagaLog {
     }
 
     /// The completed sagas of each shard whose marks may still be held.
-    func completedSagasWithMarks(in shards: [String]) async throws -> [String: [SagaID]] {
+    func completedSagasWithMarks(of plan: SagaPlan, in shards: [String]) async throws -> [String: [SagaID]] {
         let pattern: String = "%\"\(MarkStep.Request.hold.rawValue)%"
+        let mayHaveWaited: SQL = plan.hasWaits ? "true" : "progress LIKE '%\"migratedInput\"%'"
         return try await database.readSagas { transaction in
             try transaction.rows(
                 """
                 SELECT id, shard FROM sagas
-                WHERE state = 'completed' AND progress LIKE \(pattern) AND \(sql: transaction.dialect.isOne("shard", of: shards))
+                WHERE state = 'completed' AND progress LIKE \(pattern) AND \(sql: mayHaveWaited)
+                    AND \(sql: transaction.dialect.isOne("shard", of: shards))
                 """
             ).reduce(into: [:]) { sagas, row in try sagas[row.get("shard"), default: []].append(row.get("id")) }
         }

@@ -7,7 +7,7 @@ extension Saga {
         guard canTurnBack else {
             throw SagaError(
                 .notCancellable,
-                "\(id) cannot be cancelled: it has \(unansweredSteps.isEmpty ? "completed" : "reached its pivot")"
+                "\(id) cannot be cancelled: it has \(isFinished ? "completed its steps" : "reached its pivot")"
             )
         }
         for step in stuckSteps where self[step].setback?.reason.isEffectOutsideBarrier == false {

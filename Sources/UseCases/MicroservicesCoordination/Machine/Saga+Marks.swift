@@ -45,13 +45,15 @@ extension Saga {
         case .refused(MarkStep.lostReason) where canTurnBack: abort(because: MarkStep.lostReason)
         case .refused(MarkStep.lostReason): leaveToOperator(step, because: MarkStep.lostReason)
         case .answered where mark.request == .release: forgetMarks(of: mark.owner)
-        case .answered: self[step] = Step(answer: .empty)
-        // A participant that rejects both requests has kept the original expiry.
-        case _ where self[MarkStep(.hold, of: mark.owner).name].isUndone: forgetMarks(of: mark.owner)
         // Code in front of the barrier may reject a late call, which must not change the outcome of the saga.
-        case .refused, .needsOperator: self[step] = Step(answer: .empty, isUndone: true)
+        case .answered, .refused, .needsOperator: self[step] = Step(answer: .empty)
         }
         return true
+    }
+
+    /// A hold may have had its effect before its result was logged, so it must be completed even if a migration removes the wait.
+    mutating func keepPendingHolds() {
+        for owner in markOwners where plan.hasWaits { self[MarkStep(.hold, of: owner).name].isInDoubt = true }
     }
 
     private mutating func forgetMarks(of owner: String) {
@@ -69,9 +71,9 @@ extension Saga {
         guard !hasEnded else { return nil }
         return markOwners.compactMap { owner -> String? in
             let hold: String = MarkStep(.hold, of: owner).name
-            guard self[hold].answer != nil else { return plan.hasWaits ? hold : nil }
+            guard self[hold].answer != nil else { return plan.hasWaits || self[hold].isInDoubt ? hold : nil }
             let release: String = MarkStep(.release, of: owner).name
-            return !isCompensating && unansweredSteps.isEmpty && self[release].answer == nil ? release : nil
+            return !isCompensating && isFinished && self[release].answer == nil ? release : nil
         }.min()
     }
 }

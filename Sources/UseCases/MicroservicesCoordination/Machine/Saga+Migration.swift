@@ -11,15 +11,14 @@ extension Saga {
             where stage != newer.stages.dropFirst(place).first {
                 throw SagaError(
                     .stepRemoved,
-                    "\(newer.version) does not have \(stage.steps.joined(separator: " + ")) as stage \(place + 1): "
+                    "\(newer.version) does not have exactly \(stage.steps.joined(separator: " + ")) as stage \(place + 1): "
                         + "run a coordinator with \(plan.version), and retry"
                 )
             }
             progress.migratedInput = try input()
             unloggedEvents.append(SagaEvent(.migrated, detail: "from \(plan.version) to \(newer.version)"))
+            keepPendingHolds()
             plan = newer
-            // Only the release of marks was left, which now follows the added stages.
-            if unansweredSteps.isEmpty, !isCompensating, progress.stage + 1 < plan.stages.count { progress.stage += 1 }
         } catch {
             let reason =
                 (error as? SagaError)?.reason ?? "the migration to \(newer.version) has failed: \(error)".forTimeline

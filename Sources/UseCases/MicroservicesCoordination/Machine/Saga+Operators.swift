@@ -37,7 +37,7 @@ extension Saga {
     ) throws(SagaError) {
         try requireStuck(step)
         switch resolution {
-        case .undone where MarkStep(step) != nil && unansweredSteps.isEmpty:
+        case .undone where MarkStep(step) != nil && isFinished:
             throw SagaError(.invalidArgument, "\(step) cannot be undone: retry it, or resolve it as done")
         case .done where isCompensating:
             throw SagaError(
@@ -51,8 +51,9 @@ extension Saga {
             )
         case .done(let answer):
             unloggedEvents.append(SagaEvent(.resolvedAsDone, step: step, detail: note.forTimeline))
+            let wasFinished: Bool = isFinished
             self[step] = Step(answer: answer)
-            advance(at: now)
+            if !wasFinished { advance(at: now) }
         case .undone:
             unloggedEvents.append(SagaEvent(.resolvedAsUndone, step: step, detail: note.forTimeline))
             markUndone(step)

@@ -28,10 +28,10 @@ extension Saga {
         // After the pivot, a required event is the only way forward, however late it is.
         let hasTimedOut: Bool =
             self[event].wakeTime.map { $0 <= now } == true && (canTurnBack || plan.wait(of: event) != .event)
-        guard !isCompensating, self[event].answer == nil, !hasTimedOut else {
+        guard !isCompensating, !isFinished, self[event].answer == nil, !hasTimedOut else {
             throw SagaError(
                 .notWaiting,
-                "\(id) no longer waits for \(event): \(progress.abortReason ?? "the wait has ended")"
+                "\(id) no longer waits for \(event): \(progress.abortReason ?? (isFinished ? "its steps are complete" : "the wait has ended"))"
             )
         }
         self[signal: event] = payload

@@ -72,6 +72,9 @@ package struct Saga: Hashable, Sendable {
     /// The steps of the current stage that have no answer; empty only after the last stage.
     var unansweredSteps: [String] { plan.stages[progress.stage].steps.filter { self[$0].answer == nil } }
 
+    /// Whether all its stages are done; its marks may already be released, so it skips any stages that a migration adds.
+    var isFinished: Bool { unansweredSteps.isEmpty }
+
     /// The steps that have work left and were reached, stage by stage, in the order of that work.
     private var openStages: [[String]] {
         guard isCompensating else { return [unansweredSteps] }
@@ -161,6 +164,7 @@ package struct Saga: Hashable, Sendable {
                 leaveToOperator(step, because: "attempt \(failures) was the last: \(reason)")
             }
         }
+        let wasFinished: Bool = isFinished
         var refusal: String?
         for (call, result) in results {
             let step = call.step
@@ -193,7 +197,7 @@ package struct Saga: Hashable, Sendable {
             }
         }
         if let refusal { abort(because: refusal) }
-        advance(at: now)
+        if !wasFinished { advance(at: now) }
     }
 
     // MARK: Transitions
