@@ -11,6 +11,8 @@ import Testing
 @Suite(.serialized)
 struct FairnessTests {
     private static let fair = LockOptions(isFair: true)
+    /// A turn lasts half a node timeout, which must cover the scheduling delays of a loaded machine.
+    private static let longTurns = RedlockConfiguration(nodeTimeout: .seconds(1))
 
     private func waitUntilQueued(_ count: Int, _ redis: LocalRedisSet) async throws {
         // At a quorum, which decides: a node that missed the holder has no lock to wait for.
@@ -24,7 +26,7 @@ struct FairnessTests {
     private func overtakings(_ options: LockOptions, _ redis: LocalRedisSet, _ holder: RedlockClient) async throws
         -> Int
     {
-        let clients = try await RedlockClient.connected(2, to: redis)
+        let clients = try await RedlockClient.connected(2, to: redis, configuration: Self.longTurns)
         var overtakings = 0
         for _ in 0..<15 {
             let lease = try await holder.acquire("report")
@@ -55,7 +57,7 @@ struct FairnessTests {
 
     @Test
     func noWaiterIsOvertaken() async throws {
-        try await Layout.three.withClient { holder, redis in
+        try await Layout.three.withClient(configuration: Self.longTurns) { holder, redis in
             let count = try await overtakings(Self.fair, redis, holder)
             #expect(count == 0)
         }
@@ -64,7 +66,7 @@ struct FairnessTests {
     /// The control: without turns, the newcomer is in time now and then.
     @Test
     func othersAreOvertaken() async throws {
-        try await Layout.three.withClient { holder, redis in
+        try await Layout.three.withClient(configuration: Self.longTurns) { holder, redis in
             let count = try await overtakings(LockOptions(), redis, holder)
             #expect(count > 0)
         }
@@ -73,8 +75,8 @@ struct FairnessTests {
     /// The order is that of the calls, whichever client they come from.
     @Test
     func orderIsThatOfTheCalls() async throws {
-        try await Layout.three.withClient { holder, redis in
-            let clients = try await RedlockClient.connected(2, to: redis)
+        try await Layout.three.withClient(configuration: Self.longTurns) { holder, redis in
+            let clients = try await RedlockClient.connected(2, to: redis, configuration: Self.longTurns)
             let lease = try await holder.acquire("report", options: Self.fair)
             let (order, continuation) = AsyncStream.makeStream(of: Int.self)
             // Of the first client, those wait that come first, third and fifth, and so on.

@@ -68,15 +68,19 @@ extension String {
 
 extension RedlockClient {
     /// Another client of servers that are enrolled, which has met all of them.
-    static func connected(to redis: LocalRedisSet) async throws -> RedlockClient {
-        let client = try RedlockClient(nodes: redis.urls, configuration: .patient, logger: .tracing)
+    static func connected(to redis: LocalRedisSet, configuration: RedlockConfiguration = .patient) async throws
+        -> RedlockClient
+    {
+        let client = try RedlockClient(nodes: redis.urls, configuration: configuration, logger: .tracing)
         try await client.waitUntilAllNodesAnswer()
         return client
     }
 
     /// As many of them.
-    static func connected(_ count: Int, to redis: LocalRedisSet) async throws -> [RedlockClient] {
-        try await (0..<count).asyncMap { _ in try await connected(to: redis) }
+    static func connected(_ count: Int, to redis: LocalRedisSet, configuration: RedlockConfiguration = .patient)
+        async throws -> [RedlockClient]
+    {
+        try await (0..<count).asyncMap { _ in try await connected(to: redis, configuration: configuration) }
     }
 
     /// A client of servers that were just started for a test.
