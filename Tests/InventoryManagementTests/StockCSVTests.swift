@@ -27,6 +27,9 @@ struct StockCSVTests {
         ("Handle,SKU,Price\na,a,899", "--quantity-column"),
         ("Handle,SKU,HS Code,COO,Depot,Unit cost (EUR)\na,a,,,1,9", "--quantity-column"),
         ("Handle,SKU,HS Code,COO,Depot,Retail\na,a,,,1,899.00", "--quantity-column"),
+        ("Handle,SKU,COO,A,B,Summe\na,a,,2,3,5", "--quantity-column"),
+        ("Handle,SKU,COO,合計,A,B\na,a,,5,2,3\nb,b,,2,1,1\nc,c,,4,not stocked,4\nd,d,,9,8,1", "\"合計\" equals the sum"),
+        ("Handle,SKU,COO,A,B,Both\na,a,,2,0,2\nb,b,,0,1,1\nc,c,,4,0,4", "\"Both\" equals the sum"),
         ("SKU,Quantity,Counted units\na,4,3", "--quantity-column"),
         ("Handle,SKU,COO,Stock,Berlin\na,a,,3,not stocked\nb,b,,not stocked,7", "Berlin"),
         ("Handle,SKU,COO,Stock,Berlin\na,a,,3,3", "Berlin"),
@@ -49,6 +52,21 @@ struct StockCSVTests {
         #expect(error?.message.contains(remedy) == true)
     }
 
+    @Test(arguments: [
+        ("Handle,SKU,COO,A,B,C\na,a,,2,3,5", 1), ("Handle,SKU,COO,A,B,C\na,a,,2,3,5\nb,b,,1,1,1", 0),
+        ("Handle,SKU,COO,A,B\na,a,,2,2\nb,b,,3,3\nc,c,,4,4", 1),
+        ("Handle,SKU,COO,A,B,C\na,a,,2,3,5\nb,b,,1,1,2\nc,c,,1,1,7", 1),
+        ("group,sku,qty\nTotal (all stores),2,7", 1), ("sku,bin,qty\na,X Total,7", 1),
+        ("Handle,SKU,COO,A\nTotal,4,,18", 1), ("sku,qty\nSub-total,3", 1), ("sku,qty\nSUM-26,3", 0),
+        ("Handle,SKU,Location,On hand\na,a,Total (all stores),3", 1), ("Handle,SKU,COO,A\na,Mugs Total,,3", 1),
+        ("Handle,SKU,COO,A,B,C\na,a,,2,3,5\nb,b,,1,2,\nc,c,,1,3,", 2), ("Handle,SKU,COO,A,B,C,D\na,a,,2,3,-9,5", 2),
+        ("Handle,Variant SKU,Variant Inventory Qty\na,a,1\na,,2", 1),
+        ("Handle,Variant SKU,Variant Inventory Qty\na,a,1\na,,", 0),
+    ])
+    func onlyDoubtfulRowsGetAWarning(_ text: String, _ count: Int) throws {
+        #expect(try StockCSV(Array(text.utf8)).warnings.count == count)
+    }
+
     @Test(arguments: ["\n", "\r", "\r\n"])
     func strayQuotesGetAWarning(_ lineEnd: String) throws {
         let text = ["sku,name,qty", "a,\",5", "b,\",6"].joined(separator: lineEnd)
@@ -67,6 +85,7 @@ struct StockCSVTests {
 
     @Test(arguments: [
         "SKU,Qty,\na,1,recount\nb,2\nGrand Total:,9", "SKU,Location,Qty\na,x,1\na,y,2\na,Total,3",
+        "Handle,SKU,Location,On hand\na,a,x,1\na,a,y,2\na,a,All locations,3",
         "Handle,SKU,HS Code,COO,Depot,Max-Planck-Str. 5\na,a,,,1,2",
         "Handle,SKU,COO,Depot,12 Price Street\na,a,,1,2", "sku,qty,price\na,1,200,\nb,2,300,",
     ])

@@ -80,6 +80,28 @@
             }
         }
 
+        @Test
+        func aNamedLocationDoesNotDoubleTheDefault() async throws {
+            try await DatabaseKind.memory.withShop { stocks, _ in
+                func warnings(_ text: String, at location: String? = nil) async throws -> Int {
+                    let file = try StockCSV(Array(text.utf8), location: location)
+                    return try await stocks[0].validateDefaultLocation(of: file, key: nil).count
+                }
+                let export = "Handle,SKU,COO,Shop\nmug,mug,,5"
+                try await stocks[0].importQuantities([StockQuantity("mug", at: "default", 5)])
+                await #expect(throws: StockError.self) { try await warnings(export) }
+                #expect(try await warnings(export, at: "Shop") == 1)
+                #expect(try await warnings("sku,location,quantity\nmug,Shop,5") == 1)
+                #expect(try await warnings("sku,location,quantity\nmug,Shop,5\nmug,default,0") == 0)
+                try await stocks[0].importQuantities([StockQuantity("mug", at: "Shop", 1)])
+                #expect(try await warnings(export) == 1)
+                #expect(try await warnings("sku,qty\nmug,5") == 1)
+                try await stocks[0].importQuantities(["default", "Shop"].map { StockQuantity("mug", at: $0, 0) })
+                #expect(try await warnings("sku,qty\nmug,5") == 1)
+                #expect(try await warnings(export) == 0)
+            }
+        }
+
         private func difference(_ seed: Int, _ stocks: [Inventory], _ start: StockModel) async throws -> String? {
             var (model, random, sku) = (start, SeededRandom(seed: UInt64(seed) &* 0xD1B5_4A32_D192_ED03), "sku\(seed)")
             for location in ["a", "b"] {

@@ -94,32 +94,6 @@ extension Inventory {
         }
     }
 
-    /// Refuses a file without a location if it would count the units of another location a second time.
-    package func validateDefaultLocation(of file: StockCSV, key: String?) async throws {
-        guard file.usesDefaultLocation else { return }
-        if let key, try await wasApplied("\(key)/0") { return }
-        let skus: Set<Name> = Set(file.quantities.map(\.place.article))
-        var defaultUnits: [Name: Int] = [:]
-        var others: [(place: StockPlace, units: Int)] = []
-        try await forEachPageOfLevels { levels in
-            for level in levels where skus.contains(level.article) {
-                if level.location == StockCSV.defaultLocation {
-                    defaultUnits[level.article] = level.onHand
-                } else {
-                    others.append((level.place, level.onHand))
-                }
-            }
-        }
-        let other: StockPlace? = others.first { place, units in
-            defaultUnits[place.article].map { $0 == 0 && units > 0 } ?? true
-        }?.place
-        guard let other else { return }
-        throw StockError(
-            .invalidArgument,
-            "the file names no location, and \(other.sku) has a level at \(other.location): pass --at LOCATION or --location-column NAME"
-        )
-    }
-
     private func validate(_ quantities: [StockQuantity], appliedCount: Int) async throws -> StockImport {
         var indices: [StockPlace: Int] = Dictionary(minimumCapacity: quantities.count)
         var (skus, locations): (SimilarNames, SimilarNames) = (SimilarNames(), SimilarNames())
@@ -155,7 +129,7 @@ extension Inventory {
             }
             throw StockError(
                 .insufficient,
-                "nothing was imported: \(list.joined(separator: "; "))",
+                "nothing was imported: \(list.joined(separator: "; ")); commit or release those holds first",
                 shortfalls: conflicts.map(\.shortfall)
             )
         }

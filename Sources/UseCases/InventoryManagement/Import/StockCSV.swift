@@ -16,6 +16,8 @@ public struct StockCSV: Sendable {
     public let columnSummary: String
     /// Whether neither the file nor the options name a location.
     let usesDefaultLocation: Bool
+    /// How to confirm that a Shopify export adds to the default location; nil for other files, or if the options confirm it.
+    let locationConfirmation: String?
 
     /// Reads a file in UTF-8 or UTF-16, with commas, semicolons, tabs or bars, and any title rows.
     ///
@@ -38,6 +40,7 @@ public struct StockCSV: Sendable {
             while let cells = try records.next() {
                 try rows.read(cells, row: records.row, isMalformed: records.isMalformed)
             }
+            try rows.checkTotalColumn()
         } catch {
             throw .invalid((rows.problems + [error.message]).joined(separator: "\n"))
         }
@@ -50,6 +53,11 @@ public struct StockCSV: Sendable {
         (quantities, warnings) = (rows.quantities, rows.warnings)
         columnSummary = columns.summary(fixedLocation: options.location ?? Self.defaultLocation)
         usesDefaultLocation = options.location == nil && !columns.hasLocations
+        locationConfirmation =
+            columns.isShopify && options.location == nil && options.locationColumn == nil
+            ? columns.location.map { "pass --location-column \(columns.header.quoted([$0]))" }
+                ?? StockColumns.perLocationAdvice
+            : nil
         guard !quantities.isEmpty || !rows.hasRows else {
             throw .invalid((warnings + ["no row has stock to import (\(columnSummary))"]).joined(separator: "\n"))
         }

@@ -57,6 +57,25 @@ enum StockCell {
         return Double(String(text.map { $0 == "," ? "." : $0 })) != nil
     }
 
+    /// - Parameter includingVariants: also matches labels that could be a name, such as `Mugs Total`.
+    static func isTotal(_ label: String, includingVariants: Bool) -> Bool {
+        guard label.utf8.last ?? 0 > UInt8(ascii: "9") else { return false }
+        let words: [Substring] = label.lowercased().split { $0 == " " || $0 == ":" }
+        let phrase: String = words.joined(separator: " ")
+        return ["total", "totals", "subtotal", "subtotals", "grand total", "summe", "gesamt", "gesamtergebnis"]
+            .contains(phrase)
+            || ["all locations", "total units", "total stock"].contains(phrase)
+            || includingVariants && (phrase == "sum" || words.last == "total")
+    }
+
+    /// Whether any word labels a total, as in `Total (all stores)`.
+    static func mentionsTotal(_ label: String) -> Bool {
+        isTotal(label, includingVariants: true)
+            || label.utf8.split(whereSeparator: " ()-_,./".utf8.contains).contains {
+                isTotal(String(decoding: $0, as: UTF8.self), includingVariants: false)
+            }
+    }
+
     /// Whether a failed formula has left this text, such as `#REF!`.
     static func isError(_ text: String) -> Bool {
         text.hasPrefix("#") && (["#N/A", "#NAME?"].contains(text) || text.hasSuffix("!"))

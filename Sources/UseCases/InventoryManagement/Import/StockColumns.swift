@@ -77,6 +77,7 @@ struct StockColumns {
         )
         let trailing: [Int] = location == nil ? Array(header.trailingColumns) : []
         let places: [Int] = trailing.filter { !header.isAttribute($0) && !(plain + new + available).contains($0) }
+        let promised: [Int] = header.find("committed", "committednoteditable", "unavailable", "unavailablenoteditable")
         if let title = options.quantityColumn {
             let column: Int = try only(header.find(title: title), for: "quantity")
             if options.location == nil, trailing.count > 1, trailing.contains(column), !places.contains(column) {
@@ -90,6 +91,7 @@ struct StockColumns {
                     location: options.location == nil && places.contains(column) ? header.titles[column] : nil
                 )
             ]
+            if !available.contains(column) { unsubtracted = promised }
         } else if !places.isEmpty, places == trailing {
             sources = places.map { Source(columns: [$0], location: header.titles[$0]) }
         } else if !trailing.isEmpty, (plain + new + available).isEmpty {
@@ -99,12 +101,6 @@ struct StockColumns {
         } else {
             let main: Int = try only([plain, new, available].first { !$0.isEmpty } ?? [], for: "quantity")
             sources = [Source(columns: new.filter { $0 != main } + [main])]
-            let promised: [Int] = header.find(
-                "committed",
-                "committednoteditable",
-                "unavailable",
-                "unavailablenoteditable"
-            )
             if header.find("onhand", "onhandcurrent", "onhandnew").contains(main) {
                 unsellable = promised
             } else if !available.contains(main) {

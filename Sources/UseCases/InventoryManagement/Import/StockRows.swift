@@ -12,10 +12,12 @@ struct StockRows {
     /// The first row and the number of rows of each remark.
     private var remarks: [String: (row: Int, count: Int)] = [:]
     private var skipped: [String] = []
+    private var columnWarnings: [String] = []
     /// The first value of each unused column that may be the location.
     private var rivalValues: [Int: String] = [:]
     /// Exceeds the width of the header if every row ends with delimiters.
     private let width: Int
+    private var totals: TotalColumnDetector
     private(set) var problems: [String] = []
     /// The options that would resolve the problems.
     private(set) var remedies: Set<String> = []
@@ -27,6 +29,7 @@ struct StockRows {
             if cells.contains(where: { !$0.isEmpty }) { narrowest = min(narrowest, cells.count) }
         }
         (self.columns, self.options, width) = (columns, options, max(narrowest, columns.header.width))
+        totals = TotalColumnDetector(columnCount: columns.sources.count)
     }
 
     var hasRows: Bool { row > 0 }
@@ -38,9 +41,10 @@ struct StockRows {
     }
 
     var warnings: [String] {
-        remarks.sorted { $0.key < $1.key }.map {
-            "row \($1.row)\($1.count > 1 ? " and \($1.count - 1) more" : ""): \($0)"
-        } + skipped
+        columnWarnings
+            + remarks.sorted { $0.key < $1.key }.map {
+                "row \($1.row)\($1.count > 1 ? " and \($1.count - 1) more" : ""): \($0)"
+            } + skipped
     }
 
     /// Throws if the row shows that the columns are ambiguous.
@@ -56,16 +60,22 @@ struct StockRows {
         }
         func cell(_ index: Int) -> String { index < cells.count ? StockCell.unescaped(cells[index]) : "" }
         let sku: String = sku(in: cell(columns.sku))
-        if columns.isShopExport, sku.isEmpty { return remark("skipped, as it has no SKU") }
+        if columns.isShopExport, sku.isEmpty {
+            // Each further image of a product has a row without a quantity.
+            let isImage: Bool = columns.isShopify && columns.sources.flatMap(\.columns).allSatisfy { cell($0).isEmpty }
+            if !isImage { remark("skipped, as it has no SKU") }
+            return
+        }
         if ["", "no", "false"].contains(columns.tracker.map(cell)?.lowercased()) {
             return remark("skipped, as its stock is not tracked")
         }
-        if skipsAsTotal([sku] + (columns.location.map { [cell($0)] } ?? [])) { return }
+        if skipsAsTotal([sku] + (columns.location.map { [cell($0)] } ?? []), among: cells) { return }
         for column in columns.unreadPlaces
         where (try? StockCell.number(cell(column))) != nil || cell(column) == "not stocked" {
             let titles: String = columns.header.quoted(columns.sources[0].columns + [column])
             throw .invalid("\(titles) may be locations: \(StockColumns.perLocationAdvice)")
         }
+        if columns.sources.count > 1 { totals.observe(columns.sources.map { cell($0.columns[0]) }) }
         for source in columns.sources {
             // Shopify writes no decimals, so this column is no location.
             if source.location != nil, options.quantityColumn == nil,
@@ -85,6 +95,18 @@ struct StockRows {
             try checkRivals(of: found, cell)
             add(found)
         }
+    }
+
+    /// Call after the last row.
+    mutating func checkTotalColumn() throws(StockError) {
+        guard let total = totals.total else { return }
+        let title: String = columns.header.quoted(
+            total.indices.flatMap { columns.sources[$0].columns },
+            separator: " or "
+        )
+        let problem: String = "the column \(title) equals the sum of the other locations"
+        guard total.isConclusive else { return columnWarnings.append("imported, although \(problem) in most rows") }
+        throw .invalid("\(problem): delete it, or \(StockColumns.perLocationAdvice)")
     }
 
     /// Skipping the header of a second table would read its rows by the columns of the first.
@@ -121,7 +143,8 @@ struct StockRows {
         if last >= header.width {
             reject("\(problem), and name all columns")
         } else if options.quantityColumn == nil ? fillsUntitled || isWider : options.skipsInvalidRows && isWider {
-            reject(problem, remedy: "--quantity-column NAME if no value is shifted")
+            let scope: String = columns.sources.count > 1 ? " for each location" : ""
+            reject(problem, remedy: "--quantity-column NAME\(scope) if no value is shifted")
         } else {
             remark("imported, although \(problem)")
             return true
@@ -133,9 +156,6 @@ struct StockRows {
         let hasPrefix: Bool = text.utf8.first == UInt8(ascii: "'") && text.dropFirst().first?.isNumber == true
         if hasPrefix, !columns.isShopify { remark("the SKU begins with an apostrophe, which is kept") }
         let sku: String = hasPrefix && columns.isShopify ? String(text.dropFirst()) : text
-        if ["Total ", "TOTAL "].contains(where: sku.hasPrefix) {
-            remark("the SKU looks like a total")
-        }
         if StockCell.isScientific(sku) {
             remark(
                 "the SKU looks like a number that a spreadsheet has rounded (E+); export it again, and open the column as text"
@@ -202,17 +222,17 @@ struct StockRows {
         }
     }
 
-    private mutating func skipsAsTotal(_ labels: [String]) -> Bool {
-        func isTotal(_ label: String) -> Bool {
-            guard label.utf8.last ?? 0 > UInt8(ascii: "9") else { return false }
-            let words: [Substring] = label.lowercased().split { $0 == " " || $0 == ":" }
-            let phrase: String = words.joined(separator: " ")
-            return ["total", "totals", "subtotal", "grand total", "summe", "gesamt", "gesamtergebnis"].contains(phrase)
-                || !columns.isShopExport
-                    && (["sum", "all locations", "total units", "total stock"].contains(phrase)
-                        || words.last == "total")
+    private mutating func skipsAsTotal(_ labels: [String], among cells: [String]) -> Bool {
+        guard labels.contains(where: { StockCell.isTotal($0, includingVariants: !columns.isShopExport) }) else {
+            // A footer can have its label in any column; the length check skips descriptions.
+            let hasLabel: Bool = cells.contains {
+                $0.utf8.count < 40 && StockCell.isTotal($0, includingVariants: true)
+            }
+            if hasLabel || (labels + cells.prefix(1)).contains(where: StockCell.mentionsTotal) {
+                remark("imported, although it looks like a total")
+            }
+            return false
         }
-        guard labels.contains(where: isTotal) else { return false }
         // An export can have any name.
         let isName: Bool = columns.header.titles.joined(separator: ",") == StockCSV.header && !labels.contains("")
         remark(

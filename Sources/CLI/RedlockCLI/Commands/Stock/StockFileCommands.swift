@@ -109,16 +109,18 @@ struct StockImportCommand: ParsableCommand {
             common.command.output.reporter(resource: nil), ProgressLine(common.command.output)
         )
         try common.run { [key, dryRun] stock in
+            let locationWarnings: [String] = try await stock.use {
+                try await $0.validateDefaultLocation(of: table, key: key)
+            }
             let summary: StockImport = try await stock.use { inventory in
                 defer { progress.show(nil) }
-                try await inventory.validateDefaultLocation(of: table, key: key)
                 return try await inventory.importQuantities(
                     table.quantities,
                     key: key.map { IdempotencyKey($0, created: Date()) },
                     isDryRun: dryRun
                 ) { progress.show("\($0) of \(table.quantities.count) rows") }
             }
-            let warnings: [String] = table.warnings + summary.warnings
+            let warnings: [String] = locationWarnings + table.warnings + summary.warnings
             for warning in warnings.prefix(20) { reporter.report(.warning(warning)) }
             if warnings.count > 20 { reporter.report(.warning("\(warnings.count - 20) more; --json lists all")) }
             let counts: [(String, Int)] = [
