@@ -71,9 +71,7 @@ enum StockCell {
     /// Whether any word labels a total, as in `Total (all stores)`.
     static func mentionsTotal(_ label: String) -> Bool {
         isTotal(label, includingVariants: true)
-            || label.utf8.split(whereSeparator: " ()-_,./".utf8.contains).contains {
-                isTotal(String(decoding: $0, as: UTF8.self), includingVariants: false)
-            }
+            || label.split { !$0.isLetter && !$0.isNumber }.contains { isTotal(String($0), includingVariants: false) }
     }
 
     /// Whether a failed formula has left this text, such as `#REF!`.

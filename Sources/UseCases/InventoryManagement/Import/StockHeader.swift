@@ -26,7 +26,7 @@ struct StockHeader {
     ]
 
     private static let measures: Set<Substring> = [
-        "variant", "reorder", "cost", "price", "preis", "weight", "total", "totals", "subtotal", "value",
+        "variant", "reorder", "cost", "price", "preis", "weight", "total", "value",
     ]
     private static let streets: Set<Substring> = [
         "street", "st", "road", "rd", "avenue", "ave", "lane", "drive", "boulevard",
@@ -113,6 +113,6 @@ struct StockHeader {
                 where: Self.measures.contains
             )
             || words(column).last == "editable"
-            || StockCell.isTotal(titles[column], includingVariants: true)
+            || StockCell.mentionsTotal(titles[column])
     }
 }

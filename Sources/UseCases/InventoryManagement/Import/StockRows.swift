@@ -225,11 +225,8 @@ struct StockRows {
     private mutating func skipsAsTotal(_ labels: [String], among cells: [String]) -> Bool {
         guard labels.contains(where: { StockCell.isTotal($0, includingVariants: !columns.isShopExport) }) else {
             // A footer can have its label in any column; the length check skips descriptions.
-            let hasLabel: Bool = cells.contains {
-                $0.utf8.count < 40 && StockCell.isTotal($0, includingVariants: true)
-            }
-            if hasLabel || (labels + cells.prefix(1)).contains(where: StockCell.mentionsTotal) {
-                remark("imported, although it looks like a total")
+            for label in cells where label.utf8.count < 100 && StockCell.mentionsTotal(label) {
+                remark("the cell \"\(label.printable(limit: 60))\" looks like a total; check that the row is stock")
             }
             return false
         }
