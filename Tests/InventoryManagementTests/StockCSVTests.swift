@@ -56,7 +56,7 @@ struct StockCSVTests {
         ("Handle,SKU,COO,A,B,C\na,a,,2,3,5", 1), ("Handle,SKU,COO,A,B,C\na,a,,2,3,5\nb,b,,1,1,1", 0),
         ("Handle,SKU,COO,A,B\na,a,,2,2\nb,b,,3,3\nc,c,,4,4", 1),
         ("Handle,SKU,COO,A,B,C\na,a,,2,3,5\nb,b,,1,1,2\nc,c,,1,1,7", 1),
-        ("group,sku,qty\nTotal (all stores),2,7", 1), ("sku,bin,qty\na,X Total,7\nb,**Total**,2", 2),
+        ("group,sku,qty\nTotal (all stores),2,7", 1), ("sku,bin,qty\na,X Total,7\nb,*Total¹,2", 2),
         ("Handle,SKU,COO,A\nTotal,4,,18", 1), ("sku,qty\nSub-total,3", 1), ("sku,qty\nSUM-26,3", 0),
         ("Handle,SKU,Location,On hand\na,a,Total (all stores),3", 1), ("Handle,SKU,COO,A\na,Mugs Total,,3", 1),
         ("Handle,SKU,COO,A,B,C\na,a,,2,3,5\nb,b,,1,2,\nc,c,,1,3,", 2), ("Handle,SKU,COO,A,B,C,D\na,a,,2,3,-9,5", 2),
@@ -85,7 +85,7 @@ struct StockCSVTests {
 
     @Test(arguments: [
         "SKU,Qty,\na,1,recount\nb,2\nGrand Total:,9", "SKU,Location,Qty\na,x,1\na,y,2\na,Total,3",
-        "Handle,SKU,Location,On hand\na,a,x,1\na,a,y,2\na,a,All locations,3",
+        "Handle,SKU,Location,On hand\na,a,x,1\na,a,y,2\na,a,All\u{A0}locations,3",
         "Handle,SKU,HS Code,COO,Depot,Max-Planck-Str. 5\na,a,,,1,2",
         "Handle,SKU,COO,Depot,12 Price Street\na,a,,1,2", "sku,qty,price\na,1,200,\nb,2,300,",
     ])

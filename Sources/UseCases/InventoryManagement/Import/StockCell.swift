@@ -4,6 +4,11 @@ import RedisTransport
 
 /// Numbers and names as spreadsheets write them.
 enum StockCell {
+    private static let totalLabels: Set<String> = [
+        "total", "totals", "subtotal", "subtotals", "grand total", "total units", "total stock", "all locations",
+        "summe", "gesamt", "gesamtsumme", "zwischensumme", "gesamtergebnis",
+    ]
+
     /// Accepts the forms that mean the same whole number in every locale.
     static func number(_ text: String) throws(StockError) -> Int {
         if let number = Int(text) { return number }
@@ -60,18 +65,16 @@ enum StockCell {
     /// - Parameter includingVariants: also matches labels that could be a name, such as `Mugs Total`.
     static func isTotal(_ label: String, includingVariants: Bool) -> Bool {
         guard label.utf8.last ?? 0 > UInt8(ascii: "9") else { return false }
-        let words: [Substring] = label.lowercased().split { $0 == " " || $0 == ":" }
+        let words: [Substring] = label.lowercased().split { $0.isWhitespace || $0 == ":" }
         let phrase: String = words.joined(separator: " ")
-        return ["total", "totals", "subtotal", "subtotals", "grand total", "summe", "gesamt", "gesamtergebnis"]
-            .contains(phrase)
-            || ["all locations", "total units", "total stock"].contains(phrase)
+        return totalLabels.contains(phrase)
             || includingVariants && (phrase == "sum" || words.last == "total")
     }
 
     /// Whether any word labels a total, as in `Total (all stores)`.
     static func mentionsTotal(_ label: String) -> Bool {
         isTotal(label, includingVariants: true)
-            || label.split { !$0.isLetter && !$0.isNumber }.contains { isTotal(String($0), includingVariants: false) }
+            || label.split { !$0.isLetter }.contains { isTotal(String($0), includingVariants: false) }
     }
 
     /// Whether a failed formula has left this text, such as `#REF!`.
