@@ -77,7 +77,13 @@ final class SimulatedSagas: @unchecked Sendable {
             cents += try await bank.database.run("SELECT cents FROM account")[0].get("cents", as: Int.self)
         }
         let sagas = try await log.sagas(limit: .max)
-        for saga in sagas { audit.judge(saga, try await log.timeline(of: saga.id)) }
+        for saga in sagas {
+            let timeline: [SagaTimelineEntry] = try await log.timeline(of: saga.id)
+            // A saga that migrates with only its releases left needs all stages of version 1, but not those that version 2 adds.
+            let laterSteps: [String] = timeline.drop { $0.event.kind != .migrated }.compactMap { $0.event.step }
+            let wasFinished: Bool = !laterSteps.isEmpty && laterSteps.allSatisfy { $0.hasPrefix("release-marks:") }
+            audit.judge(saga, timeline) { !wasFinished || !["added", "receipt"].contains($0) }
+        }
         var problems = audit.findings.map(\.description)
         problems += Set(started).subtracting(sagas.map(\.id)).sorted().map { "\($0) is lost" }
         problems += sagas.filter { $0.state == .stuck }.map { "\($0.id) is stuck: \($0.steps.compactMap(\.problem))" }
