@@ -64,6 +64,7 @@ let system: [Target] = [
     .target(name: "CLibpq", path: "Sources/System/CLibpq"),
     // What posix_spawn cannot do.
     .target(name: "CSpawn", path: "Sources/System/CSpawn"),
+    .target(name: "CThreadLocal", path: "Sources/System/CThreadLocal"),
     .target(
         name: "CBuild",
         path: "Sources/System/CBuild",
@@ -76,7 +77,7 @@ let core: [Target] = [
     library("Sources/Core/Hiredis", ["CHiredis"], optimised),
     library("Sources/Core/RedisTransport", ["Hiredis", dequeModule, logging, nioCore, nioPosix, nioSSL], optimised),
     // If Redlock itself imported Dispatch, its importers would find libc's types in the wrong module.
-    library("Sources/Core/ThreadPoolMonitoring", []),
+    library("Sources/Core/ThreadPoolMonitoring", ["CThreadLocal"]),
     library(
         "Sources/Core/Redlock",
         [

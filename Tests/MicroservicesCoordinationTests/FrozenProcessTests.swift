@@ -11,7 +11,10 @@
 
     @Suite(.timeLimit(.minutes(3)))
     struct FrozenProcessTests {
-        @Test(arguments: ["computing", "waiting", "elsewhere", "rejoining", "standby", "spinning", "polling"])
+        @Test(arguments: [
+            "computing", "waiting", "elsewhere", "rejoining", "standby", "spinning", "polling", "computingOnActors",
+            "spinningOnActors",
+        ])
         func aLeaderKeepsItsLeaseWhileTasksComplete(kind: String) async throws {
             _ = try await withFolder { folder in
                 try await withLocalRedis(nodes: 1) { redis in
@@ -24,7 +27,7 @@
                     try await eventually { !process.isRunning }
                     let error = String(decoding: output.fileHandleForReading.availableData, as: UTF8.self)
                     #expect(process.terminationStatus == 0)
-                    let isFrozen = ["spinning", "polling"].contains(kind)
+                    let isFrozen = ["spinning", "spinningOnActors", "polling"].contains(kind)
                     #expect(isFrozen ? error.contains("no task progressed") : error.isEmpty, "\(error)")
                 }
             }

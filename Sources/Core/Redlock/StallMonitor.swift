@@ -47,7 +47,7 @@ package final class StallMonitor: Sendable {
                     : "the thread pool is blocked: renewals will stop after \(timeout.briefText)",
                 metadata: [
                     "lock": "\(resource)", "blocked": "\(stall.briefText)",
-                    "evidence": probe.observesQueue ? "job queue" : "heartbeat only",
+                    "evidence": "\(probe.evidence)",
                 ]
             )
         }

@@ -22,6 +22,8 @@
             return label == "Swift global concurrent queue" ? JobQueue(queue: queue) : nil
         }
 
+        var address: UInt { UInt(bitPattern: queue) }
+
         /// Nil if the layout is not recognised.
         var snapshot: JobQueueSnapshot? {
             guard let layout = Self.layout else { return nil }

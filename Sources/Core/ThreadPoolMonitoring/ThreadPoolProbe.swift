@@ -5,20 +5,29 @@ import Synchronization
 /// Measures for how long the cooperative pool of one priority has completed no job.
 ///
 /// A heartbeat task proves progress when it runs, but it queues behind any backlog. While it is pending, progress is read from the
-/// pool's queue.
+/// pool's queue and from the tasks that its threads run.
 package final class ThreadPoolProbe: Sendable {
     private struct State {
         var queue: JobQueue?
+        var runningTasks: RunningTasks?
         var hasRunHeartbeat: Bool = false
         var snapshot: JobQueueSnapshot?
         /// Nil if no heartbeat is pending.
         var lastProgress: SuspendingClock.Instant?
+        var sample: (tasks: Set<UInt>, time: SuspendingClock.Instant)?
+
+        /// Returns whether a task has left its thread since the last sample, which renewals share because it costs system calls.
+        mutating func sampleTasks() -> Bool {
+            if let sample, .now - sample.time < .milliseconds(100) { return false }
+            guard let tasks = runningTasks?.snapshot else { return false }
+            return exchange(&sample, with: (tasks, .now))?.tasks.isSubset(of: tasks) == false
+        }
     }
 
     private static let probes: Mutex<[UInt8: ThreadPoolProbe]> = Mutex([:])
 
     private let priority: TaskPriority = Task.currentPriority
-    private let state: Mutex<State> = Mutex(State(queue: .current))
+    private let state: Mutex<State> = Mutex(State(queue: .current, runningTasks: RunningTasks()))
 
     /// Returns the probe for the priority of the current task.
     ///
@@ -37,21 +46,32 @@ package final class ThreadPoolProbe: Sendable {
 
     private init() { _ = measureStall() }
 
-    /// False if only the heartbeat is available, so that a backlog counts as a stall.
-    package var observesQueue: Bool { state.withLock { $0.queue?.snapshot != nil } }
+    /// What this system lets the probe observe, for the log.
+    package var evidence: String {
+        state.withLock { state in
+            let sources: [String?] = [
+                state.queue?.snapshot.map { _ in "job queue" }, state.sample.map { _ in "running tasks" },
+            ]
+            let text: String = sources.compactMap(\.self).joined(separator: ", ")
+            return text.isEmpty ? "heartbeat only" : text
+        }
+    }
 
     /// Returns the time without progress, and submits a heartbeat unless one is pending.
     package func measureStall() -> Duration {
         state.withLock { state in
             if state.lastProgress == nil {
                 Task.detached(priority: priority) {
-                    self.state.withLock { $0 = State(queue: .current, hasRunHeartbeat: true) }
+                    let tasks: RunningTasks? = RunningTasks()
+                    self.state.withLock {
+                        $0 = State(queue: .current, runningTasks: tasks, hasRunHeartbeat: true, sample: $0.sample)
+                    }
                 }
             }
             let snapshot: JobQueueSnapshot? = state.queue?.snapshot
             let hasAdvanced: Bool = state.snapshot.flatMap { snapshot?.hasAdvanced(since: $0) } ?? false
             state.snapshot = snapshot
-            if let lastProgress = state.lastProgress, !hasAdvanced { return .now - lastProgress }
+            if !state.sampleTasks(), !hasAdvanced, let lastProgress = state.lastProgress { return .now - lastProgress }
             state.lastProgress = .now
             return .zero
         }

@@ -13,7 +13,8 @@ import TaskScheduling
 ///
 /// With the argument `computing` or `waiting`, it only leads, through a backlog of 5 ms tasks; with `spinning` or `polling`,
 /// through endless ones; with `elsewhere`, from another executor, after the backlog has begun; with `rejoining`, twice from
-/// another executor, around a freeze; with `standby`, after a freeze in the queue.
+/// another executor, around a freeze; with `standby`, after a freeze in the queue. The suffix `OnActors` puts the tasks into the
+/// mailboxes of one actor per thread.
 @main
 struct FrozenService {
     static func main() async throws {
@@ -129,11 +130,24 @@ struct FrozenService {
         }
         let end = ContinuousClock.now + .seconds(6)
         @Sendable func item() {
-            let until = ["spinning", "polling"].contains(kind) ? end : min(end, .now + .milliseconds(5))
+            let until =
+                ["spinning", "spinningOnActors", "polling"].contains(kind) ? end : min(end, .now + .milliseconds(5))
             while .now < until { if ["waiting", "polling"].contains(kind) { usleep(5_000) } }
         }
         await withDiscardingTaskGroup { group in
+            if kind.hasSuffix("OnActors") {
+                for _ in 0..<sysconf(Int32(_SC_NPROCESSORS_CONF)) { group.addTask { await Mailbox().drain(item) } }
+                return
+            }
             for _ in 0..<1_200 * sysconf(Int32(_SC_NPROCESSORS_CONF)) { group.addTask { item() } }
         }
     }
+}
+
+private actor Mailbox {
+    func drain(_ item: @escaping @Sendable () -> Void) async {
+        for task in (0..<1_200).map({ _ in Task { self.run(item) } }) { await task.value }
+    }
+
+    private func run(_ item: () -> Void) { item() }
 }
