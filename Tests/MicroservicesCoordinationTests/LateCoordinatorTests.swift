@@ -153,6 +153,35 @@ struct LateCoordinatorTests {
         #expect(run.saga.state == .completed)
     }
 
+    @Test(arguments: [
+        (StepResolution.done(), true, "hold-marks:a release-marks:a"), (.undone, true, "release-marks:a"),
+        (.done(), false, ""), (.undone, false, ""),
+    ])
+    func aResolvedActionGetsInquiriesOnlyIfItHasMarks(resolution: StepResolution, hasMarks: Bool, calls: String) throws
+    {
+        var run = try Run([step, timer])
+        run.serve(.needsOperator("barrierMissing: 200"))
+        try run.saga.resolve("a", as: resolution, hasMarks: hasMarks, note: "", at: run.now)
+        #expect((1...4).map { _ in run.serve(isLate: true) }.filter { !$0.isEmpty }.joined(separator: " ") == calls)
+        #expect(run.saga.state == (resolution == .undone ? .compensated : .completed))
+    }
+
+    @Test
+    func aResolvedCompensationReleasesHeldMarksLast() throws {
+        var run = try Run([.step("z", .nothing, compensation: .nothing), step, timer, pivot])
+        run.serve()
+        for _ in 1...3 { run.serve(.answered(BarrierOutcome(.performed, hasMarks: true))) }
+        try run.saga.cancel(reason: nil)
+        #expect(run.serve(.refused("no")) == "-a")
+        try run.saga.resolve("a", as: .undone, note: "", at: run.now)
+        #expect([run.serve(), run.serve(.unknown("down"))] == ["-z", "release-marks:a"])
+        var abandoned = run
+        #expect([run.serve(isLate: true), run.serve()] == ["release-marks:a", ""])
+        for _ in 1...SagaRetryPolicy().attempts { abandoned.serve(isLate: true, .unknown("down")) }
+        try abandoned.saga.resolve("release-marks:a", as: .undone, note: "", at: abandoned.now)
+        #expect(run.saga.state == .compensated && abandoned.saga.state == .compensated)
+    }
+
     @Test
     func marksAreHeldOnceADeployAddsAWait() throws {
         var run = try Run([step, pivot])

@@ -179,6 +179,35 @@
         }
 
         @Test(arguments: Store.allCases)
+        func marksFollowASagaThatAnOperatorResolves(store: Store) async throws {
+            try await store.withSite { site in
+                let barrier = site.account.barrier
+                let mark = SagaAction<Int>.call("flats") { saga -> BarrierOutcome in
+                    let outcome = try await barrier.run(saga.call) {
+                        try $0.mark("flat", for: saga.call, ifMarked: .refuse).count
+                    }
+                    guard saga.call.operation == .inquiry else { throw SagaError(.undecodable, "a truncated reply") }
+                    return outcome
+                }
+                let refusal = SagaAction<Int>.call("flats") { _ -> Int in throw SagaFailure.abort(reason: "no") }
+                let definition = try quickSaga([
+                    .step("a", mark, compensation: refusal), .event("e", timeout: .seconds(600)),
+                ])
+                func marks() async throws -> [SagaMark] { try await barrier.database.read { try $0.marks(on: "flat") } }
+                try await site.coordinate(definition)
+                let id = try await site.start(definition)
+                try await eventually { try await site.log.status(of: id).state == .stuck }
+                try await site.log.resolve(id, step: "a", as: .done(), hasMarks: true, by: "operator", note: "checked")
+                try await eventually { try await marks().contains { $0.expiry > .distantFuture } }
+                try await site.log.cancel(id)
+                try await eventually { try await site.log.status(of: id).state == .stuck }
+                try await site.log.resolve(id, step: "a", as: .undone, by: "operator", note: "undone manually")
+                try await eventually { try await site.log.status(of: id).state == .compensated }
+                #expect(try await marks().isEmpty)
+            }
+        }
+
+        @Test(arguments: Store.allCases)
         func marksAreReleasedAfterAMigrationRemovesTheWait(store: Store) async throws {
             try await store.withSite { site in
                 let (barrier, gate) = (site.account.barrier, Gate())

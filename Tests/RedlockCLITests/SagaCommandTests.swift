@@ -123,6 +123,7 @@
                 )
                 let resolve = "resolve \(site.stuckPayment) --step pay --as done --note seen --by ann"
                 #expect(try await site.run(resolve + " --answer receipt").exitCode == 64)
+                #expect(try await site.run(resolve + " --has-marks").exitCode == 64)
                 #expect(
                     try await site.run(resolve + " --answer 42").output
                         == "resolved: \(site.stuckPayment) is completed\n"

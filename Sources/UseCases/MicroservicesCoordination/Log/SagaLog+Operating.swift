@@ -116,7 +116,7 @@ extension SagaLog {
 
     /// Takes the word of an operator for what became of a stuck step.
     ///
-    /// No participant is asked or told.
+    /// The decision is not verified with the participant.
     ///
     /// - Parameters:
     ///   - id: the saga.
@@ -134,11 +134,27 @@ extension SagaLog {
         by person: String,
         note: String
     ) async throws -> SagaStatus {
+        try await resolve(id, step: step, as: resolution, hasMarks: false, by: person, note: note)
+    }
+
+    /// Resolves a stuck step, like ``resolve(_:step:as:by:note:)``, whose action may have set marks before its result was lost.
+    ///
+    /// With `hasMarks`, the coordinator holds and releases them by sending inquiries to the action. The action must be behind a
+    /// barrier, or the inquiries would repeat it.
+    @discardableResult
+    public func resolve(
+        _ id: SagaID,
+        step: String,
+        as resolution: StepResolution,
+        hasMarks: Bool,
+        by person: String,
+        note: String
+    ) async throws -> SagaStatus {
         guard !note.allSatisfy(\.isWhitespace) else {
             throw SagaError(.invalidArgument, "a resolution needs a note that says why")
         }
         return try await intervene(in: id, by: person) { saga, now in
-            try saga.resolve(step, as: resolution, note: note, at: now)
+            try saga.resolve(step, as: resolution, hasMarks: hasMarks, note: note, at: now)
         }
     }
 

@@ -35,12 +35,18 @@ extension Saga {
     /// Records the marks even without a wait, because a migration can add one.
     mutating func noteMarks(of step: String) { self[MarkStep(.hold, of: step).name] = Step() }
 
+    /// Schedules the release of marks that no compensation will remove, because an operator has undone their step.
+    mutating func scheduleRelease(of step: String) { self[MarkStep(.release, of: step).name] = Step() }
+
+    /// Whether the marks of the step may have lost their expiry.
+    func holdsMarks(of step: String) -> Bool { self[MarkStep(.hold, of: step).name].answer != nil }
+
     /// Returns false for a result that needs a retry.
     mutating func receiveMarkResult(_ result: CallResult, of mark: MarkStep) -> Bool {
         let step: String = mark.name
         switch result {
         // One attempt protects a compensation that becomes stuck; retries would delay it.
-        case _ where isCompensating: self[step] = Step(answer: .empty)
+        case _ where isCompensating && mark.request == .hold: self[step] = Step(answer: .empty)
         case .postponed, .unknown: return false
         case .refused(MarkStep.lostReason) where canTurnBack: abort(because: MarkStep.lostReason)
         case .refused(MarkStep.lostReason): leaveToOperator(step, because: MarkStep.lostReason)
@@ -66,9 +72,14 @@ extension Saga {
             .map(\.owner).sorted()
     }
 
+    private var scheduledReleases: some Sequence<String> {
+        progress.steps.filter { MarkStep($0)?.request == .release && $1.answer == nil && !$1.isUndone }.keys
+    }
+
     /// Marks are held before any further step, and released after the last.
     var nextMarkStep: String? {
         guard !hasEnded else { return nil }
+        if isCompensating, openStages.allSatisfy(\.isEmpty), let release = scheduledReleases.min() { return release }
         return markOwners.compactMap { owner -> String? in
             let hold: String = MarkStep(.hold, of: owner).name
             guard self[hold].answer != nil else { return plan.hasWaits || self[hold].isInDoubt ? hold : nil }

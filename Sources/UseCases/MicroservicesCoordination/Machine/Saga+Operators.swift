@@ -32,12 +32,16 @@ extension Saga {
     mutating func resolve(
         _ step: String,
         as resolution: StepResolution,
+        hasMarks: Bool = false,
         note: String,
         at now: UnixTime
     ) throws(SagaError) {
         try requireStuck(step)
+        if hasMarks, MarkStep(step) != nil || plan.wait(of: step) != nil || !isCompensating && !role.isRepeatable {
+            throw SagaError(.invalidArgument, "marks are managed only for repeatable actions, and \(step) is not one")
+        }
         switch resolution {
-        case .undone where MarkStep(step) != nil && isFinished:
+        case .undone where MarkStep(step) != nil && isFinished && !isCompensating:
             throw SagaError(.invalidArgument, "\(step) cannot be undone: retry it, or resolve it as done")
         case .done where isCompensating:
             throw SagaError(
@@ -53,9 +57,11 @@ extension Saga {
             unloggedEvents.append(SagaEvent(.resolvedAsDone, step: step, detail: note.forTimeline))
             let wasFinished: Bool = isFinished
             self[step] = Step(answer: answer)
+            if hasMarks { noteMarks(of: step) }
             if !wasFinished { advance(at: now) }
         case .undone:
             unloggedEvents.append(SagaEvent(.resolvedAsUndone, step: step, detail: note.forTimeline))
+            if hasMarks || holdsMarks(of: step) { scheduleRelease(of: step) }
             markUndone(step)
             if !isCompensating { abort(because: "an operator has resolved \(step) as undone") }
         }

@@ -76,7 +76,7 @@ package struct Saga: Hashable, Sendable {
     var isFinished: Bool { unansweredSteps.isEmpty }
 
     /// The steps that have work left and were reached, stage by stage, in the order of that work.
-    private var openStages: [[String]] {
+    var openStages: [[String]] {
         guard isCompensating else { return [unansweredSteps] }
         // The stage without answers is included. There a compensation is real, or it blocks an action that is on its way.
         let reached = plan.stages.prefix(progress.stage + 1)
@@ -170,7 +170,7 @@ package struct Saga: Hashable, Sendable {
             let step = call.step
             unloggedEvents.append(SagaEvent(call, result))
             if let mark = MarkStep(step), receiveMarkResult(result, of: mark) { continue }
-            if isCompensating, call.operation != .compensation {
+            if isCompensating, call.operation != .compensation, MarkStep(step) == nil {
                 receiveAfterCancellation(result, of: step)
                 continue
             }

@@ -92,6 +92,7 @@ struct SagaResolveCommand: ParsableCommand {
         discussion: """
             done: the step took effect, and the saga continues. undone: it did not and will not, and the other \
             steps are compensated. The decision is not verified, is not sent to the participant, and is final.
+            If the step sets marks, add --has-marks, or they may end before or long after the saga.
 
             With --json prints the saga as `list` does.
             """
@@ -115,6 +116,11 @@ struct SagaResolveCommand: ParsableCommand {
     )
     var answer: String?
 
+    @Flag(
+        help: "The action sets marks behind a barrier: hold and release them. This repeats an action without a barrier."
+    )
+    var hasMarks: Bool = false
+
     @Option(
         name: .long,
         parsing: .unconditional,
@@ -129,7 +135,7 @@ struct SagaResolveCommand: ParsableCommand {
     }
 
     func run() throws {
-        let (id, step, note, name) = (id, step, note, person.name)
+        let (id, step, hasMarks, note, name) = (id, step, hasMarks, note, person.name)
         let resolution: StepResolution
         do {
             resolution = finding == .undone ? .undone : .done(try answer.map(SagaAnswer.init(json:)) ?? .empty)
@@ -137,7 +143,9 @@ struct SagaResolveCommand: ParsableCommand {
             throw UsageError("--answer: \(error); a JSON string needs quotes: '\"abc\"'")
         }
         try common.run { log in
-            let saga = SagaText(saga: try await log.resolve(id, step: step, as: resolution, by: name, note: note))
+            let saga = SagaText(
+                saga: try await log.resolve(id, step: step, as: resolution, hasMarks: hasMarks, by: name, note: note)
+            )
             return ([saga.line(after: "resolved")], saga.json)
         }
     }
