@@ -69,7 +69,7 @@
             let process = Process()
             process.executableURL = URL(filePath: try redlockExecutable())
             process.arguments = [
-                "run", "-q", "--ttl", "1s", "--wait", "20", name, "--", "sh", "-c", command, "sh", name,
+                "run", "-q", "--ttl", "3s", "--wait", "20", name, "--", "sh", "-c", command, "sh", name,
                 store.directory.path,
             ]
             process.environment = ProcessInfo.processInfo.environment.merging(
