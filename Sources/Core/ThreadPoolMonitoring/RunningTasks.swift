@@ -17,26 +17,33 @@
             return (taskOffset, queueOffset)
         }
 
-        private let queue: JobQueue
-        private let offsets: (task: Int, queue: Int)
+        /// In the ABI of a job, the ID follows the object header, two words for the scheduler and 32 bits of flags.
+        private static let idOffset: Int = 4 * MemoryLayout<UInt>.size + 4
+
+        private let query: cthreadlocal_query
 
         /// Observes the pool of the current task; nil on any other executor, or if the variables cannot be located.
         init?() {
             guard let queue = JobQueue.current, let offsets = Self.offsets else { return nil }
-            (self.queue, self.offsets) = (queue, offsets)
+            query = cthreadlocal_query(
+                key_offset: offsets.queue,
+                key: queue.address,
+                pointer_offset: offsets.task,
+                field_offset: Self.idOffset
+            )
         }
 
-        /// The addresses of the tasks, which are never dereferenced; nil if other threads cannot be read.
-        var snapshot: Set<UInt>? {
-            var tasks: [UInt] = Array(repeating: 0, count: 1_024)
-            let count: Int = cthreadlocal_collect(offsets.task, offsets.queue, queue.address, &tasks, tasks.count)
+        /// The IDs of the tasks, because their addresses are reused; nil if other threads cannot be read.
+        var snapshot: Set<UInt32>? {
+            var tasks: [UInt32] = Array(repeating: 0, count: 1_024)
+            let count: Int = cthreadlocal_collect(query, &tasks, tasks.count)
             return count < 0 ? nil : Set(tasks.prefix(count))
         }
     }
 #else
     /// Other platforms have only the heartbeat.
     struct RunningTasks {
-        let snapshot: Set<UInt>?
+        let snapshot: Set<UInt32>?
 
         init?() { nil }
     }

@@ -14,7 +14,7 @@ package final class ThreadPoolProbe: Sendable {
         var snapshot: JobQueueSnapshot?
         /// Nil if no heartbeat is pending.
         var lastProgress: SuspendingClock.Instant?
-        var sample: (tasks: Set<UInt>, time: SuspendingClock.Instant)?
+        var sample: (tasks: Set<UInt32>, time: SuspendingClock.Instant)?
 
         /// Returns whether a task has left its thread since the last sample, which renewals share because it costs system calls.
         mutating func sampleTasks() -> Bool {

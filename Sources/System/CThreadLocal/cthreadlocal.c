@@ -49,21 +49,22 @@ bool cthreadlocal_find(uintptr_t value, ptrdiff_t *offset) {
 }
 
 /// A thread may exit at any time. The kernel reports an unmapped address as an error, where a load would crash.
-static bool read_word(int memory, uintptr_t address, uintptr_t *word) {
-    return pread64(memory, word, sizeof *word, (off64_t)address) == sizeof *word;
+static bool read_memory(int memory, uintptr_t address, void *value, ssize_t size) {
+    return pread64(memory, value, (size_t)size, (off64_t)address) == size;
 }
 
-ptrdiff_t cthreadlocal_collect(ptrdiff_t offset, ptrdiff_t key_offset, uintptr_t key, uintptr_t *values, ptrdiff_t capacity) {
+ptrdiff_t cthreadlocal_collect(struct cthreadlocal_query query, uint32_t *values, ptrdiff_t capacity) {
     int memory = open("/proc/self/mem", O_RDONLY | O_CLOEXEC);
     if (memory < 0) return -1;
     DIR *threads = opendir("/proc/self/task");
     ptrdiff_t count = threads ? 0 : -1;
     for (struct dirent *entry; threads && count < capacity && (entry = readdir(threads));) {
         long thread = atol(entry->d_name);
-        uintptr_t base = thread > 0 ? anchor(thread) : 0, found = 0;
-        if (base && read_word(memory, base + key_offset, &found) && found == key) {
-            count += read_word(memory, base + offset, &values[count]);
-        }
+        uintptr_t base = thread > 0 ? anchor(thread) : 0, key = 0, object = 0;
+        if (!base || !read_memory(memory, base + query.key_offset, &key, sizeof key) || key != query.key) continue;
+        if (!read_memory(memory, base + query.pointer_offset, &object, sizeof object)) continue;
+        if (!read_memory(memory, object + query.field_offset, &values[count], sizeof *values)) values[count] = 0;
+        count++;
     }
     if (threads) closedir(threads);
     close(memory);

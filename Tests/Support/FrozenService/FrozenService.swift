@@ -136,7 +136,9 @@ struct FrozenService {
         }
         await withDiscardingTaskGroup { group in
             if kind.hasSuffix("OnActors") {
-                for _ in 0..<sysconf(Int32(_SC_NPROCESSORS_CONF)) { group.addTask { await Mailbox().drain(item) } }
+                for _ in 0..<sysconf(Int32(_SC_NPROCESSORS_CONF)) {
+                    group.addTask { await Mailbox().drain(item, until: end) }
+                }
                 return
             }
             for _ in 0..<1_200 * sysconf(Int32(_SC_NPROCESSORS_CONF)) { group.addTask { item() } }
@@ -145,9 +147,21 @@ struct FrozenService {
 }
 
 private actor Mailbox {
-    func drain(_ item: @escaping @Sendable () -> Void) async {
-        for task in (0..<1_200).map({ _ in Task { self.run(item) } }) { await task.value }
+    /// Each item submits the next through a short task, so that the items reuse one address.
+    func drain(_ item: @escaping @Sendable () -> Void, until end: ContinuousClock.Instant) async {
+        await withCheckedContinuation { submit(item, until: end, $0) }
     }
 
-    private func run(_ item: () -> Void) { item() }
+    private func submit(
+        _ item: @escaping @Sendable () -> Void,
+        until end: ContinuousClock.Instant,
+        _ done: CheckedContinuation<Void, Never>
+    ) {
+        guard .now < end else { return done.resume() }
+        Task { [self] in
+            assertIsolated()
+            item()
+            Task { self.submit(item, until: end, done) }
+        }
+    }
 }
