@@ -178,8 +178,9 @@ struct LateCoordinatorTests {
         var abandoned = run
         #expect([run.serve(isLate: true), run.serve()] == ["release-marks:a", ""])
         for _ in 1...SagaRetryPolicy().attempts { abandoned.serve(isLate: true, .unknown("down")) }
-        try abandoned.saga.resolve("release-marks:a", as: .undone, note: "", at: abandoned.now)
+        try abandoned.saga.resolve("release-marks:a", as: .done(), note: "", at: abandoned.now)
         #expect(run.saga.state == .compensated && abandoned.saga.state == .compensated)
+        #expect(run.saga.ownersToRelease == [] && abandoned.saga.ownersToRelease == ["a"])
     }
 
     @Test

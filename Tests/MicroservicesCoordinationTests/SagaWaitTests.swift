@@ -181,8 +181,9 @@
         @Test(arguments: Store.allCases)
         func marksFollowASagaThatAnOperatorResolves(store: Store) async throws {
             try await store.withSite { site in
-                let barrier = site.account.barrier
+                let (barrier, isRejecting) = (site.account.barrier, Shared(false))
                 let mark = SagaAction<Int>.call("flats") { saga -> BarrierOutcome in
+                    if isRejecting.value { throw SagaFailure.abort(reason: "invalid") }
                     let outcome = try await barrier.run(saga.call) {
                         try $0.mark("flat", for: saga.call, ifMarked: .refuse).count
                     }
@@ -194,16 +195,21 @@
                     .step("a", mark, compensation: refusal), .event("e", timeout: .seconds(600)),
                 ])
                 func marks() async throws -> [SagaMark] { try await barrier.database.read { try $0.marks(on: "flat") } }
-                try await site.coordinate(definition)
+                let first = try await site.coordinate(definition)
                 let id = try await site.start(definition)
                 try await eventually { try await site.log.status(of: id).state == .stuck }
                 try await site.log.resolve(id, step: "a", as: .done(), hasMarks: true, by: "operator", note: "checked")
                 try await eventually { try await marks().contains { $0.expiry > .distantFuture } }
                 try await site.log.cancel(id)
                 try await eventually { try await site.log.status(of: id).state == .stuck }
+                isRejecting.change { $0 = true }
                 try await site.log.resolve(id, step: "a", as: .undone, by: "operator", note: "undone manually")
                 try await eventually { try await site.log.status(of: id).state == .compensated }
-                #expect(try await marks().isEmpty)
+                await first.stop()
+                #expect(try await marks().count == 1)
+                isRejecting.change { $0 = false }
+                try await site.coordinate(definition, as: "second")
+                try await eventually { try await marks().isEmpty }
             }
         }
 

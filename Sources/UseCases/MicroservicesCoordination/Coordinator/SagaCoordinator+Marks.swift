@@ -27,7 +27,7 @@ extension SagaCoordinator {
     }
 
     private func sweep(_ shards: [HeldShard], of plan: SagaPlan) async throws {
-        let sagas: [String: [SagaID]] = try await log.completedSagasWithMarks(of: plan, in: shards.map(\.driver.shard))
+        let sagas: [String: [SagaID]] = try await log.endedSagasWithMarks(of: plan, in: shards.map(\.driver.shard))
         var unsettled: Set<String?> = []
         await withTaskGroup(of: String?.self) { group in
             let work: [(HeldShard, SagaID)] = shards.flatMap { shard in
@@ -50,7 +50,7 @@ extension SagaCoordinator {
             let caller = StageCaller(redlock: redlock, configuration: configuration, shard: shard, abandoned: abandoned)
             return try await shard.driver.releaseMarks(of: record, calling: caller.results)
         } catch {
-            logger.warn("the marks of a completed saga could not be released", of: error, ["saga": "\(id)"])
+            logger.warn("the marks of an ended saga could not be released", of: error, ["saga": "\(id)"])
             return false
         }
     }

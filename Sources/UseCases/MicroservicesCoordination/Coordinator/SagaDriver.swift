@@ -62,7 +62,7 @@ package struct SagaDriver: Sendable {
         return record.saga.due != nil
     }
 
-    /// Releases the marks that a completed saga still holds, without reopening it.
+    /// Releases the marks that an ended saga still holds, without reopening it.
     ///
     /// - Returns: false if a call needs a retry.
     func releaseMarks(of record: SagaRecord, calling call: ([PreparedCall]) async throws -> [CallResult]) async throws
@@ -70,7 +70,7 @@ package struct SagaDriver: Sendable {
     {
         var record: SagaRecord = record
         var isSettled: Bool = true
-        for owner in record.saga.markOwners {
+        for owner in record.saga.ownersToRelease {
             let mark: MarkStep = MarkStep(.release, of: owner)
             let planned: PlannedCall = PlannedCall(step: mark.name, operation: .inquiry)
             let result: CallResult = try await call([prepare(planned, of: record, at: record.saga.deadline)])[0]

@@ -48,15 +48,16 @@ extension SagaLog {
         return due
     }
 
-    /// The completed sagas of each shard whose marks may still be held.
-    func completedSagasWithMarks(of plan: SagaPlan, in shards: [String]) async throws -> [String: [SagaID]] {
-        let pattern: String = "%\"\(MarkStep.Request.hold.rawValue)%"
+    /// The ended sagas of each shard whose marks may still be held.
+    func endedSagasWithMarks(of plan: SagaPlan, in shards: [String]) async throws -> [String: [SagaID]] {
+        @Sendable func has(_ request: MarkStep.Request) -> SQL { "progress LIKE \("%\"" + request.rawValue + "%")" }
         let mayHaveWaited: SQL = plan.hasWaits ? "true" : "progress LIKE '%\"migratedInput\"%'"
         return try await database.readSagas { transaction in
             try transaction.rows(
                 """
                 SELECT id, shard FROM sagas
-                WHERE state = 'completed' AND progress LIKE \(pattern) AND \(sql: mayHaveWaited)
+                WHERE (state = 'completed' AND \(sql: has(.hold)) AND \(sql: mayHaveWaited)
+                        OR state = 'compensated' AND \(sql: has(.release)))
                     AND \(sql: transaction.dialect.isOne("shard", of: shards))
                 """
             ).reduce(into: [:]) { sagas, row in try sagas[row.get("shard"), default: []].append(row.get("id")) }

@@ -50,7 +50,8 @@ extension Saga {
         case .postponed, .unknown: return false
         case .refused(MarkStep.lostReason) where canTurnBack: abort(because: MarkStep.lostReason)
         case .refused(MarkStep.lostReason): leaveToOperator(step, because: MarkStep.lostReason)
-        case .answered where mark.request == .release: forgetMarks(of: mark.owner)
+        case .answered where mark.request == .release, .refused(SagaFailure.notArrivedReason):
+            forgetMarks(of: mark.owner)
         // Code in front of the barrier may reject a late call, which must not change the outcome of the saga.
         case .answered, .refused, .needsOperator: self[step] = Step(answer: .empty)
         }
@@ -72,14 +73,22 @@ extension Saga {
             .map(\.owner).sorted()
     }
 
-    private var scheduledReleases: some Sequence<String> {
-        progress.steps.filter { MarkStep($0)?.request == .release && $1.answer == nil && !$1.isUndone }.keys
+    /// The steps whose marks the end of the saga must release.
+    var ownersToRelease: [String] {
+        guard isCompensating else { return markOwners }
+        return progress.steps.keys.compactMap(MarkStep.init).filter { $0.request == .release }.map(\.owner).sorted()
     }
 
     /// Marks are held before any further step, and released after the last.
     var nextMarkStep: String? {
         guard !hasEnded else { return nil }
-        if isCompensating, openStages.allSatisfy(\.isEmpty), let release = scheduledReleases.min() { return release }
+        if isCompensating, openStages.allSatisfy(\.isEmpty),
+            let release = ownersToRelease.map({ MarkStep(.release, of: $0).name }).first(where: {
+                self[$0].answer == nil
+            })
+        {
+            return release
+        }
         return markOwners.compactMap { owner -> String? in
             let hold: String = MarkStep(.hold, of: owner).name
             guard self[hold].answer != nil else { return plan.hasWaits || self[hold].isInDoubt ? hold : nil }

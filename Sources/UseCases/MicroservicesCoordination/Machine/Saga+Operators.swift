@@ -41,7 +41,10 @@ extension Saga {
             throw SagaError(.invalidArgument, "marks are managed only for repeatable actions, and \(step) is not one")
         }
         switch resolution {
-        case .undone where MarkStep(step) != nil && isFinished && !isCompensating:
+        case _ where isCompensating && MarkStep(step)?.request == .release:
+            unloggedEvents.append(SagaEvent(.resolvedAsDone, step: step, detail: note.forTimeline))
+            self[step] = Step(answer: .empty)
+        case .undone where MarkStep(step) != nil && isFinished:
             throw SagaError(.invalidArgument, "\(step) cannot be undone: retry it, or resolve it as done")
         case .done where isCompensating:
             throw SagaError(

@@ -117,7 +117,7 @@ struct SagaResolveCommand: ParsableCommand {
     var answer: String?
 
     @Flag(
-        help: "The action sets marks behind a barrier: hold and release them. This repeats an action without a barrier."
+        help: "The action has set marks. Do not use it without a barrier: the action would run again."
     )
     var hasMarks: Bool = false
 
