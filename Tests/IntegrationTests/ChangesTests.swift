@@ -8,39 +8,48 @@ import Testing
 /// What `changes(matching:every:)` sees on real servers.
 @Suite(.timeLimit(.minutes(2)))
 struct ChangesTests {
+    /// A node that a loaded machine delays beyond its timeout would be reported as a change.
+    private let configuration = RedlockConfiguration(nodeTimeout: .seconds(1))
+
     @Test
     func tellsTheLifeOfALock() async throws {
-        try await Layout.three.withClient { client, redis in
-            let watcher = try RedlockClient(nodes: redis.urls, configuration: .patient, logger: .tracing)
+        try await Layout.three.withClient(configuration: configuration) { client, redis in
+            let watcher = try RedlockClient(nodes: redis.urls, configuration: configuration, logger: .tracing)
             let before = try await client.acquire("jobs/before")
             var changes = try watcher.changes(matching: "jobs/*", every: .milliseconds(100)).makeAsyncIterator()
-            guard case .held(let held) = await changes.next() else { throw Unexpected() }
+            var seen: [LockChange?] = []
+            func next() async -> LockChange? {
+                let change = await changes.next()
+                seen.append(change)
+                return change
+            }
+            guard case .held(let held) = await next() else { throw Unexpected(changes: seen) }
             #expect(held.resource == "jobs/before")
 
             let other = try await client.acquire("other")
             let options = LockOptions(label: "me", note: "first")
             let lease = try await client.acquire("jobs/a", options: options)
-            guard case .acquired(let status) = await changes.next() else { throw Unexpected() }
+            guard case .acquired(let status) = await next() else { throw Unexpected(changes: seen) }
             #expect(status.resource == "jobs/a" && status.holder?.label == "me" && status.holder?.note == "first")
             #expect(status.lastFencingToken.map { $0 >= lease.fencingToken } == true)
 
             let waiting = Task { try await watcher.acquire("jobs/a") }
-            guard case .waitersJoined(let waited, 1) = await changes.next() else { throw Unexpected() }
+            guard case .waitersJoined(let waited, 1) = await next() else { throw Unexpected(changes: seen) }
             #expect(waited.resource == "jobs/a" && waited.waitingClients == 1)
             waiting.cancel()
-            guard case .waitersLeft(let left, 1) = await changes.next() else { throw Unexpected() }
+            guard case .waitersLeft(let left, 1) = await next() else { throw Unexpected(changes: seen) }
             #expect(left.resource == "jobs/a" && left.waitingClients == 0)
 
             // By hand, so that no look finds it free in between.
             for server in redis.servers { _ = try await server.send("SET", "jobs/a".lockKey, "x", "PX", "30000") }
-            guard case .changedHands(let changed, let former) = await changes.next() else { throw Unexpected() }
+            guard case .changedHands(let changed, let former) = await next() else { throw Unexpected(changes: seen) }
             #expect(changed.isHeld && changed.holder?.label == nil && former.label == "me")
             for server in redis.servers { _ = try await server.send("DEL", "jobs/a".lockKey) }
-            guard case .released("jobs/a", let last) = await changes.next() else { throw Unexpected() }
+            guard case .released("jobs/a", let last) = await next() else { throw Unexpected(changes: seen) }
             #expect(last.label == nil)
             await before.release()
             await other.release()
-            guard case .released("jobs/before", _) = await changes.next() else { throw Unexpected() }
+            guard case .released("jobs/before", _) = await next() else { throw Unexpected(changes: seen) }
             await watcher.shutdown()
             #expect(await changes.next() == nil)
         }
@@ -49,7 +58,7 @@ struct ChangesTests {
     @Test
     func tellsOutagesOnceAndGoesOn() async throws {
         try await withLocalRedis(nodes: 3, options: LocalRedisOptions(persistence: .appendOnlyAlways)) { redis in
-            let client = try await RedlockClient.enrolled(redis)
+            let client = try await RedlockClient.enrolled(redis, configuration: configuration)
             var changes = try client.changes(matching: "a", every: .milliseconds(100)).makeAsyncIterator()
             let lease = try await client.acquire("a", options: LockOptions(ttl: .seconds(30)))
             guard case .held = await changes.next() else { throw Unexpected() }
@@ -122,5 +131,7 @@ struct ChangesTests {
         }
     }
 
-    private struct Unexpected: Error {}
+    private struct Unexpected: Error {
+        var changes: [LockChange?] = []
+    }
 }
