@@ -169,7 +169,8 @@ extension Logger {
                 return values.compactMapValues { $0.map { .string($0) } }
             }
             switch event.kind {
-            case .refused where event.step.flatMap(MarkStep.init) != nil,
+            case .refused
+            where event.step.flatMap(MarkStep.init) != nil && event.detail != SagaFailure.notArrivedReason,
                 .failed where event.step.flatMap(MarkStep.init) != nil:
                 error("the marks of a saga could not be held or released: see redlock saga show", metadata: metadata)
             case .stuck: error("a step of a saga is stuck: see redlock saga show", metadata: metadata)

@@ -38,7 +38,10 @@ extension Saga {
     ) throws(SagaError) {
         try requireStuck(step)
         if hasMarks, MarkStep(step) != nil || plan.wait(of: step) != nil || !isCompensating && !role.isRepeatable {
-            throw SagaError(.invalidArgument, "marks are managed only for repeatable actions, and \(step) is not one")
+            throw SagaError(
+                .invalidArgument,
+                "\(step) has no marks that a coordinator can hold or release: omit --has-marks (hasMarks)"
+            )
         }
         switch resolution {
         case _ where isCompensating && MarkStep(step)?.request == .release:
