@@ -89,6 +89,9 @@ struct FairnessTests {
                             try await Task.sleep(for: .milliseconds(10))
                         }
                     }
+                    // A call is timestamped on the client's event loop, which the inspection passes after it.
+                    try await Task.sleep(for: .milliseconds(60))
+                    _ = try await clients[client].inspect("report")
                     try await Task.sleep(for: .milliseconds(60))
                 }
                 await lease.release()

@@ -41,6 +41,9 @@ struct ElectTests {
             for identity in ["a", "b", "c"] { candidates[identity] = try folder.candidate(identity, redis) }
             try await eventually("the first term") { folder.terms.count == 1 }
             let first = folder.terms[0]
+            try await eventually("the first term is recorded") {
+                try await Executable.run(["elect", "--history", "job"], redis: redis.urls).output.contains("(current)")
+            }
             candidates[first.identity]?.send(SIGKILL)
             try await eventually("the second term") { folder.terms.count == 2 }
             let second = folder.terms[1]
