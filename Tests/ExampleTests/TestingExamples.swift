@@ -46,7 +46,8 @@ struct TestingExamples {
                 try await RedlockClient.enrolNewSet(nodes: nodes)
                 let redlock = try RedlockClient(nodes: nodes)
                 let error = await #expect(throws: RedlockError.self) {
-                    try await redlock.withLock("invoices/42", options: LockOptions(ttl: .seconds(1))) { lease in
+                    let options = LockOptions(ttl: .seconds(3), cancellationMargin: .seconds(1))
+                    try await redlock.withLock("invoices/42", options: options) { lease in
                         defer { #expect(.now < lease.validUntil, "it went on without the lock") }
                         await proxy.set(.stall)
                         try await sendInvoices(under: lease)  // your code: must end when it is cancelled

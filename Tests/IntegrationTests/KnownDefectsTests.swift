@@ -135,7 +135,8 @@ struct KnownDefectsTests {
     @Test
     func lossIsNoticedBeforeAnotherClientCanHaveTheLock() async throws {
         try await Layout.three.withClient { client, redis in
-            let options = LockOptions(ttl: .seconds(1))
+            // The default margin is shorter than a scheduling delay; the simulator checks it in virtual time.
+            let options = LockOptions(ttl: .seconds(4), cancellationMargin: .milliseconds(1_500))
             let lease = try await client.acquire("late", options: options, renewal: .automatic)
             for server in redis.servers { try await server.pause() }
             #expect(await lease.ended())

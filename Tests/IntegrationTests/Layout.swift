@@ -42,6 +42,7 @@ extension RedlockConfiguration {
     static var patient: RedlockConfiguration {
         var configuration = RedlockConfiguration()
         configuration.nodeTimeout = .milliseconds(100)
+        configuration.awaitsNeededReplies = true
         configuration.connectTimeout = .seconds(2)
         return configuration
     }

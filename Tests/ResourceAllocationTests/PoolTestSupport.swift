@@ -35,6 +35,7 @@
             configuration.maximumTTL = PoolSite.lockTTL
             // Other tests keep the machine busy.
             configuration.nodeTimeout = .milliseconds(200)
+            configuration.awaitsNeededReplies = true
             try await RedlockClient.enrolNewSet(nodes: redis.urls, configuration: configuration)
             let database = if let database { database } else { try await SQLiteDatabase.inMemory() as any SQLDatabase }
             var (clients, pools) = ([RedlockClient](), [ResourcePool]())

@@ -83,6 +83,7 @@ struct Site {
         var locks = RedlockConfiguration()
         // For a machine that does much else.
         locks.nodeTimeout = .milliseconds(200)
+        locks.awaitsNeededReplies = true
         let client = try RedlockClient(nodes: redis.urls, configuration: locks)
         let link = LedgerLink(to: ledger.storage)
         // A run is completed in a transaction only where the worker sees the ledger itself.
