@@ -12,6 +12,20 @@ struct ReleaseOutcomeTests {
         for server in servers { _ = try await server.send("ACL", "SETUSER", "default", "-del") }
     }
 
+    @Test
+    func aReleaseByOwnerTokenAwaitsASlowNodeOfABareQuorum() async throws {
+        try await Layout.three.withClient(configuration: RedlockConfiguration()) { client, redis in
+            let token = try await client.acquire("a", options: LockOptions(ttl: .seconds(30))).ownerToken
+            try await client.waitUntilAllNodesAnswer()
+            try await redis[0].send("DEL", "a".lockKey)
+            try await redis[1].pause()
+            async let wasHeld = client.releaseThroughOutage("a", isShared: false, ownerToken: token)
+            try await Task.sleep(for: .milliseconds(600))
+            try await redis[1].resume()
+            #expect(try await wasHeld)
+        }
+    }
+
     @Test(
         "A release that no quorum confirms is told by the lease and as an event; a confirmed release is not (control)"
     )

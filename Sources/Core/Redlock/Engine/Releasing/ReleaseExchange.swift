@@ -59,7 +59,9 @@ final class ReleaseExchange: ScriptReplyReceiver, RoundReceiver {
         )
     }
 
-    var pendingRound: PendingRound? { completion == nil ? nil : retry?.pendingRound }
+    var pendingRound: PendingRound? {
+        completion == nil ? nil : retry?.pendingRound(round, among: releaser.nodes.context.allNodes)
+    }
 
     func commandToResend(to node: Int) -> NodeCommand? { command(under: order.tokens[node]) }
 

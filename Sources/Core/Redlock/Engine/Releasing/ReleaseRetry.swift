@@ -12,7 +12,12 @@ struct ReleaseRetry {
     var uncertain: NodeSet = []
 
     /// Only the first reply shows whether the node had the key, so it is awaited through a stall of 3 s.
-    var pendingRound: PendingRound { PendingRound(.acquire, failedNodes: [], usefulNanoseconds: 6_000_000_000) }
+    ///
+    /// A node that did not have the key is no substitute for a slow one.
+    func pendingRound(_ round: ReleaseRound, among nodes: NodeSet) -> PendingRound {
+        let failed: NodeSet = nodes.subtracting(round.deleted).subtracting(round.open)
+        return PendingRound(.acquire, failedNodes: failed, usefulNanoseconds: 6_000_000_000)
+    }
 
     /// A lock is reported as not held only if the uncertain nodes could not have completed its quorum.
     func decision(of round: ReleaseRound, quorum: Quorum) -> ReleaseRound.Decision? {
