@@ -23,6 +23,9 @@ package enum LockProfile: Hashable, Sendable {
     /// The key of a node's own record, in the standard profile.
     var recordKey: String { keyPrefix + LockKeys.recordInfix }
 
+    /// What follows the prefix in the key of the high-water mark, which bounds the counters that have expired.
+    static let highWaterInfix: String = "high-water"
+
     /// The key that lists the counters which are ahead of the clock, each with its lead in microseconds.
     package var raisedFencesKey: String { keyPrefix + "raised-fences" }
 

@@ -31,6 +31,7 @@ extension CommandScript<Batch<Acquire>> {
     /// Answers as `acquire` does for each lock; 0 alone if the record is not the admitted one.
     package static let acquireBatch = CommandScript(
         keys: [.shared(.record), .eachCommand(.lock, .fence, .readers)],
+        derivedKey: { $0.commands[0].declaredHighWaterKey },
         arguments: [
             .shared(.ttl), .shared(.admission), .shared(.number("tokenCount") { $0.tokenCount }), .eachOwnerToken(),
         ],
@@ -41,14 +42,14 @@ extension CommandScript<Batch<Acquire>> {
                 holding[2 * number - 1], holding[2 * number] = lock, readers
             end
             local areFree = redis.call('EXISTS', unpack(holding)) == 0
-            local count, enrolled = tonumber(tokenCount), tonumber(\(Lua.enrolmentTime))
+            \(Lua.prepareCounters)
             local isAsked = {}
             local function grant(lock, fence, readers, ownerToken)
                 if not areFree or isAsked[lock] then
                     \(Lua.requireFreeLock())
                 end
                 isAsked[lock] = true
-                \(Lua.takeTokens(countAsNumber: "count", enrolmentTime: "enrolled"))
+                \(Lua.takeTokens)
                 redis.call('SET', lock, ownerToken, 'PX', ttl)
                 return last - count + 1
             end

@@ -106,6 +106,7 @@ extension CommandScript<Acquire> {
         keys: fixedSlotKeys + [
             .slotKeys(.lock, .fence) { $0.declaresAllSlots }
         ],
+        derivedKey: { $0.declaredHighWaterKey },
         arguments: [.ownerToken, .ttl, .admission] + ScriptParameter.slots + ScriptParameter.turn + [
             .text("fenceStart") { $0.keys.slotStart(of: .fence) },
             .number("firstSlot") { Int64($0.firstSlot) },
@@ -113,7 +114,7 @@ extension CommandScript<Acquire> {
         ],
         body: """
             \(Lua.requireAdmission)
-            local declared = KEYS[\(fixedSlotKeys.count + 1)] and (#KEYS - \(fixedSlotKeys.count)) / 2
+            local declared = KEYS[\(fixedSlotKeys.count + 2)] and (#KEYS - \(fixedSlotKeys.count + 1)) / 2
             if declared and declared < math.min(tonumber(redis.call('GET', agreement) or 0) or 0, \(LockKind.maximumSlotCount)) then
                 return {err = '\(Lua.undeclaredSlots)'}
             end
@@ -122,11 +123,12 @@ extension CommandScript<Acquire> {
             if not free then return {\(Lua.refusal), 0} end
             \(Lua.requireTurn { "{\($0), 0}" })
             local fence = \(Lua.slotKey("free", start: "fenceStart"))
+            \(Lua.prepareCounters)
             \(Lua.takeTokens)
             redis.call('SET', \(Lua.slotKey("free")), ownerToken, 'PX', ttl)
             \(Lua.agree)
             \(Lua.endPlace)
-            return {last - tokenCount + 1, free}
+            return {last - count + 1, free}
             """
     )
 }
