@@ -23,6 +23,19 @@ struct CounterMemoryTests {
     }
 
     @Test
+    func raisingAnExpiredCounterToAnOldTokenDoesNotLowerIt() async throws {
+        try await withLocalRedis(nodes: 1) { redis in
+            let client = try await RedlockClient.enrolled(redis)
+            let first = try await client.withLock("a") { $0.fencingToken }
+            let second = try await client.withLock("a") { $0.fencingToken }
+            try await redis[0].send("DEL", "a".fenceKey)
+            try await Task.sleep(for: .milliseconds(300))
+            #expect(try await client.raiseFence(of: "a", toAtLeast: first) > second)
+            await client.shutdown()
+        }
+    }
+
+    @Test
     func anACLWithoutTheHighWaterMarkStillLocks() async throws {
         try await withLocalRedis(nodes: 1) { redis in
             let client = try await RedlockClient.enrolled(redis)

@@ -101,7 +101,7 @@
             let raise = RaiseByHand(
                 counterKey: held.part(0)[.fence],
                 raisedFencesKey: "raised",
-                atLeast: one(of: 5, time + 9_000),
+                atLeast: one(of: 5, time + 9_000, time - 9_000),
                 counterLifeMilliseconds: life,
                 nowMicroseconds: time,
                 minimumLeadMicroseconds: 1_000

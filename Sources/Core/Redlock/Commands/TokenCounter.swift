@@ -39,6 +39,9 @@ package enum TokenCounter {
     /// How many tokens one grant takes at most.
     static let mostTokensPerGrant: Int64 = 256
 
+    /// A time before every enrolment, in microseconds; a lower counter counts as lost.
+    package static let earliestSeed: Int64 = 1_000_000_000_000_000
+
     /// The longest life of a counter that is not ahead of the clock: 7 days.
     package static let lifeMilliseconds: Int64 = 604_800_000
 

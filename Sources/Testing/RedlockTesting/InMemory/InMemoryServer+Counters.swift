@@ -30,7 +30,9 @@ extension InMemoryServer {
 
     func raise(_ command: RaiseByHand) -> Int64 {
         if let counter = number(at: command.counterKey), counter >= command.atLeast { return counter }
-        numbers[Key(command.counterKey)] = (command.atLeast, now + command.counterLifeMilliseconds)
-        return command.atLeast
+        let restarts: Bool = number(at: command.counterKey) == nil && command.atLeast >= TokenCounter.earliestSeed
+        let value: Int64 = restarts ? max(command.atLeast, command.nowMicroseconds) : command.atLeast
+        numbers[Key(command.counterKey)] = (value, now + command.counterLifeMilliseconds)
+        return value
     }
 }

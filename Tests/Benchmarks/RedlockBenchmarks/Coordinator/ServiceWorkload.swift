@@ -3,7 +3,7 @@
 /// W0: how services use locks, with a name for each order, over a network, and from many processes.
 struct ServiceWorkload: Sendable {
     let place: Findings.Place
-    /// The measured ratios to the limit, with `acquire` and with `withLock`. A check fails a fifth below them.
+    /// The measured ratios to the limit, with `acquire` and with `withLock`; a check fails a fifth below them.
     let ratios: (acquire: Double, withLock: Double)
 
     static let all: [ServiceWorkload] = [

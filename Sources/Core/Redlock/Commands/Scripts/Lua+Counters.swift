@@ -5,9 +5,10 @@ extension Lua {
     /// Declares the state that all counters of one call share.
     ///
     /// A counter below `enrolled` was lost, expired or restored from an old file. One below `threshold` is due for a refresh.
+    /// Adding 0 converts a string once, where `tonumber` parses it twice.
     static let prepareCounters: String = """
-        local count, enrolled = tonumber(tokenCount), tonumber(\(enrolmentTime))
-        local refreshBelow = tonumber(string.match(admission, '^%d+'))
+        local count, enrolled = tokenCount + 0, \(enrolmentTime) + 0
+        local refreshBelow = string.match(admission, '^%d+') + 0
         local threshold = refreshBelow > enrolled and refreshBelow or enrolled
         local now, seed, refreshed, life, freshValue, freshLife
         """
@@ -19,10 +20,11 @@ extension Lua {
         local time = redis.call('TIME')
         now = time[1] * 1000000 + time[2]
         local proposal, tolerance, wanted = string.match(admission, '^%d+ (%d+) (%d+) (%d+)')
-        proposal, tolerance, life = tonumber(proposal), tonumber(tolerance), tonumber(wanted)
-        local skew = math.abs(proposal - now)
-        seed = math.max(skew > tolerance and now or proposal, enrolled)
-        refreshed = math.min(seed, proposal)
+        proposal, tolerance, life = proposal + 0, tolerance + 0, wanted + 0
+        local skew = proposal > now and proposal - now or now - proposal
+        seed = skew > tolerance and now or proposal
+        if seed < enrolled then seed = enrolled end
+        refreshed = seed < proposal and seed or proposal
         if refreshBelow > 0 or life == \(TokenCounter.lifeMilliseconds) then
             \(applyHighWaterMark)
         end
@@ -30,7 +32,7 @@ extension Lua {
 
     /// Keeps `seed` above the expired counters after the node's clock was set back.
     ///
-    /// The key holds `mark`, the time of the last seed; `floor`, the lowest seed; and `span`, the longest automatic life. A counter
+    /// The key holds `mark`, the second of the last seed; `floor`, the lowest seed; and `span`, the longest automatic life. A counter
     /// grows more slowly than the clock, so none exceeded mark + span, whichever client incremented it. A short step adds only the
     /// error of the mark, because tokens far ahead of the clock would not survive a loss of data.
     ///
@@ -38,26 +40,24 @@ extension Lua {
     private static let applyHighWaterMark: String = """
         local highWater = string.sub(record, 1, -\(LockKeys.recordInfix.utf8.count + 1)) .. '\(LockProfile.highWaterInfix)'
         local stored = redis.pcall('GET', highWater) or '0 0 0'
-        local mark, floor, span = string.match(type(stored) == 'string' and stored or '', '^(%d+) (%d+) (%d+)$')
-        local isMarked = false
-        if mark then
-            mark, floor, span = tonumber(mark), tonumber(floor), tonumber(span)
-            if now < mark then
-                local isLongStep = mark - now > \(refreshInterval("span"))
-                floor = math.max(floor, mark + (isLongStep and span * 1000 or \(markIntervalMicroseconds)) + tolerance)
+        if stored ~= time[1] .. ' 0 ' .. wanted then
+            local mark, floor, span = string.match(type(stored) == 'string' and stored or '', '^(%d+) (%d+) (%d+)$')
+            local isMarked = false
+            if mark then
+                mark, floor, span = mark * 1000000, tonumber(floor), tonumber(span)
+                if now < mark then
+                    local isLongStep = mark - now > \(refreshInterval("span"))
+                    floor = math.max(floor, mark + 1000000 + tolerance + (isLongStep and span * 1000 or 0))
+                end
+                if refreshBelow > 0 and life > span then span = life end
+                if floor > seed then seed, floor = floor, floor + count elseif floor < now - 1000000 then floor = 0 end
+                local updated = string.format('%s %.0f %d', time[1], floor, span)
+                isMarked = span > 0 and skew <= \(refreshInterval("span"))
+                if isMarked and updated ~= stored then isMarked = redis.pcall('SET', highWater, updated).ok end
             end
-            local isDue = refreshBelow > 0 and (now - mark > \(markIntervalMicroseconds) or life > span)
-            if refreshBelow > 0 and life > span then span = life end
-            if floor > seed then seed, floor, isDue = floor, floor + count, true end
-            isMarked = skew <= \(refreshInterval("span"))
-            if isMarked and isDue then
-                isMarked = redis.pcall('SET', highWater, string.format('%.0f %.0f %.0f', now, floor, span)).ok
-            end
+            if not isMarked then life = \(TokenCounter.lifeMilliseconds) end
         end
-        if not isMarked then life = \(TokenCounter.lifeMilliseconds) end
         """
-
-    private static let markIntervalMicroseconds: Int = 100_000
 
     /// In microseconds, for a life in milliseconds.
     private static func refreshInterval(_ life: String) -> String {
@@ -66,7 +66,7 @@ extension Lua {
 
     /// Leaves in `counterLife` how long a counter lives that is set to `last`: its life begins when the clock has passed it.
     static let computeCounterLife: String = """
-        local lead = math.max(0, last - now)
+        local lead = last > now and last - now or 0
         local isRaised = refreshBelow > 0 and lead > \(refreshInterval("life"))
         local counterLife = (isRaised and \(TokenCounter.lifeMilliseconds) or life) + math.floor(lead / 1000)
         """
@@ -88,13 +88,19 @@ extension Lua {
                 last = (former < enrolled and seed or math.max(former, refreshed)) + count
                 \(computeCounterLife)
                 if former >= enrolled then counterLife = math.max(counterLife, redis.call('PTTL', fence)) end
-                local value, expiry = string.format('%.0f', last), string.format('%.0f', counterLife)
+                local value, expiry = \(digits("last")), \(digits("counterLife"))
                 redis.call('SET', fence, value, 'PX', expiry)
                 if former == 0 then freshValue, freshLife = value, expiry end
             end
         end
         \(requireTokensLeft)
         """
+
+    /// Formats a natural number in parts that a 32-bit server can print; `%.0f` costs almost as much as a call.
+    private static func digits(_ number: String) -> String {
+        "\(number) < 1e9 and string.format('%d', \(number)) or "
+            + "string.format('%d%09d', (\(number) - \(number) % 1e9) / 1e9, \(number) % 1e9)"
+    }
 
     /// Ends with an error if `last` is beyond the highest token.
     static let requireTokensLeft: String = """

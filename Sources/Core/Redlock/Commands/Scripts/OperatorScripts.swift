@@ -90,6 +90,8 @@ package struct RaiseByHand: Sendable {
 
 extension CommandScript<RaiseByHand> {
     /// Returns the counter, and lists it among the raised fences if it is ahead of the clock.
+    ///
+    /// A missing counter may have expired at a higher value, so it restarts from the clock at the least.
     package static let raiseByHand = CommandScript(
         keys: [.text("fence") { $0.counterKey }, .text("raised") { $0.raisedFencesKey }],
         arguments: [
@@ -98,6 +100,7 @@ extension CommandScript<RaiseByHand> {
         ],
         body: """
             local counter = tonumber(redis.call('GET', fence) or '0')
+            if counter == 0 and tonumber(atLeast) >= \(TokenCounter.earliestSeed) and atLeast - now < 0 then atLeast = now end
             if counter < tonumber(atLeast) then
                 redis.call('SET', fence, atLeast, 'PX', counterLife)
                 counter = tonumber(atLeast)

@@ -33,7 +33,7 @@ struct NodeInspection {
     /// Reads the settings of the append-only file.
     static let persistenceCommand: [String] = ["CONFIG", "GET", "*append*"]
 
-    /// Reads those that decide durability. Matching a pattern costs a server more than granting a lock.
+    /// Reads those that decide durability; matching a pattern costs a server more than granting a lock.
     static let exactPersistenceCommand: [String] = [
         "CONFIG", "GET", "appendonly", "appendfsync", "no-appendfsync-on-rewrite",
     ]
