@@ -125,6 +125,9 @@ extension AdmissionStateMachine {
         quorum.isReached(by: votes.granting.union(untriedNodes)) || isRefreshing
             || nodes.indices.contains(where: isProofNear)
             || !untriedNodes.isEmpty && (agreement.dissenter != nil || nodes.contains(where: \.state.isTemporary))
+            // Another clock can show which of two distant ones is wrong.
+            || !untriedNodes.isEmpty
+                && nodes.contains { if case .refused(.clockApart) = $0.state { true } else { false } }
             || nodes.contains { if case .enrolling = $0.state { true } else { false } }
     }
 

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Testing
+
+@testable import LockCore
+
+struct DistantClockTests {
+    @Test
+    func twoClocksThatDisagreeWaitForTheThird() {
+        var harness = AdmissionHarness()
+        let environment = harness.machine.environment
+        harness.machine = AdmissionStateMachine(harness.machine.configuration)
+        harness.machine.environment = environment
+        func connect(_ node: Int, ahead: Int64 = 0) {
+            harness.send(.connected(node))
+            harness.reply(node)
+            let now = environment.now
+            harness.send(
+                .clockRead(node, ClockSample(sent: now, received: now, serverMicroseconds: harness.wall + ahead))
+            )
+        }
+        connect(0, ahead: 86_400_000_000)
+        connect(1)
+        #expect(harness.machine.votes.granting.isEmpty && harness.machine.isQuorumNear)
+        connect(2)
+        #expect(harness.machine.votes.granting == [1, 2])
+    }
+}
