@@ -35,6 +35,22 @@ struct CounterMemoryTests {
         }
     }
 
+    @Test(arguments: [(60, 300), (3_600, 3_600)])
+    func theLimitOfASemaphoreIsRenewedForMinutesAndNeverShortened(former: Int, expected: Int) async throws {
+        try await withLocalRedis(nodes: 1) { redis in
+            let client = try await RedlockClient.enrolled(redis)
+            func life() async throws -> Int { Int(try await redis[0].send("TTL", "redlock:slots:a") ?? "") ?? 0 }
+            try await redis[0].send("SET", "redlock:slots:a", "2", "EX", "\(former)")
+            try await client.withSlot(of: "a", limit: 2) { lease in
+                #expect((expected - 60...expected).contains(try await life()))
+                try await redis[0].send("EXPIRE", "redlock:slots:a", "\(former)")
+                try await lease.extend()
+            }
+            #expect((expected - 60...expected).contains(try await life()))
+            await client.shutdown()
+        }
+    }
+
     @Test
     func anACLWithoutTheHighWaterMarkStillLocks() async throws {
         try await withLocalRedis(nodes: 1) { redis in

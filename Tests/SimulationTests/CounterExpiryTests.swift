@@ -10,7 +10,7 @@ import Testing
 struct CounterExpiryTests {
     private enum Step: CaseIterable {
         case grant, grantTogether, grantForAWeek, grantToOlderClient, grantOfAnotherName
-        case manyGrantsToOlderClients, waitForRefresh, waitForExpiry, shortStepBack, longStepBack
+        case raiseToFirstToken, manyGrantsToOlderClients, waitForRefresh, waitForExpiry, shortStepBack, longStepBack
     }
 
     private static let week = TokenCounter.lifeMilliseconds
@@ -49,10 +49,24 @@ struct CounterExpiryTests {
         return (reply.array?.first ?? reply).integer ?? 0
     }
 
+    private func raise(to token: Int64) {
+        advance(0.001)
+        let command = RaiseByHand(
+            counterKey: "fence:a",
+            raisedFencesKey: "raised-fences",
+            atLeast: token,
+            counterLifeMilliseconds: Self.week,
+            nowMicroseconds: node.clock.microseconds,
+            minimumLeadMicroseconds: 15_000_000
+        )
+        #expect(node.server.execute(.raiseByHand(command), wholeScript: true).integer ?? 0 >= token)
+    }
+
     private func tokensIncrease(_ steps: [Step], keepsMark: Bool) -> Bool {
         node.server.flushAll()
         node.enrol()
         var (highest, latestTime) = (grant(), node.clock.microseconds)
+        let first = highest
         for step in steps + [.grant] {
             latestTime = max(latestTime, node.clock.microseconds)
             if !keepsMark { node.server.delete("high-water") }
@@ -64,6 +78,7 @@ struct CounterExpiryTests {
             // Any other explicit life ignores the mark, as older clients do. They tolerate a step of four minutes.
             case .grantToOlderClient:
                 if latestTime - node.clock.microseconds < 240_000_000 { token = grant(life: Self.week - 1) }
+            case .raiseToFirstToken: raise(to: first)
             case .grantOfAnotherName: grant(["b"])
             case .manyGrantsToOlderClients:
                 advance(23)
@@ -106,6 +121,22 @@ struct CounterExpiryTests {
         advance(100)
         grant(names)
         #expect(life() == Self.week - 100_001)
+    }
+
+    @Test(arguments: [["a"], ["a", "b"]])
+    func anExplicitLifeAppliesToAnExistingCounter(names: [String]) {
+        grant(names)
+        advance(100)
+        grant(names, life: Self.week)
+        #expect(life() == Self.week - 100_000)
+    }
+
+    @Test(arguments: [0, 3_600_000_000] as [Int64])
+    func onlyACounterBeyondTheFloorIsListed(distance: Int64) {
+        grant(["b"])
+        advance(-3_600)
+        raise(to: grant() + distance)
+        #expect(node.server.keyNames.contains("raised-fences") == (distance > 0))
     }
 
     @Test

@@ -28,13 +28,10 @@ package final class CommandScript<Command>: Sendable {
     private let body: @Sendable () -> String
     private let assembled: AtomicLazyReference<Assembled> = AtomicLazyReference()
     private let keys: [ScriptParameter<Command>]
-    /// A key that the body derives from another; declared last, unless nil.
-    private let derivedKey: (@Sendable (Command) -> String?)?
     private let arguments: [ScriptParameter<Command>]
 
     init(
         keys: [ScriptParameter<Command>],
-        derivedKey: (@Sendable (Command) -> String?)? = nil,
         arguments: [ScriptParameter<Command>] = [],
         body: @escaping @autoclosure @Sendable () -> String
     ) {
@@ -43,7 +40,6 @@ package final class CommandScript<Command>: Sendable {
             "only the last key may be repeated, and only the last argument may be left out"
         )
         self.keys = keys
-        self.derivedKey = derivedKey
         self.arguments = arguments
         self.body = body
     }
@@ -64,10 +60,8 @@ package final class CommandScript<Command>: Sendable {
     func encode(_ command: Command, isWhole: Bool, isReadOnly: Bool = false, into encoder: inout CommandEncoder) {
         encoder.append(isReadOnly ? (isWhole ? "EVAL_RO" : "EVALSHA_RO") : isWhole ? "EVAL" : "EVALSHA")
         encoder.append(isWhole ? script.text : script.digest)
-        let derived: String? = derivedKey?(command)
-        encoder.append(Int64(keys.count - 1 + (keys.last?.count?(command) ?? 1) + (derived == nil ? 0 : 1)))
+        encoder.append(Int64(keys.count - 1 + (keys.last?.count?(command) ?? 1)))
         for key in keys { key.encode(command, &encoder) }
-        if let derived { encoder.append(derived) }
         for argument in arguments where argument.count?(command) != 0 { argument.encode(command, &encoder) }
     }
 

@@ -23,11 +23,10 @@ package enum LockProfile: Hashable, Sendable {
     /// The key of a node's own record, in the standard profile.
     var recordKey: String { keyPrefix + LockKeys.recordInfix }
 
-    /// What follows the prefix in the key of the high-water mark, which bounds the counters that have expired.
-    static let highWaterInfix: String = "high-water"
+    static let raisedFencesInfix: String = "raised-fences"
 
     /// The key that lists the counters which are ahead of the clock, each with its lead in microseconds.
-    package var raisedFencesKey: String { keyPrefix + "raised-fences" }
+    package var raisedFencesKey: String { keyPrefix + Self.raisedFencesInfix }
 
     /// The key that is written before each wait for an acknowledgement.
     var acknowledgementKey: String { keyPrefix + "acknowledged" }

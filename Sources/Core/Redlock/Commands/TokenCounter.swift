@@ -42,11 +42,14 @@ package enum TokenCounter {
     /// A time before every enrolment, in microseconds; a lower counter counts as lost.
     package static let earliestSeed: Int64 = 1_000_000_000_000_000
 
+    /// The part of an automatic life that does not depend on the maximum TTL.
+    static let idleMilliseconds: Int64 = 240_000
+
     /// The longest life of a counter that is not ahead of the clock: 7 days.
     package static let lifeMilliseconds: Int64 = 604_800_000
 
     /// For so long at least, a counter stays that was raised, so that it is there for the next grant.
-    private static let shortestLifeMilliseconds: Int64 = 60_000
+    package static let shortestLifeMilliseconds: Int64 = 60_000
 
     /// How long a counter lives that was raised to a token.
     ///
@@ -64,6 +67,7 @@ package enum TokenCounter {
 extension RedlockConfiguration {
     /// Long enough for a counter to outlast a refresh interval before a grant, another one after it, and a TTL.
     var automaticCounterLifeMilliseconds: Int64 {
-        simulatedCounterLifeMilliseconds ?? min(240_000 + 2 * maximumTTL.milliseconds, TokenCounter.lifeMilliseconds)
+        simulatedCounterLifeMilliseconds
+            ?? min(TokenCounter.idleMilliseconds + 2 * maximumTTL.milliseconds, TokenCounter.lifeMilliseconds)
     }
 }

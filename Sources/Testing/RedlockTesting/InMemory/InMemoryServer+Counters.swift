@@ -20,9 +20,15 @@ extension InMemoryServer {
         if keys.count > 1 { start = max(start, refreshed - seeding.lifeMilliseconds * 1_000) }
         let lead: Int64 = max(0, start + command.tokenCount - clock())
         let expiry: Int64 = now + seeding.lifeMilliseconds(leadMicroseconds: lead) + lead / 1_000
+        let age: Int64 = max(0, seeding.proposedMicroseconds - start - command.tokenCount) / 1_000
+        let explicitExpiry: Int64 = now + seeding.lifeMilliseconds - age
         for (key, counter) in zip(keys, counters) {
-            let former: Int64 = seeding.isAutomatic ? numbers[Key(key)]?.expiry ?? 0 : 0
-            if counter != start { numbers[Key(key)] = (start, max(expiry, former)) }
+            let former: Int64 = numbers[Key(key)]?.expiry ?? 0
+            if counter != start {
+                numbers[Key(key)] = (start, seeding.isAutomatic ? max(expiry, former) : expiry)
+            } else if !seeding.isAutomatic, former < explicitExpiry - TokenCounter.shortestLifeMilliseconds {
+                numbers[Key(key)]?.expiry = explicitExpiry
+            }
             numbers[Key(key)]?.value += command.tokenCount
         }
         return start + 1
@@ -32,7 +38,9 @@ extension InMemoryServer {
         if let counter = number(at: command.counterKey), counter >= command.atLeast { return counter }
         let restarts: Bool = number(at: command.counterKey) == nil && command.atLeast >= TokenCounter.earliestSeed
         let value: Int64 = restarts ? max(command.atLeast, command.nowMicroseconds) : command.atLeast
-        numbers[Key(command.counterKey)] = (value, now + command.counterLifeMilliseconds)
+        numbers[Key(command.counterKey)] = (
+            value, now + (value > command.atLeast ? TokenCounter.lifeMilliseconds : command.counterLifeMilliseconds)
+        )
         return value
     }
 }

@@ -31,7 +31,6 @@ extension CommandScript<Batch<Acquire>> {
     /// Answers as `acquire` does for each lock; 0 alone if the record is not the admitted one.
     package static let acquireBatch = CommandScript(
         keys: [.shared(.record), .eachCommand(.lock, .fence, .readers)],
-        derivedKey: { $0.commands[0].declaredHighWaterKey },
         arguments: [
             .shared(.ttl), .shared(.admission), .shared(.number("tokenCount") { $0.tokenCount }), .eachOwnerToken(),
         ],

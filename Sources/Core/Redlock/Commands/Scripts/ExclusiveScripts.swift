@@ -28,7 +28,6 @@ extension CommandScript<Acquire> {
     /// For a free lock it makes four calls. Add none: each one slows the server down.
     package static let acquire = CommandScript(
         keys: [.record, .key(.lock), .key(.fence), .key(.readers)],
-        derivedKey: { $0.declaredHighWaterKey },
         arguments: [.ownerToken, .ttl, .admission, .optionalTokenCount],
         body: """
             \(Lua.requireAdmission)
@@ -43,7 +42,6 @@ extension CommandScript<Acquire> {
     /// The same for a client that has a place in the queue, which ends with the grant, or that is fair.
     package static let acquireInTurn = CommandScript(
         keys: [.record, .key(.lock), .key(.fence), .key(.readers)] + ScriptParameter.queueKeys,
-        derivedKey: { $0.declaredHighWaterKey },
         arguments: [.ownerToken, .ttl, .admission] + ScriptParameter.turn + [.optionalTokenCount],
         body: """
             \(Lua.requireAdmission)

@@ -7,13 +7,13 @@ extension Lua {
     /// A counter below `enrolled` was lost, expired or restored from an old file. One below `threshold` is due for a refresh.
     /// Adding 0 converts a string once, where `tonumber` parses it twice.
     static let prepareCounters: String = """
-        local count, enrolled = tokenCount + 0, \(enrolmentTime) + 0
+        local count, enrolled = tokenCount + 0, tonumber(\(enrolmentTime))
         local refreshBelow = string.match(admission, '^%d+') + 0
-        local threshold = refreshBelow > enrolled and refreshBelow or enrolled
+        local threshold = enrolled and refreshBelow > enrolled and refreshBelow or enrolled
         local now, seed, refreshed, life, freshValue, freshLife
         """
 
-    /// Sets `seed` for a missing counter, `refreshed` for one that is due, their `life`, and `now` in microseconds.
+    /// Sets `seed` for a missing counter, `refreshed` for a counter that is due, their `life`, and `now` in microseconds.
     ///
     /// The seed is the time that the client proposes to all nodes, or the node's own time if the two are far apart.
     static let computeSeed: String = """
@@ -30,25 +30,41 @@ extension Lua {
         end
         """
 
-    /// Keeps `seed` above the expired counters after the node's clock was set back.
+    /// Leaves the key of the high-water mark in `highWater`, and its value or an error in `stored`.
     ///
-    /// The key holds `mark`, the second of the last seed; `floor`, the lowest seed; and `span`, the longest automatic life. A counter
-    /// grows more slowly than the clock, so none exceeded mark + span, whichever client incremented it. A short step adds only the
+    /// The key is derived from another, and not declared, so that an ACL which does not cover it still permits the script.
+    static func readHighWaterMark(beside key: String, endingIn infix: String) -> String {
+        """
+        local highWater = string.sub(\(key), 1, -\(infix.utf8.count + 1)) .. 'high-water'
+        local stored = redis.pcall('GET', highWater) or '0 0 0'
+        """
+    }
+
+    /// Leaves in `floor` a bound of the expired counters if the clock `now` was set back; nil if `stored` is unusable.
+    ///
+    /// The value holds `mark`, the second of the last seed; the floor; and `span`, the longest automatic life. After a long step, a
+    /// refresh interval covers the increments since the seed, and raises by nodes with faster clocks. A short step adds only the
     /// error of the mark, because tokens far ahead of the clock would not survive a loss of data.
+    static let computeFloor: String = """
+        local mark, floor, span = string.match(type(stored) == 'string' and stored or '', '^(%d+) (%d+) (%d+)$')
+        if mark then
+            mark, floor, span = mark * 1000000, floor + 0, span + 0
+            local interval = \(refreshInterval("span"))
+            if now < mark then
+                floor = math.max(floor, mark + 1000000 + tolerance + (mark - now > interval and interval or 0))
+            end
+        end
+        """
+
+    /// Keeps `seed` above the floor, and advances the mark.
     ///
     /// A clock that the client contradicts must not move the mark. Without a mark, counters get the longest life.
     private static let applyHighWaterMark: String = """
-        local highWater = string.sub(record, 1, -\(LockKeys.recordInfix.utf8.count + 1)) .. '\(LockProfile.highWaterInfix)'
-        local stored = redis.pcall('GET', highWater) or '0 0 0'
+        \(readHighWaterMark(beside: "record", endingIn: LockKeys.recordInfix))
         if stored ~= time[1] .. ' 0 ' .. wanted then
-            local mark, floor, span = string.match(type(stored) == 'string' and stored or '', '^(%d+) (%d+) (%d+)$')
+            \(computeFloor)
             local isMarked = false
-            if mark then
-                mark, floor, span = mark * 1000000, tonumber(floor), tonumber(span)
-                if now < mark then
-                    local isLongStep = mark - now > \(refreshInterval("span"))
-                    floor = math.max(floor, mark + 1000000 + tolerance + (isLongStep and span * 1000 or 0))
-                end
+            if floor then
                 if refreshBelow > 0 and life > span then span = life end
                 if floor > seed then seed, floor = floor, floor + count elseif floor < now - 1000000 then floor = 0 end
                 local updated = string.format('%s %.0f %d', time[1], floor, span)
@@ -60,7 +76,7 @@ extension Lua {
         """
 
     /// In microseconds, for a life in milliseconds.
-    private static func refreshInterval(_ life: String) -> String {
+    static func refreshInterval(_ life: String) -> String {
         "\(life) * \(TokenCounter.refreshMicroseconds(life: 1))"
     }
 
@@ -69,6 +85,15 @@ extension Lua {
         local lead = last > now and last - now or 0
         local isRaised = refreshBelow > 0 and lead > \(refreshInterval("life"))
         local counterLife = (isRaised and \(TokenCounter.lifeMilliseconds) or life) + math.floor(lead / 1000)
+        """
+
+    /// Gives an explicit life to a counter that was created with a shorter one; its value `last` approximates the time of creation.
+    static let ensureExplicitLife: String = """
+        local proposal, wanted = string.match(admission, '^0 (%d+) %d+ (%d+)')
+        local rest, left = wanted - math.floor(math.max(0, proposal - last) / 1000), \(remainingLife(of: "fence"))
+        if left >= 0 and left < rest - \(TokenCounter.shortestLifeMilliseconds) then
+            redis.call('PEXPIRE', fence, string.format('%d', rest))
+        end
         """
 
     /// Takes the next `count` tokens from `fence`, and leaves the last of them in `last`.
@@ -87,14 +112,21 @@ extension Lua {
                 end
                 last = (former < enrolled and seed or math.max(former, refreshed)) + count
                 \(computeCounterLife)
-                if former >= enrolled then counterLife = math.max(counterLife, redis.call('PTTL', fence)) end
+                if former >= enrolled then counterLife = math.max(counterLife, \(remainingLife(of: "fence"))) end
                 local value, expiry = \(digits("last")), \(digits("counterLife"))
                 redis.call('SET', fence, value, 'PX', expiry)
                 if former == 0 then freshValue, freshLife = value, expiry end
+            elseif refreshBelow == 0 then
+                \(ensureExplicitLife)
             end
         end
         \(requireTokensLeft)
         """
+
+    /// The milliseconds that a key has left; the longest life if the Redis user may not ask.
+    static func remainingLife(of key: String) -> String {
+        "tonumber(redis.pcall('PTTL', \(key))) or \(TokenCounter.lifeMilliseconds)"
+    }
 
     /// Formats a natural number in parts that a 32-bit server can print; `%.0f` costs almost as much as a call.
     private static func digits(_ number: String) -> String {
@@ -108,14 +140,4 @@ extension Lua {
             return redis.error_reply('ERR the counter of fencing tokens is used up')
         end
         """
-}
-
-extension Acquire {
-    /// The key of the high-water mark, where a hash tag shows that keys are sharded.
-    ///
-    /// Elsewhere the scripts derive it, so that an ACL which does not cover it still permits the lock.
-    var declaredHighWaterKey: String? {
-        let prefix: String = keys.profile.keyPrefix
-        return prefix.utf8.contains(UInt8(ascii: "{")) ? prefix + LockProfile.highWaterInfix : nil
-    }
 }

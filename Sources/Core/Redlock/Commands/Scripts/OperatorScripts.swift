@@ -91,7 +91,8 @@ package struct RaiseByHand: Sendable {
 extension CommandScript<RaiseByHand> {
     /// Returns the counter, and lists it among the raised fences if it is ahead of the clock.
     ///
-    /// A missing counter may have expired at a higher value, so it restarts from the clock at the least.
+    /// A missing counter may have expired at a higher value, so it restarts from its seed at the least. A counter at the floor
+    /// is not listed: after a clock step every new name is there, and the list never shrinks.
     package static let raiseByHand = CommandScript(
         keys: [.text("fence") { $0.counterKey }, .text("raised") { $0.raisedFencesKey }],
         arguments: [
@@ -100,11 +101,19 @@ extension CommandScript<RaiseByHand> {
         ],
         body: """
             local counter = tonumber(redis.call('GET', fence) or '0')
-            if counter == 0 and tonumber(atLeast) >= \(TokenCounter.earliestSeed) and atLeast - now < 0 then atLeast = now end
+            local now, tolerance = now + 0, 0
+            \(Lua.readHighWaterMark(beside: "raised", endingIn: LockProfile.raisedFencesInfix))
+            \(Lua.computeFloor)
+            local seed = math.max(now, floor or 0)
+            if counter == 0 and tonumber(atLeast) >= \(TokenCounter.earliestSeed) and atLeast - seed < 0 then
+                atLeast = string.format('%.0f', seed)
+                counterLife = string.format('%.0f', \(TokenCounter.lifeMilliseconds) + (seed - now) / 1000)
+            end
             if counter < tonumber(atLeast) then
                 redis.call('SET', fence, atLeast, 'PX', counterLife)
                 counter = tonumber(atLeast)
             end
+            if seed > now and math.abs(counter - seed) < tonumber(minimumLead) then return counter end
             local listed = tonumber(redis.pcall('ZSCORE', raised, fence) or '0') or 0
             if counter - now > math.max(listed, tonumber(minimumLead)) then
                 redis.pcall('ZADD', raised, string.format('%.0f', counter - now), fence)

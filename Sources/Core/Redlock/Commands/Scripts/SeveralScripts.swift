@@ -16,7 +16,6 @@ extension CommandScript<Acquire> {
     /// number of the first lock that is held, from 1.
     package static let acquireSeveral = CommandScript(
         keys: [.record, .eachLock(.lock, .fence, .readers)],
-        derivedKey: { $0.declaredHighWaterKey },
         arguments: [.ownerToken, .ttl, .admission, .optionalTokenCount],
         body: """
             \(Lua.requireAdmission)
@@ -39,8 +38,11 @@ extension CommandScript<Acquire> {
             for each lock do
                 if counters[number] == start then
                     redis.call('INCRBY', fence, tokenCount)
+                    if refreshBelow == 0 then
+                        \(Lua.ensureExplicitLife)
+                    end
                 else
-                    local life = math.max(counterLife, refreshBelow > 0 and redis.call('PTTL', fence) or 0)
+                    local life = math.max(counterLife, refreshBelow > 0 and (\(Lua.remainingLife(of: "fence"))) or 0)
                     redis.call('SET', fence, string.format('%.0f', last), 'PX', string.format('%.0f', life))
                 end
             end

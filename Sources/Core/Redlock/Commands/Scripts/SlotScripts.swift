@@ -68,7 +68,19 @@ extension Lua {
     }
 
     /// Notes how many slots there are; only behind `requireAgreement`, as a command may arrive late.
-    fileprivate static let agree = "redis.call('SET', agreement, slotCount, 'PX', '\(TokenCounter.lifeMilliseconds)')"
+    ///
+    /// It never shortens the life, on which a holder with a longer maximum TTL may depend.
+    fileprivate static func agree(life: String = "\(TokenCounter.lifeMilliseconds)") -> String {
+        """
+        local agreementLife = math.max(\(life), \(remainingLife(of: "agreement")))
+        redis.call('SET', agreement, slotCount, 'PX', string.format('%.0f', agreementLife))
+        """
+    }
+
+    /// An automatic counter life outlasts a TTL and a minimum hold; an explicit life need not.
+    fileprivate static let agreementLife: String =
+        "refreshBelow > 0 and math.max(\(TokenCounter.idleMilliseconds), string.match(admission, '(%d+) %x+$') + 0)"
+        + " or \(TokenCounter.lifeMilliseconds)"
 
     /// Leaves in `free` the first slot that is free, from a number on and round, and -2 in `left`.
     ///
@@ -106,7 +118,6 @@ extension CommandScript<Acquire> {
         keys: fixedSlotKeys + [
             .slotKeys(.lock, .fence) { $0.declaresAllSlots }
         ],
-        derivedKey: { $0.declaredHighWaterKey },
         arguments: [.ownerToken, .ttl, .admission] + ScriptParameter.slots + ScriptParameter.turn + [
             .text("fenceStart") { $0.keys.slotStart(of: .fence) },
             .number("firstSlot") { Int64($0.firstSlot) },
@@ -114,7 +125,7 @@ extension CommandScript<Acquire> {
         ],
         body: """
             \(Lua.requireAdmission)
-            local declared = KEYS[\(fixedSlotKeys.count + 2)] and (#KEYS - \(fixedSlotKeys.count + 1)) / 2
+            local declared = KEYS[\(fixedSlotKeys.count + 1)] and (#KEYS - \(fixedSlotKeys.count)) / 2
             if declared and declared < math.min(tonumber(redis.call('GET', agreement) or 0) or 0, \(LockKind.maximumSlotCount)) then
                 return {err = '\(Lua.undeclaredSlots)'}
             end
@@ -126,7 +137,7 @@ extension CommandScript<Acquire> {
             \(Lua.prepareCounters)
             \(Lua.takeTokens)
             redis.call('SET', \(Lua.slotKey("free")), ownerToken, 'PX', ttl)
-            \(Lua.agree)
+            \(Lua.agree(life: Lua.agreementLife))
             \(Lua.endPlace)
             return {last - count + 1, free}
             """
@@ -141,7 +152,7 @@ extension CommandScript<Repair> {
         body: """
             \(Lua.requireAgreement(otherwise: "0"))
             \(Lua.repair.replacing("for each lock do", with: "do"))
-            \(Lua.agree)
+            \(Lua.agree())
             return outcome
             """
     )
