@@ -14,12 +14,9 @@ struct DistantClockTests {
         func connect(_ node: Int, ahead: Int64 = 0) {
             harness.send(.connected(node))
             harness.reply(node)
-            let now = environment.now
-            harness.send(
-                .clockRead(node, ClockSample(sent: now, received: now, serverMicroseconds: harness.wall + ahead))
-            )
+            harness.readClock(node, aheadBy: ahead)
         }
-        connect(0, ahead: 86_400_000_000)
+        connect(0, ahead: 86_400_000)
         connect(1)
         #expect(harness.machine.votes.granting.isEmpty && harness.machine.isQuorumNear)
         connect(2)

@@ -78,7 +78,7 @@ struct CounterExpiryTests {
             // Any other explicit life ignores the mark, as older clients do. They tolerate a step of four minutes.
             case .grantToOlderClient:
                 if latestTime - node.clock.microseconds < 240_000_000 { token = grant(life: Self.week - 1) }
-            case .raiseToFirstToken: raise(to: first)
+            case .raiseToFirstToken: for token in [1, first] { raise(to: token) }
             case .grantOfAnotherName: grant(["b"])
             case .manyGrantsToOlderClients:
                 advance(23)
@@ -131,12 +131,15 @@ struct CounterExpiryTests {
         #expect(life() == Self.week - 100_000)
     }
 
-    @Test(arguments: [0, 3_600_000_000] as [Int64])
-    func onlyACounterBeyondTheFloorIsListed(distance: Int64) {
+    @Test(arguments: [(3_000.0, false, true), (4_000, false, false), (4_000, true, true)])
+    func aCounterIsListedUntilTheClockHasPassedIt(delay: Double, isEvicted: Bool, isListed: Bool) {
         grant(["b"])
         advance(-3_600)
-        raise(to: grant() + distance)
-        #expect(node.server.keyNames.contains("raised-fences") == (distance > 0))
+        raise(to: grant())
+        if isEvicted { node.server.delete("fence:a") }
+        advance(delay)
+        grant(["c"])
+        #expect(node.server.keyNames.contains("raised-fences") == isListed)
     }
 
     @Test

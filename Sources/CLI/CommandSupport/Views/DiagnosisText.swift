@@ -46,7 +46,7 @@ package struct DiagnosisText {
         let (unsafeChecks, outages) = (titles(.safety), titles(.availability))
         let pauses: [String] = outages.filter { $0 != Assumption.takesWrites.title }
         let lasting: [String] =
-            pauses == outages ? [] : ["a server that cannot take writes grants no locks until that is fixed"]
+            pauses == outages ? [] : ["this failed check can stop locking until it is fixed: takes writes"]
         return
             (unsafeChecks.isEmpty
             ? []

@@ -36,7 +36,9 @@ extension InMemoryServer {
 
     func raise(_ command: RaiseByHand) -> Int64 {
         if let counter = number(at: command.counterKey), counter >= command.atLeast { return counter }
-        let restarts: Bool = number(at: command.counterKey) == nil && command.atLeast >= TokenCounter.earliestSeed
+        let restarts: Bool =
+            number(at: command.counterKey) ?? 0 < TokenCounter.earliestSeed
+            && command.atLeast >= TokenCounter.earliestSeed
         let value: Int64 = restarts ? max(command.atLeast, command.nowMicroseconds) : command.atLeast
         numbers[Key(command.counterKey)] = (
             value, now + (value > command.atLeast ? TokenCounter.lifeMilliseconds : command.counterLifeMilliseconds)

@@ -70,7 +70,8 @@ extension CommandScript<Raise> {
             for each lock do
                 local counter = tonumber(redis.call('GET', fence) or '0')
                 if counter < tonumber(blockEnd) then
-                    redis.call('SET', fence, blockEnd, 'PX', counterLife)
+                    local life = math.max(counterLife + 0, \(Lua.remainingLife(of: "fence")))
+                    redis.call('SET', fence, blockEnd, 'PX', string.format('%.0f', life))
                 else
                     local left = redis.call('PTTL', fence)
                     if left >= 0 and left < tonumber(counterLife) then redis.call('PEXPIRE', fence, counterLife) end

@@ -35,7 +35,7 @@ extension Lua {
     /// The key is derived from another, and not declared, so that an ACL which does not cover it still permits the script.
     static func readHighWaterMark(beside key: String, endingIn infix: String) -> String {
         """
-        local highWater = string.sub(\(key), 1, -\(infix.utf8.count + 1)) .. 'high-water'
+        local highWater = \(prefix(of: key, endingIn: infix)) .. 'high-water'
         local stored = redis.pcall('GET', highWater) or '0 0 0'
         """
     }
@@ -70,10 +70,32 @@ extension Lua {
                 local updated = string.format('%s %.0f %d', time[1], floor, span)
                 isMarked = span > 0 and skew <= \(refreshInterval("span"))
                 if isMarked and updated ~= stored then isMarked = redis.pcall('SET', highWater, updated).ok end
+                if isMarked and floor == 0 and now - mark >= 1000000 then
+                    \(pruneRaisedFences)
+                end
             end
             if not isMarked then life = \(TokenCounter.lifeMilliseconds) end
         end
         """
+
+    /// Removes a page of raised fences that the clock has passed; after a clock step, every new name is listed.
+    ///
+    /// A missing counter stays listed, because it may have been evicted.
+    private static let pruneRaisedFences: String = """
+        local raised = \(prefix(of: "record", endingIn: LockKeys.recordInfix)) .. '\(LockProfile.raisedFencesInfix)'
+        local listed = tonumber(redis.pcall('ZCARD', raised)) or 0
+        if listed > 0 then
+            local first = time[1] % math.ceil(listed / 64) * 64
+            for _, key in ipairs(redis.pcall('ZRANGE', raised, first, first + 63)) do
+                local counter = tonumber(redis.pcall('GET', key)) or 0
+                if counter >= enrolled and counter < now - \(refreshInterval("span")) then redis.pcall('ZREM', raised, key) end
+            end
+        end
+        """
+
+    private static func prefix(of key: String, endingIn infix: String) -> String {
+        "string.sub(\(key), 1, -\(infix.utf8.count + 1))"
+    }
 
     /// In microseconds, for a life in milliseconds.
     static func refreshInterval(_ life: String) -> String {

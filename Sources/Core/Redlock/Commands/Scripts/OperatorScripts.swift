@@ -91,8 +91,7 @@ package struct RaiseByHand: Sendable {
 extension CommandScript<RaiseByHand> {
     /// Returns the counter, and lists it among the raised fences if it is ahead of the clock.
     ///
-    /// A missing counter may have expired at a higher value, so it restarts from its seed at the least. A counter at the floor
-    /// is not listed: after a clock step every new name is there, and the list never shrinks.
+    /// A missing counter may have expired at a higher value, so it restarts from its seed at the least.
     package static let raiseByHand = CommandScript(
         keys: [.text("fence") { $0.counterKey }, .text("raised") { $0.raisedFencesKey }],
         arguments: [
@@ -105,7 +104,7 @@ extension CommandScript<RaiseByHand> {
             \(Lua.readHighWaterMark(beside: "raised", endingIn: LockProfile.raisedFencesInfix))
             \(Lua.computeFloor)
             local seed = math.max(now, floor or 0)
-            if counter == 0 and tonumber(atLeast) >= \(TokenCounter.earliestSeed) and atLeast - seed < 0 then
+            if counter < \(TokenCounter.earliestSeed) and tonumber(atLeast) >= \(TokenCounter.earliestSeed) and atLeast - seed < 0 then
                 atLeast = string.format('%.0f', seed)
                 counterLife = string.format('%.0f', \(TokenCounter.lifeMilliseconds) + (seed - now) / 1000)
             end
@@ -113,7 +112,6 @@ extension CommandScript<RaiseByHand> {
                 redis.call('SET', fence, atLeast, 'PX', counterLife)
                 counter = tonumber(atLeast)
             end
-            if seed > now and math.abs(counter - seed) < tonumber(minimumLead) then return counter end
             local listed = tonumber(redis.pcall('ZSCORE', raised, fence) or '0') or 0
             if counter - now > math.max(listed, tonumber(minimumLead)) then
                 redis.pcall('ZADD', raised, string.format('%.0f', counter - now), fence)
