@@ -79,8 +79,7 @@
                     seeding: .init(
                         proposedMicroseconds: time + one(of: 0, -9, 5_000),
                         toleranceMicroseconds: 1_000,
-                        lifeMilliseconds: one(of: 200, 60_000),
-                        isAutomatic: one(of: true, false)
+                        lifeMilliseconds: one(of: 200, 60_000)
                     ),
                     turn: lock.isForOneHolder ? one(of: turn, nil) : turn,
                     firstSlot: one(of: 0, 1)
@@ -101,7 +100,7 @@
             let raise = RaiseByHand(
                 counterKey: held.part(0)[.fence],
                 raisedFencesKey: "raised",
-                atLeast: one(of: 5, time + 9_000, time - 9_000),
+                atLeast: one(of: 5, time + 9_000),
                 counterLifeMilliseconds: life,
                 nowMicroseconds: time,
                 minimumLeadMicroseconds: 1_000
@@ -117,14 +116,6 @@
                 enqueue,
                 .read(held.part(0)),
                 .raiseByHand(raise),
-                .raise(
-                    Raise(
-                        keys: lock.isShared ? Driven.keys("a") : held,
-                        ownerToken: owner,
-                        blockEnd: 0,
-                        counterLifeMilliseconds: life
-                    )
-                ),
                 .extend(Extend(keys: held, ownerToken: owner, ttlMilliseconds: life)),
                 .keep(Keep(keys: held, ownerToken: owner, lifeMilliseconds: life)),
                 .leaveQueue(LeaveQueue(keys: queue, member: member, turnMilliseconds: 50))

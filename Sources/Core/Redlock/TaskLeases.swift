@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// A lease, with or without a fencing token.
-protocol LeaseOfAnyKind: AnyObject, Sendable {
-    init(_ held: HeldLease, of client: LockClientCore)
-
+protocol LeaseOfAnyKind: Sendable {
     var held: HeldLease { get }
 }
 

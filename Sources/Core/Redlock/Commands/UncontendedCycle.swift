@@ -22,9 +22,7 @@ package struct UncontendedCycle {
         )
         let seeding = TokenCounter.Seeding(
             proposedMicroseconds: WallClock.microseconds,
-            toleranceMicroseconds: configuration.nodeTimeout.nanoseconds / 1_000,
-            lifeMilliseconds: configuration.automaticCounterLifeMilliseconds,
-            isAutomatic: true
+            toleranceMicroseconds: configuration.nodeTimeout.nanoseconds / 1_000
         )
         acquire = .acquire(
             Acquire(

@@ -32,10 +32,9 @@ extension CommandScript<Acquire> {
         body: """
             \(Lua.requireAdmission)
             \(Lua.requireFreeLock())
-            \(Lua.prepareCounters)
             \(Lua.takeTokens)
             redis.call('SET', lock, ownerToken, 'PX', ttl)
-            return last - count + 1
+            return last - tokenCount + 1
             """
     )
 
@@ -47,11 +46,10 @@ extension CommandScript<Acquire> {
             \(Lua.requireAdmission)
             \(Lua.requireFreeLock())
             \(Lua.requireTurn())
-            \(Lua.prepareCounters)
             \(Lua.takeTokens)
             redis.call('SET', lock, ownerToken, 'PX', ttl)
             \(Lua.endPlace)
-            return last - count + 1
+            return last - tokenCount + 1
             """
     )
 }
@@ -70,8 +68,7 @@ extension CommandScript<Raise> {
             for each lock do
                 local counter = tonumber(redis.call('GET', fence) or '0')
                 if counter < tonumber(blockEnd) then
-                    local life = math.max(counterLife + 0, \(Lua.remainingLife(of: "fence")))
-                    redis.call('SET', fence, blockEnd, 'PX', string.format('%.0f', life))
+                    redis.call('SET', fence, blockEnd, 'PX', counterLife)
                 else
                     local left = redis.call('PTTL', fence)
                     if left >= 0 and left < tonumber(counterLife) then redis.call('PEXPIRE', fence, counterLife) end

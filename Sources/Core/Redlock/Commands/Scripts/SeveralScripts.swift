@@ -22,34 +22,30 @@ extension CommandScript<Acquire> {
             for each lock do
                 \(Lua.requireFreeLock { "{\($0), number}" })
             end
-            \(Lua.prepareCounters)
-            \(Lua.computeSeed)
-            local start = refreshed - life * 1000
+            \(Lua.proposeSeed)
+            local enrolled = tonumber(\(Lua.enrolmentTime))
+            local start = proposal - life * 1000
             local counters = {}
             for each lock do
                 local counter = tonumber(redis.call('GET', fence) or '0')
                 counters[number] = counter
                 start = math.max(start, counter, enrolled)
-                if counter < threshold then start = math.max(start, counter < enrolled and seed or refreshed) end
+                if counter < enrolled then start = math.max(start, proposal) end
             end
-            local last = start + count
+            local last = start + tokenCount
             \(Lua.requireTokensLeft)
-            \(Lua.computeCounterLife)
+            life = life + math.max(0, math.floor((last - now) / 1000))
             for each lock do
                 if counters[number] == start then
                     redis.call('INCRBY', fence, tokenCount)
-                    if refreshBelow == 0 then
-                        \(Lua.ensureExplicitLife)
-                    end
                 else
-                    local life = math.max(counterLife, refreshBelow > 0 and (\(Lua.remainingLife(of: "fence"))) or 0)
                     redis.call('SET', fence, string.format('%.0f', last), 'PX', string.format('%.0f', life))
                 end
             end
             for each lock do
                 redis.call('SET', lock, ownerToken, 'PX', ttl)
             end
-            return {last - count + 1, 0}
+            return {last - tokenCount + 1, 0}
             """
     )
 }
