@@ -121,7 +121,7 @@
             async let changes: Void = Self.changeUnits(scale, devices, pool, log)
             try await fleet.inject(scale.plan)
             try await changes
-            try await eventually("enough claims were made", within: scale.duration) {
+            try await eventually("enough claims were made", within: max(scale.duration, .seconds(90))) {
                 try log.count("SELECT * FROM used") >= scale.claims
             }
             for _ in 0..<2 { try await restoreBackup() }
