@@ -113,11 +113,10 @@ struct FairnessTests {
             let counters = clients.map { _ in Counter() }
             let inside = Counter()
             try await withThrowingTaskGroup(of: Void.self) { group in
-                let end = ContinuousClock.now + .seconds(4)
                 for (client, counter) in zip(clients, counters) {
                     for _ in 0..<4 {
                         group.addTask {
-                            while ContinuousClock.now < end {
+                            while await inside.entered < 400 {
                                 try await client.withLock("report", options: Self.fair) { _ in
                                     await counter.enter()
                                     await inside.enter()

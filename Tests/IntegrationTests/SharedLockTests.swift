@@ -144,16 +144,15 @@ struct SharedLockTests {
     func writerThatDoesNotWaitIsStarved() async throws {
         try await Layout.five.withClient { writer, redis in
             let readers = try await RedlockClient.connected(4, to: redis)
-            let tries = try await underConstantReaders(readers) {
-                let end = ContinuousClock.now + .seconds(3)
+            let refusals = try await underConstantReaders(readers) {
                 var refusals = 0
-                while ContinuousClock.now < end {
+                for _ in 0..<100 {
                     if let lease = try await writer.tryAcquire("data") { await lease.release() } else { refusals += 1 }
                     try await Task.sleep(for: .milliseconds(20))
                 }
                 return refusals
             }
-            #expect(tries > 50)
+            #expect(refusals > 50)
             for client in readers { await client.shutdown() }
         }
     }

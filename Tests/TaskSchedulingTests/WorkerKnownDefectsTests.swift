@@ -87,10 +87,12 @@ struct WorkerKnownDefectsTests {
                 // For this one, nothing has run since.
                 let old = try await site.ledger.storage.tasks(of: "s", named: nil)
                 workers[1].link.state.change { $0.oldTasks = old }
-                try await workers[1].run { try await eventually("ten runs") { book.count >= 10 } }
+                try await workers[1].run {
+                    try await eventually("ten runs") { book.count >= 10 }
+                    try await eventually("the stale worker has tried") { workers[1].link.callCount > 10 }
+                }
             }
             #expect(Set(book.runs.map(\.occurrence)).count == book.count)
-            #expect(workers[1].link.callCount > 10, "it tried")
         }
     }
 
