@@ -492,14 +492,14 @@ struct HandOverTests {
             let cancelled = Task { try await client.acquire("line") }
             try await Task.sleep(for: .milliseconds(20))
             let late = Task {
-                try await client.acquire("line", options: LockOptions(wait: .atMost(.seconds(2))))
+                try await client.acquire("line", options: LockOptions(wait: .atMost(.milliseconds(200))))
             }
             try await Task.sleep(for: .milliseconds(20))
             let last = Task { try await client.acquire("line", options: LockOptions(wait: .atMost(.seconds(10)))) }
             let began = ContinuousClock.now
             cancelled.cancel()
             await #expect(throws: CancellationError.self) { try await cancelled.value }
-            #expect(ContinuousClock.now - began < .milliseconds(1_500), "before the next waiter times out")
+            #expect(ContinuousClock.now - began < .milliseconds(150))
             let error = await #expect(throws: RedlockError.self) { try await late.value }
             #expect(error?.code == .timedOut)
             await lease.release()
