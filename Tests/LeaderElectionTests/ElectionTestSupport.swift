@@ -4,6 +4,7 @@ import LeaderElection
 import LocalRedis
 import Logging
 import Redlock
+import RedlockTesting
 import Synchronization
 import TestSupport
 
@@ -126,4 +127,14 @@ final class LogLines: Sendable {
             log.state.withLock { $0.append("\(event.level) \(event.message)") }
         }
     }
+}
+
+/// Runs the body with one proxy for each server.
+func withProxies(of redis: LocalRedisSet, _ body: ([FaultProxy]) async throws -> Void) async throws {
+    var proxies: [FaultProxy] = []
+    for server in redis.servers { proxies.append(try await FaultProxy.start(target: .init(port: server.port))) }
+    let outcome: Result<Void, any Error>
+    do { outcome = .success(try await body(proxies)) } catch { outcome = .failure(error) }
+    for proxy in proxies { await proxy.stop() }
+    try outcome.get()
 }

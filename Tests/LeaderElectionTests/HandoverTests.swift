@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import LeaderElection
+import LocalRedis
 import Redlock
+import RedlockTesting
 import Synchronization
 import TestSupport
 import Testing
@@ -41,6 +43,50 @@ struct HandoverTests {
                 group.cancelAll()
             }
             #expect(book.mostAtATime == 1)
+        }
+    }
+
+    @Test
+    func requestAwaitsRepliesThatExceedTheNodeTimeout() async throws {
+        try await withCandidates(2) { electors, redis in
+            try await withProxies(of: redis) { proxies in
+                let urls = zip(proxies, redis.servers).map { "redis://127.0.0.1:\($0.port)#127.0.0.1:\($1.port)" }
+                let client = try RedlockClient(nodes: urls)
+                let observer = try LeaderElector(client, name: "scheduler", identity: "observer")
+                try await withThrowingTaskGroup(of: Void.self) { group in
+                    campaign(electors, noting: TermBook(), in: &group)
+                    try await eventually { try await observer.candidates().count == 2 }
+                    try await eventually { electors.contains(where: \.isLeading) }
+                    let successor = try #require(electors.first { !$0.isLeading })
+                    for proxy in proxies { await proxy.set(.delay(.milliseconds(400)), direction: .toClient) }
+                    try await observer.handOver(to: successor.candidate.identity)
+                    try await eventually { successor.isLeading }
+                    group.cancelAll()
+                }
+                await client.shutdown()
+            }
+        }
+    }
+
+    @Test
+    func refusesASecondRequest() async throws {
+        try await withCandidates(2) { electors, redis in
+            let client = try RedlockClient(nodes: redis.urls)
+            try await withThrowingTaskGroup(of: Void.self) { group in
+                campaign(electors, noting: TermBook(), in: &group)
+                try await eventually { try await electors[0].candidates().count == 2 }
+                try await eventually { electors.contains(where: \.isLeading) }
+                let follower = try #require(electors.first { !$0.isLeading })
+                try await client.withLock("scheduler/handover") { _ in
+                    let error = await #expect(throws: ElectionError.self) {
+                        try await follower.handOver(to: follower.candidate.identity)
+                    }
+                    #expect(error?.code == .handoverFailed)
+                    #expect(error?.description.contains("to hand over already") == true)
+                }
+                group.cancelAll()
+            }
+            await client.shutdown()
         }
     }
 

@@ -199,13 +199,4 @@ struct KnownDefectsTests {
             #expect(try await electors[0].history().isEmpty)
         }
     }
-
-    private func withProxies(of redis: LocalRedisSet, _ body: ([FaultProxy]) async throws -> Void) async throws {
-        var proxies: [FaultProxy] = []
-        for server in redis.servers { proxies.append(try await FaultProxy.start(target: .init(port: server.port))) }
-        let outcome: Result<Void, any Error>
-        do { outcome = .success(try await body(proxies)) } catch { outcome = .failure(error) }
-        for proxy in proxies { await proxy.stop() }
-        try outcome.get()
-    }
 }

@@ -24,7 +24,7 @@ extension LeaderElector {
         let successor = try await candidateAfterItsPause(identity)
         let request = LockOptions(
             ttl: configuration.leaseDuration,
-            wait: .atMost(.zero),
+            wait: .never,
             label: candidate.identity,
             note: identity
         )
