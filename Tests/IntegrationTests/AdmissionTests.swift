@@ -46,16 +46,6 @@ struct AdmissionTests {
         #expect(unguarded > 0)
     }
 
-    /// Whether all of the nodes have the lock within a moment.
-    private static func isHeld(on servers: [LocalRedisServer]) async throws -> Bool {
-        for _ in 0..<100 {
-            let answers = try await servers.asyncMap { try await $0.send("EXISTS", "shared", "shared".lockKey) }
-            if answers.allSatisfy({ $0 == "1" }) { return true }
-            try await Task.sleep(for: .milliseconds(5))
-        }
-        return false
-    }
-
     /// Counts how often two clients hold one lock, when the node that their quorums share forgets.
     ///
     /// The first client holds the lock on the nodes 0 and 2, the second asks when node 2 has forgotten: every other time
@@ -73,13 +63,12 @@ struct AdmissionTests {
                 let first = try Client(nodes: redis.urls, configuration: .patient, logger: .tracing)
                 let second = try Client(nodes: redis.urls, configuration: .patient, logger: .tracing)
                 if round % 2 == 0 { await (try await second.acquire("warm")).release() }
-                var lease = try await first.acquire("shared")
-                // A quorum is two of three, and a node that was slow gives its vote back: not always the two that it shall be.
-                while try await !Self.isHeld(on: [redis[0], redis[2]]) {
-                    await lease.release()
-                    lease = try await first.acquire("shared")
-                }
-                for key in ["shared", "shared".lockKey] { _ = try await redis[1].send("DEL", key) }
+                // Node 1 is occupied during the grant, so the quorum is nodes 0 and 2, however slow they are.
+                let keys = ["shared", "shared".lockKey]
+                for key in keys { _ = try await redis[1].send("SET", key, "other", "PX", "60000") }
+                try await first.waitUntilAllNodesAnswer()
+                let lease = try await first.acquire("shared")
+                for key in keys { _ = try await redis[1].send("DEL", key) }
                 try await forget(redis[2])
                 let end = ContinuousClock.now + .milliseconds(60)
                 while ContinuousClock.now < end {

@@ -75,14 +75,19 @@ struct KnownDefectsTests {
             try await withFaultProxy(target: .init(port: redis[0].port)) { proxy in
                 let client = try await RedlockClient.enrolled(["redis://127.0.0.1:\(proxy.port)"])
                 await (try await client.acquire("warm")).release()
-                await proxy.set(.delay(.milliseconds(50)), direction: .toClient)
+                // The TTL exceeds the timeout of `eventually`, so only a release can remove the key in time.
+                let options = LockOptions(ttl: .seconds(30))
                 for _ in 0..<10 {
-                    let attempt = Task { try await client.acquire("cancelled") }
-                    try await Task.sleep(for: .milliseconds(20))
+                    await proxy.set(.stall, direction: .toClient)
+                    let attempt = Task { try await client.acquire("cancelled", options: options) }
+                    try await eventually { try await redis[0].send("EXISTS", "cancelled".lockKey) == "1" }
                     attempt.cancel()
                     await #expect(throws: CancellationError.self) { try await attempt.value }
+                    await proxy.set(.pass)
+                    try await eventually(within: .seconds(10)) {
+                        try await redis[0].send("EXISTS", "cancelled".lockKey) == "0"
+                    }
                 }
-                try await eventually { try await redis[0].send("EXISTS", "cancelled".lockKey) == "0" }
                 await client.shutdown()
             }
         }
