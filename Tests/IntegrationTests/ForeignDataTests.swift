@@ -11,7 +11,8 @@ struct ForeignDataTests {
     /// What was seen is compared with what is deleted: a lock that was taken after the look stays.
     @Test(arguments: [false, true])
     func forcedReleaseLeavesALockThatWasTakenMeanwhile(isShared: Bool) async throws {
-        try await Layout.three.withClient { client, redis in
+        // By default a client skips a slow minority, but this test checks every node.
+        try await Layout.three.withClient(configuration: .init(nodeTimeout: .seconds(1))) { client, redis in
             let key = isShared ? "redlock:readers:odd" : "odd".lockKey
             for server in redis.servers { _ = try await server.send("LPUSH", key, "x") }
             let seen = try await client.inspect("odd")

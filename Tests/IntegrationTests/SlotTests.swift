@@ -125,7 +125,8 @@ struct SlotTests {
 
     @Test(arguments: [false, true])
     func repairChangesTheNumberOfSlotsOnlyWhereNoneIsHeld(isOtherHeld: Bool) async throws {
-        try await Layout.three.withClient { client, redis in
+        // The lease is on a bare quorum, so no connection may time out between two extensions.
+        try await Layout.three.withClient(configuration: .init(nodeTimeout: .seconds(1))) { client, redis in
             let held = try await client.acquireSlot(of: "gpu", limit: 3)
             try await spread(held, to: redis, as: key(0))
             _ = try await redis[2].send("DEL", key(0))

@@ -29,13 +29,14 @@ struct CandidatePlan {
 func withCandidates(
     _ count: Int,
     configuration: ElectionConfiguration = .quick,
+    locks: RedlockConfiguration = RedlockConfiguration(),
     logger: Logger? = nil,
     plan: (Int) -> CandidatePlan = { _ in CandidatePlan() },
     _ body: ([LeaderElector], LocalRedisSet) async throws -> Void
 ) async throws {
     try await withLocalRedis(nodes: 5) { redis in
         try await RedlockClient.enrolNewSet(nodes: redis.urls)
-        let clients = try (0..<count).map { _ in try RedlockClient(nodes: redis.urls) }
+        let clients = try (0..<count).map { _ in try RedlockClient(nodes: redis.urls, configuration: locks) }
         let electors = try clients.enumerated().map { index, client in
             let plan = plan(index)
             return try LeaderElector(

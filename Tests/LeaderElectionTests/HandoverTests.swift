@@ -11,9 +11,37 @@ import Testing
 /// Who leads next: the candidate that a request names, or the one with the highest priority.
 @Suite(.serialized)
 struct HandoverTests {
+    /// A turn lasts half a node timeout, which must cover the scheduling delays of a loaded machine.
+    private func withLongTurns(
+        priorities: [Int],
+        _ body: ([LeaderElector], LocalRedisSet) async throws -> Void
+    ) async throws {
+        var configuration = ElectionConfiguration.quick
+        configuration.leaseDuration = .seconds(10)
+        configuration.renewDeadline = .seconds(7)
+        try await withCandidates(
+            priorities.count,
+            configuration: configuration,
+            locks: RedlockConfiguration(nodeTimeout: .seconds(1)),
+            plan: { CandidatePlan(priority: priorities[$0]) },
+            body
+        )
+    }
+
+    /// Waits for a quorum only: a node that missed the leader's grant may have no queue.
+    private func waitUntilQueued(_ count: Int, on redis: LocalRedisSet) async throws {
+        try await eventually("\(count) candidates are queued") {
+            var complete = 0
+            for server in redis.servers where try await server.send("ZCARD", "redlock:queue:scheduler") == "\(count)" {
+                complete += 1
+            }
+            return complete > redis.servers.count / 2
+        }
+    }
+
     @Test("The leader hands over to the named candidate, from wherever it is asked, and no other leads in between")
     func handsOverToTheNamedCandidate() async throws {
-        try await withCandidates(6) { electors, _ in
+        try await withLongTurns(priorities: Array(repeating: 0, count: 6)) { electors, redis in
             let book = TermBook()
             try await withThrowingTaskGroup(of: Void.self) { group in
                 campaign(Array(electors.prefix(5)), noting: book, in: &group)
@@ -25,8 +53,7 @@ struct HandoverTests {
                     let successor = try #require(
                         electors.prefix(5).first { $0.candidate.identity != leader && $0.isFollowing }
                     )
-                    // The queue cannot be seen; a candidate has its place there a moment after it campaigns.
-                    try await Task.sleep(for: .milliseconds(300))
+                    try await waitUntilQueued(4, on: redis)
                     let own = try #require(electors.first { $0.candidate.identity == leader })
                     let elector = asked.map { electors[$0] } ?? own
                     try await elector.handOver(to: successor.candidate.identity)
@@ -140,14 +167,13 @@ struct HandoverTests {
     )
     func theFittestLeadsNext() async throws {
         for priorities in [[0, -5, 3, 7, 3], [0, 0, 0, 0, 0]] {
-            try await withCandidates(5, plan: { CandidatePlan(priority: priorities[$0]) }) { electors, _ in
+            try await withLongTurns(priorities: priorities) { electors, redis in
                 let book = TermBook()
                 try await withThrowingTaskGroup(of: Void.self) { group in
                     for (index, elector) in electors.enumerated() {
                         campaign([elector], noting: book, in: &group)
                         try await eventually { index == 0 ? elector.isLeading : elector.isFollowing }
-                        // Until it has its place.
-                        try await Task.sleep(for: .milliseconds(300))
+                        try await waitUntilQueued(index, on: redis)
                     }
                     let all = try await electors[0].candidates()
                     #expect(all.map(\.priority) == priorities.sorted(by: >))

@@ -8,6 +8,9 @@ import Testing
 /// Data that others wrote below the prefix: it is told for what it is, it hides no lock, and it can be removed.
 @Suite(.timeLimit(.minutes(3)))
 struct ForeignDataTests {
+    /// By default a command skips a slow minority, but these tests check every node.
+    private static let awaitingAllNodes = ["--node-timeout", "1s"]
+
     /// Runs a script of Lua on every server, as it can write every name.
     private static func run(_ script: String, on redis: LocalRedisSet) async throws {
         for server in redis.servers { _ = try await server.send("EVAL", script, "0") }
@@ -27,22 +30,23 @@ struct ForeignDataTests {
     @Test
     func foreignDataIsListedAndHidesNoLock() async throws {
         try await Self.withForeignData { redis in
-            let list = try await Executable.run(["list"], redis: redis.urls)
+            let list = try await Executable.run(["list"] + Self.awaitingAllNodes, redis: redis.urls)
             #expect(list.exitCode == 0, "\(list.errors)")
             let lines = list.output.split(separator: "\n")
             try #require(lines.count == 3, "\(list.output)")
             #expect(lines[0].hasPrefix("real ") && !lines[0].contains("not a lock"))
             #expect(lines[1].hasPrefix("rz ") && lines[1].contains("not a lock on 3 of 3 nodes"))
             #expect(lines[2].hasPrefix("wt ") && lines[2].contains("not a lock on 3 of 3 nodes"))
-            let json = try await Executable.run(["list", "--json"], redis: redis.urls).object()
+            let json = try await Executable.run(["list", "--json"] + Self.awaitingAllNodes, redis: redis.urls).object()
             let locks = try #require(json["locks"] as? [[String: Any]])
             #expect(locks.map { $0["notALock"] as? Bool } == [false, true, true])
             for name in ["wt", "rz"] {
-                let status = try await Executable.run(["status", name], redis: redis.urls)
+                let status = try await Executable.run(["status", name] + Self.awaitingAllNodes, redis: redis.urls)
                 #expect(status.exitCode == 0, "\(status.errors)")
                 #expect(status.output.hasPrefix("\(name): not a lock: 3 of 3 nodes"), "\(status.output)")
             }
-            let nodes = try await Executable.run(["status", "--json", "wt"], redis: redis.urls).object()["nodes"]
+            let nodes = try await Executable.run(["status", "--json", "wt"] + Self.awaitingAllNodes, redis: redis.urls)
+                .object()["nodes"]
             #expect((nodes as? [[String: Any]])?.allSatisfy { $0["state"] as? String == "notALock" } == true)
         }
     }
@@ -75,9 +79,12 @@ struct ForeignDataTests {
     func sharesWithoutAnEnd() async throws {
         try await withEnrolledRedis(nodes: 3) { redis in
             try await Self.run("redis.call('ZADD', 'redlock:readers:a', 5, 'x')", on: redis)
-            let status = try await Executable.run(["status", "a"], redis: redis.urls)
+            let status = try await Executable.run(["status", "a"] + Self.awaitingAllNodes, redis: redis.urls)
             #expect(status.output.hasPrefix("a: not a lock"), "\(status.output)")
-            #expect(try await Executable.run(["release", "--force", "a"], redis: redis.urls).exitCode == 0)
+            #expect(
+                try await Executable.run(["release", "--force", "a"] + Self.awaitingAllNodes, redis: redis.urls)
+                    .exitCode == 0
+            )
             #expect(try await Executable.run(["run", "-n", "a", "--", "true"], redis: redis.urls).exitCode == 0)
         }
     }
@@ -102,7 +109,7 @@ struct ForeignDataTests {
                 #expect(try await Executable.run(["acquire", name], redis: redis.urls).exitCode == 0)
             }
             let urls = redis.urls.map { $0.replacing("redis://", with: "redis://team:open-sesame@") }
-            let list = try await Executable.run(["list"], redis: urls)
+            let list = try await Executable.run(["list"] + Self.awaitingAllNodes, redis: urls)
             #expect(list.exitCode == 0, "\(list.errors)")
             let lines = list.output.split(separator: "\n")
             try #require(lines.count == 2, "\(list.output)")
@@ -114,16 +121,16 @@ struct ForeignDataTests {
     @Test
     func watchingGoesOnBesideForeignData() async throws {
         try await Self.withForeignData { redis in
-            let watch = try Executable.Running(["watch", "--json"], redis: redis.urls)
+            let watch = try Executable.Running(["watch", "--json"] + Self.awaitingAllNodes, redis: redis.urls)
             try await watch.waitFor(#""resource":"wt""#)
             try await watch.waitFor(#""event":"held""#)
             #expect(watch.output.contains(#""event":"notALock""#), "\(watch.output)")
-            _ = try await Executable.run(["release", "--force", "real"], redis: redis.urls)
+            _ = try await Executable.run(["release", "--force", "real"] + Self.awaitingAllNodes, redis: redis.urls)
             try await watch.waitFor(#""event":"released""#)
             #expect(!watch.output.contains("quorumLost"))
             // It was told once, though it was seen at every look.
             #expect(watch.output.components(separatedBy: #""resource":"wt""#).count == 2, "\(watch.output)")
-            _ = try await Executable.run(["release", "--force", "wt"], redis: redis.urls)
+            _ = try await Executable.run(["release", "--force", "wt"] + Self.awaitingAllNodes, redis: redis.urls)
             try await watch.waitFor(#""event":"foreignDataGone""#)
             watch.send(SIGTERM)
             _ = try await watch.result()
@@ -153,12 +160,15 @@ struct ForeignDataTests {
                 #expect(try #require(sharing.event("error"))["code"] as? String == "notALock", "\(sharing.errors)")
             }
             for name in ["wt", "rz"] {
-                let removed = try await Executable.run(["release", "--force", name], redis: redis.urls)
+                let removed = try await Executable.run(
+                    ["release", "--force", name] + Self.awaitingAllNodes,
+                    redis: redis.urls
+                )
                 #expect(removed.exitCode == 0, "\(removed.errors)")
                 #expect(try await Executable.run(["run", "-n", name, "--", "true"], redis: redis.urls).exitCode == 0)
             }
             // Nothing else was touched.
-            let list = try await Executable.run(["list"], redis: redis.urls)
+            let list = try await Executable.run(["list"] + Self.awaitingAllNodes, redis: redis.urls)
             #expect(list.output.hasPrefix("real ") && list.output.split(separator: "\n").count == 1, "\(list.output)")
         }
     }
@@ -173,10 +183,10 @@ struct ForeignDataTests {
     func noForeignKeyEndsTheListing(key: String) async throws {
         try await Self.withForeignData { redis in
             try await Self.run("redis.call('DEL', \(key)) redis.call('HSET', \(key), 'a', 'b')", on: redis)
-            let list = try await Executable.run(["list"], redis: redis.urls)
+            let list = try await Executable.run(["list"] + Self.awaitingAllNodes, redis: redis.urls)
             #expect(list.exitCode == 0 && "\n\(list.output)".contains("\nreal "), "\(list)")
             #expect(!list.output.contains("\u{1B}"))
-            let status = try await Executable.run(["status", "real"], redis: redis.urls)
+            let status = try await Executable.run(["status", "real"] + Self.awaitingAllNodes, redis: redis.urls)
             #expect(status.exitCode == 0 && status.output.hasPrefix("real: held by"), "\(status)")
         }
     }

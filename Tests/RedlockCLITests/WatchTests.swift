@@ -13,7 +13,8 @@ import Testing
 struct WatchTests {
     private static func watch(_ arguments: [String], _ redis: LocalRedisSet) throws -> Executable.Running {
         try Executable.Running(
-            ["watch", "--interval", "100ms"] + arguments,
+            // With the default timeout, a delayed node adds events of its own.
+            ["watch", "--interval", "100ms", "--node-timeout", "1s"] + arguments,
             redis: redis.urls
         )
     }
