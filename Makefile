@@ -137,6 +137,7 @@ shop: examples ## Runs the example shop and the page of redlock serve, until Ctr
 
 benchmarks: requirements
 	swift build $(BENCHMARK_FLAGS) --product ServerLimit
+	swift build $(BENCHMARK_FLAGS) --product DelayProxy
 	swift build $(BENCHMARK_FLAGS) --product RedlockBenchmarks
 
 measure = $(BENCHMARKS) $(1) $(if $(CHECK),--check)
@@ -152,7 +153,7 @@ $(foreach name,acknowledged cluster crontab scale,$(eval bench.$(name) = Tests/B
 # The entry of the current target's table for NAME, or for the given default.
 entry = $(or $($@.$(or $(NAME),$(1))),$(error NAME must be one of: $(sort $(patsubst $@.%,%,$(filter $@.%,$(.VARIABLES))))))
 
-bench: ## Measures locks (a quarter of an hour; a minute with SHORT=1), or the benchmark NAME; see docs/performance.md
+bench: ## Measures locks (a quarter of an hour; two minutes with SHORT=1), or the benchmark NAME; see docs/performance.md
 	@env -u REDLOCK_TOOLS $(MAKE) --no-print-directory $(if $(findstring .py,$(call entry,locks)),release,benchmarks)
 	@$(call entry,locks)
 	@$(if $(NAME),,$(and $(CHECK),$(filter Linux,$(shell uname -s)),$(bench.instructions)))

@@ -274,6 +274,7 @@ let benchmarks: [Target] = [
         ]
     ),
     .executableTarget(name: "ServerLimit", dependencies: ["CHiredis"], path: "Tests/Benchmarks/ServerLimit"),
+    .executableTarget(name: "DelayProxy", path: "Tests/Benchmarks/DelayProxy"),
 ]
 
 let testPrograms: [Target] = [

@@ -72,9 +72,9 @@ struct CommandEncoderTests {
         encoder.begin()
         encoder.append("grü", "", "ße")
         encoder.append("", "", "")
-        encoder.append(-12, 0, 34, "ä")
+        encoder.append(-12, 0, 34, 5, "ä")
         encoder.append(7, "-", "a", " b")
-        let expected = ["grüße", "", "-12 0 34 ä", "7 - a b"].map { Array($0.utf8) }
+        let expected = ["grüße", "", "-12 0 34 5 ä", "7 - a b"].map { Array($0.utf8) }
         #expect(try encoder.withEncoded { Array($0) } == expectedCommand(expected))
     }
 

@@ -97,7 +97,7 @@ struct LockOptionsTests {
 
     @Test
     func countersLiveForAQuarantineToAWeek() throws {
-        #expect(try terms(LockOptions()).counterLifeMilliseconds == 604_800_000)
+        #expect(try terms(LockOptions()).counterLifeMilliseconds == 300_000)
         #expect(try terms(LockOptions(counterLife: .seconds(3_600))).counterLifeMilliseconds == 3_600_000)
         // A maximum TTL of 30 s, 1 %, and a second.
         #expect(try terms(LockOptions(counterLife: .seconds(92))).counterLifeMilliseconds == 92_000)

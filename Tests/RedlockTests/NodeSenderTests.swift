@@ -26,6 +26,7 @@ struct NodeSenderTests {
         var acknowledgedNodes: NodeSet { [] }
         func acknowledgement(of node: Int) -> AcknowledgementCheck? { nil }
         func voteCheckFailed(at node: Int) {}
+        func persistenceCommand(for nodes: NodeSet) -> [String] { NodeInspection.persistenceCommand }
         func persistenceRead(_ reply: RESPValue, at node: Int) {}
         func clockRead(_ sample: ClockSample, at node: Int) -> Bool { true }
         func inspect(_ node: Int) {}

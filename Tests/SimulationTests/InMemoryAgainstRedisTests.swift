@@ -79,7 +79,8 @@
                     seeding: .init(
                         proposedMicroseconds: time + one(of: 0, -9, 5_000),
                         toleranceMicroseconds: 1_000,
-                        lifeMilliseconds: one(of: 200, 60_000)
+                        lifeMilliseconds: one(of: 200, 60_000),
+                        isAutomatic: one(of: true, false)
                     ),
                     turn: lock.isForOneHolder ? one(of: turn, nil) : turn,
                     firstSlot: one(of: 0, 1)
@@ -100,7 +101,7 @@
             let raise = RaiseByHand(
                 counterKey: held.part(0)[.fence],
                 raisedFencesKey: "raised",
-                atLeast: one(of: 5, time + 9_000),
+                atLeast: one(of: 5, time + 9_000, time - 9_000),
                 counterLifeMilliseconds: life,
                 nowMicroseconds: time,
                 minimumLeadMicroseconds: 1_000
@@ -116,6 +117,14 @@
                 enqueue,
                 .read(held.part(0)),
                 .raiseByHand(raise),
+                .raise(
+                    Raise(
+                        keys: lock.isShared ? Driven.keys("a") : held,
+                        ownerToken: owner,
+                        blockEnd: 0,
+                        counterLifeMilliseconds: life
+                    )
+                ),
                 .extend(Extend(keys: held, ownerToken: owner, ttlMilliseconds: life)),
                 .keep(Keep(keys: held, ownerToken: owner, lifeMilliseconds: life)),
                 .leaveQueue(LeaveQueue(keys: queue, member: member, turnMilliseconds: 50))

@@ -244,7 +244,9 @@ struct RandomSteps {
                 recordIDs: Self.recordIDs,
                 seeding: TokenCounter.Seeding(
                     proposedMicroseconds: chance(5) ? 1 << 53 : microseconds + distance,
-                    toleranceMicroseconds: 7_500_000
+                    toleranceMicroseconds: 7_500_000,
+                    lifeMilliseconds: turn.isFair ? 20_000 : TokenCounter.lifeMilliseconds,
+                    isAutomatic: turn.isFair
                 ),
                 tokenCount: one(of: TokenCounter.tokensPerGrant, TokenCounter.tokensPerGrant, 64, 256),
                 turn: keys.lock.isForOneHolder && chance(70) ? nil : turn,

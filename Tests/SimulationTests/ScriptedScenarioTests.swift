@@ -31,6 +31,20 @@ struct ScriptedScenarioTests {
     }
 
     @Test
+    func aCounterOutlivesALongHoldAndThenExpires() {
+        let outcome = run(nodes: 3) { simulation in
+            var counters: [String] { simulation.nodes.compactMap { $0.server.value(at: "redlock:fence:r0") } }
+            simulation.hold("r0", by: 0, for: 700, ttl: 30)
+            let granted = counters
+            simulation.advance(699)
+            #expect(granted.count == 3 && counters == granted)
+            simulation.advance(302)
+            #expect(counters.isEmpty)
+        }
+        #expect(outcome.violation == nil)
+    }
+
+    @Test
     func aRetriedReleaseKeepsTheMinimumHoldOfItsSlot() {
         let outcome = run(nodes: 3) { simulation in
             let client = simulation.members[0].client

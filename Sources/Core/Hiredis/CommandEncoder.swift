@@ -83,15 +83,18 @@ public struct CommandEncoder: ~Copyable {
         bytes.appendLineEnd()
     }
 
-    /// Adds one argument that is made of three numbers and a text, with spaces between.
-    package mutating func append(_ first: Int64, _ second: Int64, _ third: Int64, _ text: String) {
-        let digitCount = first.decimalByteCount + second.decimalByteCount + third.decimalByteCount
-        beginArgument(byteCount: digitCount + text.utf8.count + 3)
+    /// Adds one argument that is made of four numbers and a text, with spaces between.
+    package mutating func append(_ first: Int64, _ second: Int64, _ third: Int64, _ fourth: Int64, _ text: String) {
+        let digitCount =
+            first.decimalByteCount + second.decimalByteCount + third.decimalByteCount + fourth.decimalByteCount
+        beginArgument(byteCount: digitCount + text.utf8.count + 4)
         bytes.append(decimal: first)
         bytes.append(UInt8(ascii: " "))
         bytes.append(decimal: second)
         bytes.append(UInt8(ascii: " "))
         bytes.append(decimal: third)
+        bytes.append(UInt8(ascii: " "))
+        bytes.append(decimal: fourth)
         bytes.append(UInt8(ascii: " "))
         bytes.append(text)
         bytes.appendLineEnd()

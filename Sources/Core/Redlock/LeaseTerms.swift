@@ -23,6 +23,7 @@ struct LeaseTerms: Sendable {
     let recordedGrantCount: Int
     /// How long the nodes keep a counter that is not raised.
     let counterLifeMilliseconds: Int64
+    let hasAutomaticCounterLife: Bool
     let stallMonitor: StallMonitor?
 
     init(
@@ -35,8 +36,12 @@ struct LeaseTerms: Sendable {
             throw RedlockError(.invalidArgument, "the maximum hold must be longer than 0")
         }
         try Self.validateMinimumHold(of: options, configuration: configuration)
-        counterLifeMilliseconds = options.counterLife.milliseconds
-        if counterLifeMilliseconds != TokenCounter.lifeMilliseconds {
+        // Tokens without hand-over are promised to be consecutive, which a refresh or an early expiry would end.
+        let isAutomatic: Bool = options.explicitCounterLife == nil && options.allowsHandOver
+        counterLifeMilliseconds =
+            isAutomatic ? configuration.automaticCounterLifeMilliseconds : options.counterLife.milliseconds
+        hasAutomaticCounterLife = isAutomatic && counterLifeMilliseconds < TokenCounter.lifeMilliseconds
+        if !isAutomatic, counterLifeMilliseconds != TokenCounter.lifeMilliseconds {
             try Self.validate(counterLife: options.counterLife, configuration: configuration)
         }
         let margin = options.cancellationMargin?.nanoseconds

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import LockCore
+internal import Synchronization
 internal import Tracing
 
 extension LockClient {
@@ -31,93 +32,106 @@ extension LockClient {
     }
 
     /// The same for any kind of lock.
+    ///
+    /// Only this function is generic: the runtime would look up the metadata of each generic type below it in every call.
+    @inline(__always)
     func withLock<Kind, Result>(
         _ lock: LockKind,
         options: LockOptions,
         isolation: isolated (any Actor)? = #isolation,
         _ body: (Lease<Kind>) async throws -> Result
     ) async throws -> Result {
+        let source: LeaseSource
         if options.isReentrant, let (lease, number) = joinLeaseOfTask(for: lock, Lease<Kind>.self) {
-            return try await runInChild(body, .joined(lease, body: number)).get()
+            source = .joined(lease, body: number)
+        } else {
+            let operation: AcquireOperation = try core.operation(lock, options, .automatic)
+            operation.canceller = BodyCanceller()
+            source = .acquired(operation, as: Lease<Kind>.self)
         }
-        let operation = try core.operation(lock, options, .automatic)
-        operation.canceller = BodyCanceller()
-        // Even without a tracer, a span takes a tenth of the time of a lock nearby.
-        if InstrumentationSystem.tracer is NoOpTracer { return try await runInChild(body, .acquired(operation)).get() }
-        return try await withSpan("redlock.withLock") { span in
-            span.attributes["redlock.resource"] = lock.resource
-            return try await runInChild(body, .acquired(operation)).get()
+        var result: Result?
+        try await core.trace(source) { result = try await body(unsafeDowncast($0, to: Lease<Kind>.self)) }
+        guard let result else { preconditionFailure("a body that did not throw has returned a result") }
+        return result
+    }
+}
+
+private typealias Body = (any LeaseOfAnyKind) async throws -> Void
+
+extension LockClientCore {
+    fileprivate func trace(_ source: LeaseSource, isolation: isolated (any Actor)? = #isolation, _ body: Body)
+        async throws
+    {
+        // Even without a tracer, a span takes a tenth of the time of a lock nearby. The first test avoids dynamic casts.
+        guard case .acquired(let operation, _) = source,
+            type(of: InstrumentationSystem.instrument) != NoOpInstrument.self,
+            !(InstrumentationSystem.tracer is NoOpTracer)
+        else { return try await runInChild(body, source) }
+        try await withSpan("redlock.withLock") { span in
+            span.attributes["redlock.resource"] = operation.lock.resource
+            try await runInChild(body, source)
         }
     }
 
     /// Runs the body as a child task, so that it can be cancelled without cancelling the caller.
     ///
     /// The child acquires and releases as well: a hand-over then lets the body of the successor go on at once.
-    private func runInChild<Kind, Result>(
-        _ body: (Lease<Kind>) async throws -> Result,
-        _ source: LeaseSource<Kind>,
-        isolation: isolated (any Actor)? = #isolation
-    ) async -> Swift.Result<Result, any Error> {
-        await withoutActuallyEscaping(body) { body in
+    @inline(__always)
+    private func runInChild(_ body: Body, _ source: LeaseSource, isolation: isolated (any Actor)? = #isolation)
+        async throws
+    {
+        try await withoutActuallyEscaping(body) { body in
             // Mentioned so that this closure runs where the caller does.
             _ = isolation
-            let scope = BodyScope(body: body, source: source, core: core)
-            async let outcome = scope.run()
-            let value = await outcome.value
-            // If the child has handed the lock over, the next one is on its way by now.
-            core.engine.context.inbox.wakeLoop()
-            core.partitions?.wakeLoops()
-            return value
+            defer {
+                // If the child has handed the lock over, the next one is on its way by now.
+                engine.context.inbox.wakeLoop()
+                partitions?.wakeLoops()
+            }
+            let scope = BodyScope(body: body, source: source, core: self)
+            async let child: Void = scope.run()
+            try await child
         }
     }
 }
 
 /// How a body gets its lease.
-private enum LeaseSource<Kind: LeaseFencing> {
-    case acquired(AcquireOperation)
-    case joined(Lease<Kind>, body: Int)
+private enum LeaseSource {
+    case acquired(AcquireOperation, as: any LeaseOfAnyKind.Type)
+    case joined(any LeaseOfAnyKind, body: Int)
 }
 
-/// Carries the body into its child task and the outcome out of it.
+/// Carries the body into its child task.
 ///
-/// `@unchecked Sendable`: the parent waits for the child all the time, so that at no moment two tasks use the body, what
-/// it captured, or the outcome.
-private struct BodyScope<Kind: LeaseFencing, Result>: @unchecked Sendable {
-    struct Outcome: @unchecked Sendable {
-        let value: Swift.Result<Result, any Error>
-    }
-
-    let body: (Lease<Kind>) async throws -> Result
-    let source: LeaseSource<Kind>
+/// `@unchecked Sendable`: the parent waits for the child all the time, so that at no moment two tasks use the body or what
+/// it captured.
+private struct BodyScope: @unchecked Sendable {
+    let body: Body
+    let source: LeaseSource
     let core: LockClientCore
 
-    func run() async -> Outcome {
-        do {
-            let (lease, number): (Lease<Kind>, Int)
-            switch source {
-            case .acquired(let operation):
-                (lease, number) = (try await core.acquire(operation), BodyCanceller.firstBody)
-            case .joined(let outer, let body): (lease, number) = (outer, body)
-            }
-            defer { withExtendedLifetime(lease) {} }
-            lease.held.canceller?.begin(number)
-            let outcome = await outcome(under: lease, number: number)
-            // Expiry counts only until the release, and the release itself can detect a loss.
-            let wasLost: Bool = lease.held.isLost
-            if lease.held.canceller?.end(number) == true { await lease.held.release(endsBody: true) }
-            if wasLost || lease.releaseOutcome == .lost { throw lease.held.lossError() }
-            return outcome
-        } catch {
-            return Outcome(value: .failure(error))
+    func run() async throws {
+        let (lease, number): (any LeaseOfAnyKind, Int)
+        switch source {
+        case .acquired(let operation, let kind):
+            (lease, number) = (kind.init(try await core.hold(operation), of: core), BodyCanceller.firstBody)
+        case .joined(let outer, let body): (lease, number) = (outer, body)
         }
-    }
-
-    private func outcome(under lease: Lease<Kind>, number: Int) async -> Outcome {
+        defer { withExtendedLifetime(lease) {} }
+        let held: HeldLease = lease.held
+        held.canceller?.begin(number)
+        var leases: [(lease: any LeaseOfAnyKind, body: Int)] = TaskLeases.all
+        leases.append((lease, number))
+        var failure: (any Error)?
         do {
-            let leases = TaskLeases.all + [(lease, number)]
-            return Outcome(value: .success(try await TaskLeases.$all.withValue(leases) { try await body(lease) }))
+            try await TaskLeases.$all.withValue(leases) { try await body(lease) }
         } catch {
-            return Outcome(value: .failure(error))
+            failure = error
         }
+        // Expiry counts only until the release, and the release itself can detect a loss.
+        let wasLost: Bool = held.isLost
+        if held.canceller?.end(number) == true { await held.release(endsBody: true) }
+        if wasLost || held.state.withLock({ $0.releaseOutcome }) == .lost { throw held.lossError() }
+        if let failure { throw failure }
     }
 }

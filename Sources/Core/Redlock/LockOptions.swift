@@ -84,7 +84,7 @@ public struct LockOptions: Sendable {
     ///
     /// For that, a grant reserves 16 fencing tokens or more. Without it a grant reserves its own only, so that
     /// ``LockStatus/holderFencingToken`` is the token of the holder, and the tokens of a resource have no gaps but those of
-    /// attempts that failed.
+    /// attempts that failed. Its counter then stays for 7 days, unless ``counterLife`` is shorter.
     public var allowsHandOver: Bool
 
     /// The priority among the waiters that wait in order (``isFair``), from -100 to 100: the highest goes first; 0 by
@@ -102,13 +102,18 @@ public struct LockOptions: Sendable {
     /// option is for one name, to be had alone; a client of the compatible profile refuses it.
     public var recordedGrants: Int
 
-    /// How long the nodes go on counting the grants of a name that is locked no more; 7 days by default, and at most.
+    /// How long the nodes keep the fencing counter of a name, from its creation.
     ///
-    /// A shorter one is for names that never come back, such as those of sessions, of which each would leave a key on every node
-    /// for that time. Tokens increase all the same: a counter that has ended begins anew with the time of the nodes, whose
-    /// clocks are checked. At least the time for which a node that forgot its locks has no vote, and a minute. Shared locks and
-    /// those of the compatible profile are not counted.
-    public var counterLife: Duration
+    /// Unless this is set, or ``allowsHandOver`` is false, a counter expires about five minutes after its last use, and this
+    /// returns the maximum of 7 days. Tokens increase regardless: an expired counter restarts from the time of the nodes.
+    ///
+    /// The minimum is the quarantine plus a minute. Shared locks and the compatible profile have no counters.
+    public var counterLife: Duration {
+        get { explicitCounterLife ?? .milliseconds(TokenCounter.lifeMilliseconds) }
+        set { explicitCounterLife = newValue }
+    }
+    var explicitCounterLife: Duration?
+
     /// Whether a release waits for the servers; true by default.
     ///
     /// If false, the release is sent immediately, and `shutdown()` waits for it. Other clients may briefly find the lock still held,
@@ -131,8 +136,7 @@ public struct LockOptions: Sendable {
         isFair: Bool = false,
         allowsHandOver: Bool = true,
         priority: Int = 0,
-        recordedGrants: Int = 0,
-        counterLife: Duration = .seconds(7 * 86_400)
+        recordedGrants: Int = 0
     ) {
         self.ttl = ttl
         self.wait = wait
@@ -146,6 +150,40 @@ public struct LockOptions: Sendable {
         self.allowsHandOver = allowsHandOver
         self.priority = priority
         self.recordedGrants = recordedGrants
+    }
+
+    /// Options with an explicit ``counterLife``.
+    @_disfavoredOverload
+    @inline(never)
+    public init(
+        ttl: Duration = .seconds(10),
+        wait: WaitPolicy = .forever,
+        maximumHold: Duration? = nil,
+        minimumHold: Duration? = nil,
+        cancellationMargin: Duration? = nil,
+        label: String? = nil,
+        note: String? = nil,
+        isReentrant: Bool = false,
+        isFair: Bool = false,
+        allowsHandOver: Bool = true,
+        priority: Int = 0,
+        recordedGrants: Int = 0,
+        counterLife: Duration = .seconds(7 * 86_400)
+    ) {
+        self.init(
+            ttl: ttl,
+            wait: wait,
+            maximumHold: maximumHold,
+            minimumHold: minimumHold,
+            cancellationMargin: cancellationMargin,
+            label: label,
+            note: note,
+            isReentrant: isReentrant,
+            isFair: isFair,
+            allowsHandOver: allowsHandOver,
+            priority: priority,
+            recordedGrants: recordedGrants
+        )
         self.counterLife = counterLife
     }
 }

@@ -160,6 +160,9 @@ public struct RedlockConfiguration: Sendable {
     /// The simulator turns it off for some clients, which then send what earlier versions send.
     package var sendsBatches = true
 
+    /// Replaces the automatic life of counters, which is longer than most simulations.
+    package var simulatedCounterLifeMilliseconds: Int64?
+
     /// For how many tasks one more write to one node is worth its cost; five nodes need five times as many.
     ///
     /// The simulator lowers it for some clients, as they have few tasks.

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// A lease, with or without a fencing token.
-protocol LeaseOfAnyKind: Sendable {
+protocol LeaseOfAnyKind: AnyObject, Sendable {
+    init(_ held: HeldLease, of client: LockClientCore)
+
     var held: HeldLease { get }
 }
 

@@ -12,11 +12,11 @@ struct RunCommand: AsyncParsableCommand {
 
     @Option(help: "How often everything is measured; what is told is the median.")
     var rounds: Int = 3
-    @Option(help: "How long one measurement of W1 to W3 goes on.")
+    @Option(help: "How long one measurement of W0 to W3 goes on.")
     var seconds: Double?
-    @Option(help: "Only these workloads, separated by commas: W1, W2, W3, W4, W5.", transform: Self.workloads)
+    @Option(help: "Only these workloads, separated by commas: W0, W1, W2, W3, W4, W5.", transform: Self.workloads)
     var only: Set<BenchmarkReport.Workload> = Set(BenchmarkReport.Workload.allCases)
-    @Flag(help: "A form of about a minute, which notices when something has become twice as slow.")
+    @Flag(help: "A form of about two minutes, which notices when something has become twice as slow.")
     var short = false
     @Flag(help: "Fails if a target is missed; an unreached ratio only if it regresses.")
     var check = false
@@ -92,7 +92,7 @@ struct RunCommand: AsyncParsableCommand {
         return Set(
             try names.map { name in
                 guard let workload = BenchmarkReport.Workload(rawValue: name) else {
-                    throw ValidationError("there is no workload \(name), but W1 to W5")
+                    throw ValidationError("there is no workload \(name), but W0 to W5")
                 }
                 return workload
             }

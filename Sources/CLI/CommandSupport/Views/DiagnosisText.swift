@@ -43,13 +43,16 @@ package struct DiagnosisText {
             }
             return Assumption.allCases.filter(failed.contains).map(\.title)
         }
-        let (unsafeChecks, pauses) = (titles(.safety), titles(.availability))
+        let (unsafeChecks, outages) = (titles(.safety), titles(.availability))
+        let pauses: [String] = outages.filter { $0 != Assumption.takesWrites.title }
+        let lasting: [String] =
+            pauses == outages ? [] : ["this failed check can stop locking until it is fixed: takes writes"]
         return
             (unsafeChecks.isEmpty
             ? []
             : [style.coloured("UNSAFE", .red) + ", two holders are possible: " + unsafeChecks.joined(separator: ", ")])
             + (pauses.isEmpty
-                ? [] : ["these failed checks only cost a pause: " + pauses.joined(separator: ", ")])
+                ? [] : ["these failed checks only cost a pause: " + pauses.joined(separator: ", ")]) + lasting
     }
 
     // MARK: Nodes

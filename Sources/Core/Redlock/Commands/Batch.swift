@@ -38,6 +38,7 @@ extension Acquire: BatchedCommand {
     func canShareBatch(with other: Acquire) -> Bool {
         ttlMilliseconds == other.ttlMilliseconds && tokenCount == other.tokenCount && recordIDs == other.recordIDs
             && seeding.lifeMilliseconds == other.seeding.lifeMilliseconds
+            && seeding.isAutomatic == other.seeding.isAutomatic
     }
 
     var alone: NodeCommand { .acquire(self) }

@@ -104,10 +104,11 @@ package struct LeaveQueue: LockCommand {
 extension ScriptParameter<Acquire> {
     static let ttl = number("ttl") { $0.ttlMilliseconds }
 
-    /// What `Lua.proposeSeed` takes, and at the end the id of the admitted record.
+    /// What `Lua.prepareCounters` and `Lua.computeSeed` take, and at the end the id of the admitted record.
     static let admission = encoded("admission") { command, encoder in
         let seeding = command.seeding
         encoder.append(
+            seeding.refreshBelowMicroseconds,
             max(0, seeding.proposedMicroseconds),
             seeding.toleranceMicroseconds,
             seeding.lifeMilliseconds,

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// The rules of the counter from which a node takes the fencing tokens of one lock.
+///
+/// A counter with an explicit life expires that long after its creation. An automatic life is a few minutes, and each use that finds
+/// the counter a refresh interval behind the clock advances it to the clock and restarts the life. Other uses need no extra call.
 package enum TokenCounter {
     /// What a counter begins with where it was lost.
     package struct Seeding: Sendable {
@@ -10,7 +13,24 @@ package enum TokenCounter {
         package var toleranceMicroseconds: Int64
         /// How long the new counter lives.
         package var lifeMilliseconds = TokenCounter.lifeMilliseconds
+        package var isAutomatic: Bool = false
+
+        /// A counter below this is refreshed; 0 with an explicit life.
+        package var refreshBelowMicroseconds: Int64 {
+            isAutomatic ? max(1, proposedMicroseconds - refreshMicroseconds(life: lifeMilliseconds)) : 0
+        }
+
+        /// The life of a counter that is repaired, or far ahead of the clock.
+        var longLifeMilliseconds: Int64 { isAutomatic ? TokenCounter.lifeMilliseconds : lifeMilliseconds }
+
+        /// The life of a counter, from when the clock has passed it.
+        package func lifeMilliseconds(leadMicroseconds lead: Int64) -> Int64 {
+            lead > refreshMicroseconds(life: lifeMilliseconds) ? longLifeMilliseconds : lifeMilliseconds
+        }
     }
+
+    /// A fifth of an automatic life, which is given in milliseconds.
+    static func refreshMicroseconds(life: Int64) -> Int64 { life * 200 }
 
     /// How many tokens one grant takes, as a rule: the first is that of the grant, the others are for tasks of the same
     /// client that the lock is handed over to.
@@ -19,12 +39,17 @@ package enum TokenCounter {
     /// How many tokens one grant takes at most.
     static let mostTokensPerGrant: Int64 = 256
 
-    /// How long a counter lives that is not raised, unless the client asks for less: 7 days, so that names which come
-    /// and go leave nothing behind.
+    /// A time before every enrolment, in microseconds; a lower counter counts as lost.
+    package static let earliestSeed: Int64 = 1_000_000_000_000_000
+
+    /// The part of an automatic life that does not depend on the maximum TTL.
+    static let idleMilliseconds: Int64 = 240_000
+
+    /// The longest life of a counter that is not ahead of the clock: 7 days.
     package static let lifeMilliseconds: Int64 = 604_800_000
 
     /// For so long at least, a counter stays that was raised, so that it is there for the next grant.
-    private static let shortestLifeMilliseconds: Int64 = 60_000
+    package static let shortestLifeMilliseconds: Int64 = 60_000
 
     /// How long a counter lives that was raised to a token.
     ///
@@ -36,5 +61,13 @@ package enum TokenCounter {
     package static func lifeMilliseconds(raisedTo token: Int64, at microseconds: Int64, life: Int64) -> Int64 {
         let lead = (token - microseconds) / 1_000
         return lead > 0 ? life + lead : min(life, max(2 * life + lead, shortestLifeMilliseconds))
+    }
+}
+
+extension RedlockConfiguration {
+    /// Long enough for a counter to outlast a refresh interval before a grant, another one after it, and a TTL.
+    var automaticCounterLifeMilliseconds: Int64 {
+        simulatedCounterLifeMilliseconds
+            ?? min(TokenCounter.idleMilliseconds + 2 * maximumTTL.milliseconds, TokenCounter.lifeMilliseconds)
     }
 }

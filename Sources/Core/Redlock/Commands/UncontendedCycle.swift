@@ -22,7 +22,9 @@ package struct UncontendedCycle {
         )
         let seeding = TokenCounter.Seeding(
             proposedMicroseconds: WallClock.microseconds,
-            toleranceMicroseconds: configuration.nodeTimeout.nanoseconds / 1_000
+            toleranceMicroseconds: configuration.nodeTimeout.nanoseconds / 1_000,
+            lifeMilliseconds: configuration.automaticCounterLifeMilliseconds,
+            isAutomatic: true
         )
         acquire = .acquire(
             Acquire(

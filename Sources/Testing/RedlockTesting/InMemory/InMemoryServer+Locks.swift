@@ -75,6 +75,16 @@ extension InMemoryServer {
         return shortest
     }
 
+    /// A single node is raised only to restart the life of its counters.
+    func refreshCounters(_ command: Raise) -> Int64 {
+        guard command.keys.parts.allSatisfy({ owners(of: $0)[command.ownerToken] != nil }) else { return 0 }
+        for key in command.keys.parts.map({ Key($0[.fence]) }) {
+            guard let expiry = numbers[key]?.expiry, expiry >= now else { continue }
+            numbers[key]?.expiry = max(expiry, now + command.counterLifeMilliseconds)
+        }
+        return 1
+    }
+
     func keep(_ command: Keep) -> Int64 {
         let held: [LockKeys] = command.keys.parts.filter { owners(of: $0)[command.ownerToken] != nil }
         for part in held {

@@ -5,9 +5,10 @@ import Redlock
 
 extension InMemoryServer {
     struct Queue {
-        var tickets: [QueueMember: Int64] = [:]
+        /// With a half added once the member has been hinted.
+        var tickets: [QueueMember: Double] = [:]
         /// When each member is presumed gone; the next `enqueue` removes it then.
-        var deadlines: [QueueMember: Int64] = [:]
+        var deadlines: [QueueMember: Double] = [:]
         var expiry: Int64 = 0
         /// The member that was woken last.
         var turn: (member: QueueMember, expiry: Int64)?
@@ -92,7 +93,7 @@ extension InMemoryServer {
         queue.remove(member)
         guard delay != nil || command.isEvenIfFree else { return .integer(0) }
         queue.expiry = now + command.lifeMilliseconds
-        (queue.tickets[member], queue.deadlines[member]) = (command.ticket, queue.expiry)
+        (queue.tickets[member], queue.deadlines[member]) = (Double(command.ticket), Double(queue.expiry))
         return .array([.integer(delay ?? -2), .integer(Int64(queue.members.prefix { $0 != member }.count))])
     }
 
@@ -112,7 +113,7 @@ extension InMemoryServer {
         for _ in 0..<8 {
             let waiting: [QueueMember] = self[keys].members
             guard let first = waiting.first(where: { $0 == heir }) ?? waiting.first, first != caller?.member,
-                let ticket = self[keys].tickets[first], ticket < caller?.ticket ?? .max
+                let ticket = self[keys].tickets[first], ticket < Double(caller?.ticket ?? .max)
             else { return false }
             self[keys].tickets[first] = nil
             guard notify(first, rank: 0, keys) else { continue }
@@ -120,7 +121,12 @@ extension InMemoryServer {
             var areReaders: Bool = first.isReader
             for (rank, other) in zip(1..., waiting.prefix(4).filter { $0 != first }) {
                 areReaders = areReaders && other.isReader
-                _ = notify(other, rank: areReaders ? 0 : rank, keys)
+                if areReaders {
+                    _ = notify(other, rank: 0, keys)
+                } else if let score = self[keys].tickets[other], score == score.rounded() {
+                    _ = notify(other, rank: rank, keys)
+                    self[keys].tickets[other] = score + 0.5
+                }
             }
             return true
         }
@@ -139,9 +145,9 @@ extension InMemoryServer {
     }
 }
 
-extension [QueueMember: Int64] {
+extension [QueueMember: Double] {
     /// In the order of a sorted set.
     fileprivate func members(below limit: Int64 = .max) -> [QueueMember] {
-        filter { $0.value < limit }.sorted { ($0.value, $0.key.text) < ($1.value, $1.key.text) }.map(\.key)
+        filter { $0.value < Double(limit) }.sorted { ($0.value, $0.key.text) < ($1.value, $1.key.text) }.map(\.key)
     }
 }

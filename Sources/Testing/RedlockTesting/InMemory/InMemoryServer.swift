@@ -45,8 +45,9 @@ final class InMemoryServer {
         case .enqueue(let command): return enqueue(command)
         case .leaveQueue(let command): return .integer(leaveQueue(command) ? 1 : 0)
         case .read(let keys), .readOnly(let keys): return read(keys)
+        case .raise(let command): return .integer(refreshCounters(command))
         // A single node never lags behind a quorum, and this one has no foreign data.
-        case .raise, .repair, .removeForeign: return .integer(0)
+        case .repair, .removeForeign: return .integer(0)
         case .raiseByHand(let command): return .integer(raise(command))
         case .enrol(let command):
             let key: Key = Key(command.recordKey)

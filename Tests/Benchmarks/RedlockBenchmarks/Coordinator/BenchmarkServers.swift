@@ -7,20 +7,29 @@ import Redlock
 /// Private servers that are enrolled, and the processes that measure on them.
 struct BenchmarkServers {
     let redis: LocalRedisSet
+    /// Where clients connect.
+    private let ports: [Int]
     private let folder: TemporaryFolder
 
     /// Runs the body with new servers, and removes them afterwards.
     static func with(
         nodes count: Int,
         isDurable: Bool,
+        roundTripMilliseconds: Int = 0,
         _ body: (BenchmarkServers) async throws -> Void
     ) async throws {
         let options = LocalRedisOptions(persistence: isDurable ? .appendOnlyAlways : .off)
         let folder = try TemporaryFolder()
         defer { folder.remove() }
         try await withLocalRedis(nodes: count, options: options) { redis in
-            try await RedlockClient.enrolNewSet(nodes: redis.urls)
-            try await body(BenchmarkServers(redis: redis, folder: folder))
+            try await withDelayedPorts(
+                redis.servers.map(\.port),
+                roundTripMilliseconds: roundTripMilliseconds,
+                in: folder
+            ) { ports in
+                try await RedlockClient.enrolNewSet(nodes: BenchmarkNodes.urls(of: ports))
+                try await body(BenchmarkServers(redis: redis, ports: ports, folder: folder))
+            }
         }
     }
 
@@ -37,8 +46,10 @@ struct BenchmarkServers {
     private func run(_ row: RowPlan) async throws -> Measurement {
         switch row.subject {
         case .limitPlain, .limitStandard, .limitHiredis:
+            // One name has one holder at a time.
+            let taskCount: Int = row.holdMicroseconds == nil ? row.taskCount : 1
             return try await measurement(
-                of: limit(row.subject, taskCount: row.taskCount, ["--seconds", "\(row.seconds)"])
+                of: limit(row.subject, taskCount: taskCount, ["--seconds", "\(row.seconds)"])
             )
         case .standard, .compatible, .standardOnLoop, .compatibleOnLoop, .standardOnTwoLoops, .standardUnawaited,
             .compatibleUnawaited, .withLockStandard,
@@ -64,7 +75,7 @@ struct BenchmarkServers {
     }
 
     func order(_ row: RowPlan) -> WorkerOrder {
-        WorkerOrder(row, servers: redis.directory)
+        WorkerOrder(row, servers: redis.directory, ports: ports)
     }
 
     /// How long after their start processes begin that compete: by then, each has connected.
@@ -92,7 +103,7 @@ struct BenchmarkServers {
 
     /// The process that measures what the servers can do at most.
     func limit(_ subject: BenchmarkReport.Subject, taskCount: Int, _ amount: [String]) async throws -> ChildProcess {
-        let ports = redis.servers.map { "\($0.port)" }.joined(separator: ",")
+        let ports = ports.map { "\($0)" }.joined(separator: ",")
         var arguments = ["--ports", ports, "--tasks", "\(taskCount)"] + amount
         switch subject {
         case .limitStandard:

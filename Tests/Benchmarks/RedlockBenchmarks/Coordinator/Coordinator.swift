@@ -13,11 +13,15 @@ struct Coordinator {
     func run(_ report: inout BenchmarkReport) async throws {
         var rows: [RowGroup: [BenchmarkReport.Row]] = [:]
         for servers in serverSets {
-            try await BenchmarkServers.with(nodes: servers.nodeCount, isDurable: servers.isDurable) { running in
+            try await BenchmarkServers.with(
+                nodes: servers.nodeCount,
+                isDurable: servers.isDurable,
+                roundTripMilliseconds: servers.roundTripMilliseconds
+            ) { running in
                 for group in plan.groups where ServerSet(group) == servers {
                     rows[group] = try await measure(group, on: running)
                 }
-                if !servers.isDurable, plan.instructionNodeCounts.contains(servers.nodeCount) {
+                if servers.isPlain, plan.instructionNodeCounts.contains(servers.nodeCount) {
                     progress.show("counting instructions, \(servers.nodeCount) nodes")
                     report.instructions += try await InstructionCounter.count(on: running)
                 }
@@ -31,10 +35,17 @@ struct Coordinator {
     private struct ServerSet: Hashable {
         let nodeCount: Int
         let isDurable: Bool
+        let roundTripMilliseconds: Int
+        /// Fresh names leave counters, whose expiry would disturb other measurements.
+        let hasFreshNames: Bool
+
+        var isPlain: Bool { !isDurable && !hasFreshNames && roundTripMilliseconds == 0 }
 
         init(_ group: RowGroup) {
             nodeCount = group.nodeCount
             isDurable = group.isDurable
+            roundTripMilliseconds = group.rows[0].roundTripMilliseconds
+            hasFreshNames = group.rows[0].hasFreshNames
         }
     }
 

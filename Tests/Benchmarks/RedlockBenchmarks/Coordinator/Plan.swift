@@ -12,7 +12,7 @@ struct Plan: Sendable {
     /// Everything, in about a quarter of an hour.
     static func full(rounds: Int, seconds: Double, workloads: Set<BenchmarkReport.Workload>) -> Plan {
         let sizes = [1, 3, 5]
-        var groups: [RowGroup] = []
+        var groups: [RowGroup] = ServiceWorkload.all.map { $0.group(seconds: seconds) }
         for nodeCount in sizes {
             groups.append(
                 cycles(
@@ -52,17 +52,18 @@ struct Plan: Sendable {
         return Plan(groups.filter { workloads.contains($0.workload) }, instructionNodeCounts: counts, rounds: rounds)
     }
 
-    /// What notices within a minute that the client has become much slower.
+    /// What notices within two minutes that the client has become much slower.
     static func short(rounds: Int, seconds: Double, workloads: Set<BenchmarkReport.Workload>) -> Plan {
         var waiting = waiting(seconds: 4)
         waiting.rounds = 1
-        let groups = [
-            cycles(.uncontended, 5, 1, scalingSubjects + subjectsOnLoop, seconds),
-            cycles(.concurrent, 1, 64, scalingSubjects, seconds),
-            cycles(.concurrent, 5, 64, allSubjects + [.withLockStandard, .withLockCompatible], seconds),
-            contended(3, seconds),
-            waiting,
-        ]
+        let groups =
+            ServiceWorkload.all.map { $0.group(seconds: seconds) } + [
+                cycles(.uncontended, 5, 1, scalingSubjects + subjectsOnLoop, seconds),
+                cycles(.concurrent, 1, 64, scalingSubjects, seconds),
+                cycles(.concurrent, 5, 64, allSubjects + [.withLockStandard, .withLockCompatible], seconds),
+                contended(3, seconds),
+                waiting,
+            ]
         return Plan(groups.filter { workloads.contains($0.workload) }, instructionNodeCounts: [], rounds: rounds)
     }
 

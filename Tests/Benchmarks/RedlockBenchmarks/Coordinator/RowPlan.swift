@@ -8,6 +8,8 @@ struct RowPlan: Hashable, Sendable {
     var taskCount: Int
     var processCount = 1
     var isDurable = false
+    var hasFreshNames: Bool = false
+    var roundTripMilliseconds: Int = 0
     var holdMicroseconds: Int?
     var timeToLiveSeconds: Int?
     var seconds: Double
@@ -26,6 +28,8 @@ struct RowPlan: Hashable, Sendable {
             taskCount: taskCount,
             processCount: processCount,
             isDurable: isDurable,
+            hasFreshNames: hasFreshNames,
+            roundTripMilliseconds: roundTripMilliseconds,
             holdMicroseconds: holdMicroseconds,
             timeToLiveSeconds: timeToLiveSeconds,
             rounds: [],

@@ -52,6 +52,7 @@ extension BenchmarkReport.Subject {
 extension BenchmarkReport.Workload {
     var title: String {
         switch self {
+        case .service: "fresh names, round trips, durable nodes and many processes"
         case .uncontended: "one task, names of its own"
         case .concurrent: "many tasks, each with names of its own"
         case .contended: "many tasks compete for one name"

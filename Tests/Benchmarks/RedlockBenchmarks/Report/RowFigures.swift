@@ -24,7 +24,7 @@ extension BenchmarkReport.Row {
     private var order: [Int] {
         [
             nodeCount, taskCount, processCount, isDurable ? 1 : 0, holdMicroseconds ?? 0, timeToLiveSeconds ?? 0,
-            subject.rank,
+            hasFreshNames ? 1 : 0, roundTripMilliseconds, subject.rank,
         ]
     }
 
@@ -33,7 +33,7 @@ extension BenchmarkReport.Row {
         let tasks = taskCount == 1 ? "1 task" : "\(NumberText.grouped(taskCount)) tasks"
         let hold = holdMicroseconds.map { $0 == 0 ? ", empty holds" : ", \(NumberText.grouped($0 / 1_000)) ms holds" }
         return "N = \(nodeCount), \(tasks)" + (processCount > 1 ? ", \(processCount) processes" : "") + (hold ?? "")
-            + (isDurable ? ", durable" : "")
+            + place.conditions.map { ", " + $0 }.joined()
     }
 }
 

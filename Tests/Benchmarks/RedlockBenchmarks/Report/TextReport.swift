@@ -27,12 +27,28 @@ struct TextReport {
         let rows = report.rows.filter { $0.workload == workload }
         guard !rows.isEmpty else { return nil }
         switch workload {
+        case .service: return ["W0  \(workload.title)"] + service(rows).lines
         case .uncontended: return ["W1  one task, a name of its own"] + cycles(rows).lines
         case .concurrent: return ["W2  many tasks, each with a name of its own"] + cycles(rows).lines
         case .contended: return ["W3  one name that all want"] + contended(rows).lines
         case .renewing: return ["W4  many leases that are renewed"] + renewing(rows).lines
         case .waiting: return ["W5  many who wait for one name"] + waiting(rows).lines
         }
+    }
+
+    private func service(_ rows: [BenchmarkReport.Row]) -> TextTable {
+        var table = TextTable(columns: ["subject", "cycles/s", "of limit", "client µs", "longest wait ms", "max/min"])
+        for row in rows {
+            table.add([
+                "\(row.sizeText): \(row.subject.rawValue)",
+                number(row.cyclesPerSecond),
+                number(report.ratioToLimit(of: row), digits: 2),
+                number(row.median(\.processorMicrosecondsPerCycle), digits: 1),
+                number(row.median(\.longestWaitMilliseconds), digits: 1),
+                number(row.median(\.unfairness), digits: 2),
+            ])
+        }
+        return table
     }
 
     private func cycles(_ rows: [BenchmarkReport.Row]) -> TextTable {

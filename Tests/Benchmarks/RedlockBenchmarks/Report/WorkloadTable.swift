@@ -30,6 +30,8 @@ struct WorkloadTable {
             .number("tasks") { Double($0.taskCount) },
             .number("processes") { Double($0.processCount) },
             .text("durable") { $0.isDurable ? "yes" : "no" },
+            .text("names") { $0.hasFreshNames ? "fresh" : "reused" },
+            .number("round trip (ms)") { $0.roundTripMilliseconds > 0 ? Double($0.roundTripMilliseconds) : nil },
             .digits("hold (ms)") { row in row.holdMicroseconds.map { Double($0) / 1_000 } },
             .number("TTL (s)") { row in row.timeToLiveSeconds.map(Double.init) },
         ]

@@ -28,6 +28,8 @@ struct BenchmarkReport: Codable, Sendable {
         var processCount: Int
         /// Whether the nodes keep their data as we recommend: AOF, written to disk before each answer.
         var isDurable: Bool
+        var hasFreshNames: Bool = false
+        var roundTripMilliseconds: Int = 0
         /// How long each holder keeps the lock, where several compete for it.
         var holdMicroseconds: Int?
         /// The TTL of the leases, where it matters.
@@ -45,6 +47,8 @@ struct BenchmarkReport: Codable, Sendable {
     }
 
     enum Workload: String, Codable, Sendable, CaseIterable {
+        /// See `ServiceWorkload`.
+        case service = "W0"
         /// One task, names of its own.
         case uncontended = "W1"
         /// Many tasks, each with names of its own.

@@ -5,13 +5,16 @@ struct Findings {
     let rows: [BenchmarkReport.Row]
 
     /// Which row is meant; the subject comes with the question.
-    struct Place: Sendable {
+    struct Place: Equatable, Sendable {
         var workload: BenchmarkReport.Workload
         var nodeCount: Int
         var taskCount: Int
         var processCount = 1
         var holdMicroseconds: Int?
         var timeToLiveSeconds: Int?
+        var isDurable: Bool = false
+        var hasFreshNames: Bool = false
+        var roundTripMilliseconds: Int = 0
     }
 
     typealias Value = (Measurement) -> Double?
@@ -20,11 +23,7 @@ struct Findings {
     ///
     /// What a place does not say, the hold or the TTL, a row of its workload does not have.
     func row(_ subject: BenchmarkReport.Subject, at place: Place) -> BenchmarkReport.Row? {
-        rows.first { row in
-            row.subject == subject && row.workload == place.workload && row.nodeCount == place.nodeCount
-                && row.taskCount == place.taskCount && row.processCount == place.processCount && !row.isDurable
-                && row.holdMicroseconds == place.holdMicroseconds && row.timeToLiveSeconds == place.timeToLiveSeconds
-        }
+        rows.first { $0.subject == subject && $0.place == place }
     }
 
     /// By how much a subject differs from another one: the median of the ratios of each round.
@@ -43,10 +42,20 @@ struct Findings {
 
 extension BenchmarkReport.Row {
     /// Whether the rows measured the same with different subjects.
-    func hasSameSize(as other: Self) -> Bool {
-        workload == other.workload && nodeCount == other.nodeCount && taskCount == other.taskCount
-            && processCount == other.processCount && isDurable == other.isDurable
-            && holdMicroseconds == other.holdMicroseconds && timeToLiveSeconds == other.timeToLiveSeconds
+    func hasSameSize(as other: Self) -> Bool { place == other.place }
+
+    var place: Findings.Place {
+        Findings.Place(
+            workload: workload,
+            nodeCount: nodeCount,
+            taskCount: taskCount,
+            processCount: processCount,
+            holdMicroseconds: holdMicroseconds,
+            timeToLiveSeconds: timeToLiveSeconds,
+            isDurable: isDurable,
+            hasFreshNames: hasFreshNames,
+            roundTripMilliseconds: roundTripMilliseconds
+        )
     }
 }
 

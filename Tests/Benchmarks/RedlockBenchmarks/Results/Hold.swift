@@ -37,6 +37,7 @@ extension Measurement {
         processorSeconds = parts.map(\.processorSeconds).reduce(0, +)
         peakMemoryBytes = parts.map(\.peakMemoryBytes).reduce(0, +)
         acquisitionsOfEach = parts.flatMap(\.acquisitionsOfEach)
+        longestWaitMilliseconds = parts.compactMap(\.longestWaitMilliseconds).max()
         lostLeases = parts.map(\.lostLeases).reduce(0, +)
         // Each process has seen what the nodes were asked by all of them.
         traffic = parts.compactMap(\.traffic).max { $0.commands < $1.commands }

@@ -28,6 +28,8 @@ struct Measurement: Codable, Sendable {
     var holds: [Hold]?
     /// How often each competitor for one name had it; empty without contention.
     var acquisitionsOfEach: [Int] = []
+    /// The longest time that a competitor for one name spent without it.
+    var longestWaitMilliseconds: Double?
     /// How many leases were lost.
     var lostLeases: Int = 0
     /// How often two had one lock at once.

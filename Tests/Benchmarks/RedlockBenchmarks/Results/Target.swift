@@ -44,13 +44,28 @@ extension Target {
 
     /// All of them, in the order of the workloads.
     static var all: [Target] {
-        acquireLatency + throughput + processorTime + withLock + contended + renewing + waiting
+        service + acquireLatency + throughput + processorTime + withLock + contended + renewing + waiting
     }
 
     private static let oneTask = Findings.Place(workload: .uncontended, nodeCount: 5, taskCount: 1)
     private static let oneTaskAndNode = Findings.Place(workload: .uncontended, nodeCount: 1, taskCount: 1)
     private static let fiveNodes = Findings.Place(workload: .concurrent, nodeCount: 5, taskCount: 64)
     private static let oneNode = Findings.Place(workload: .concurrent, nodeCount: 1, taskCount: 64)
+
+    private static var service: [Target] {
+        ServiceWorkload.all.flatMap { workload in
+            let (place, ratios) = (workload.place, workload.ratios)
+            let rates: [Target] = [
+                ratio(.cycles, of: .standard, at: place, 0.8 * ratios.acquire),
+                ratio(.cycles, of: .withLockStandard, at: place, 0.8 * ratios.withLock),
+            ]
+            guard place.processCount > 1 else { return rates }
+            return rates + [
+                value("most grants of a process to fewest", at: place, atMost: 1.2, \.unfairness),
+                value("overlapping holds", at: place, atMost: 0, isExact: true) { Double($0.overlaps) },
+            ]
+        }
+    }
 
     private static var acquireLatency: [Target] {
         [
@@ -240,12 +255,18 @@ extension Findings.Place {
     var title: String {
         var parts = [workload.rawValue, nodeCount == 1 ? "1 node" : "\(nodeCount) nodes"]
         switch workload {
-        case .uncontended, .concurrent: parts.append(taskCount == 1 ? "1 task" : "\(taskCount) tasks")
+        case .service where processCount > 1: parts.append("\(processCount) processes on one name")
+        case .service, .uncontended, .concurrent: parts.append(taskCount == 1 ? "1 task" : "\(taskCount) tasks")
         case .contended:
             parts.append(processCount == 1 ? "\(taskCount) tasks" : "\(processCount) processes")
         case .renewing: parts.append("\(taskCount) leases, TTL \(timeToLiveSeconds ?? 0) s")
         case .waiting: parts.append("\(taskCount) waiters")
         }
-        return parts.joined(separator: ", ")
+        return (parts + conditions).joined(separator: ", ")
+    }
+
+    var conditions: [String] {
+        let roundTrip: String? = roundTripMilliseconds > 0 ? "\(roundTripMilliseconds) ms round trip" : nil
+        return [hasFreshNames ? "fresh names" : nil, roundTrip, isDurable ? "durable" : nil].compactMap(\.self)
     }
 }

@@ -34,11 +34,17 @@ struct WorkerCommand: AsyncParsableCommand {
         _ servers: [LocalRedisServer]
     ) async throws -> Measurement {
         let configuration = BenchmarkNodes.configuration(for: order.workload)
-        let nodes = BenchmarkNodes(servers: servers, configuration: configuration, subject: order.subject)
+        let nodes = BenchmarkNodes(
+            servers: servers,
+            configuration: configuration,
+            subject: order.subject,
+            ports: order.port
+        )
         switch order.workload {
-        case .uncontended, .concurrent:
+        case .service where order.hold > 0, .contended:
+            return try await ContendedWorkload<Client>(order: order, nodes: nodes).measure()
+        case .service, .uncontended, .concurrent:
             return try await CycleWorkload<Client>(order: order, nodes: nodes).measure()
-        case .contended: return try await ContendedWorkload<Client>(order: order, nodes: nodes).measure()
         case .renewing: return try await RenewingWorkload<Client>(order: order, nodes: nodes).measure()
         case .waiting: return try await WaitingWorkload<Client>(order: order, nodes: nodes).measure()
         }

@@ -8,7 +8,11 @@ import Redlock
 struct WorkerOrder: ParsableArguments {
     @Option(help: "The directory of the servers.")
     var servers: String
-    @Option(help: "W1 to W5.")
+    @Option(help: "The port of each server, or of its proxy.")
+    var port: [Int]
+    @Flag(help: "Whether each cycle locks a new name.")
+    var freshNames: Bool = false
+    @Option(help: "W0 to W5.")
     var workload: BenchmarkReport.Workload
     @Option(help: "What is measured.")
     var subject: BenchmarkReport.Subject
@@ -32,7 +36,9 @@ extension WorkerOrder {
     /// What one process has to do for a row.
     ///
     /// Each property has to be set: only the parser knows of defaults.
-    init(_ row: RowPlan, servers: String) {
+    init(_ row: RowPlan, servers: String, ports: [Int]) {
+        port = ports
+        freshNames = row.hasFreshNames
         self.servers = servers
         workload = row.workload
         subject = row.subject
@@ -56,6 +62,8 @@ extension WorkerOrder {
             "--servers", servers, "--workload", workload.rawValue, "--subject", subject.rawValue,
             "--tasks", "\(tasks)", "--seconds", "\(seconds)", "--hold", "\(hold)", "--ttl", "\(ttl)",
         ]
+        arguments += port.map { "--port=\($0)" }
+        if freshNames { arguments.append("--fresh-names") }
         if let cycles { arguments += ["--cycles", "\(cycles)"] }
         if let begin { arguments += ["--begin", "\(begin)"] }
         if bare { arguments.append("--bare") }

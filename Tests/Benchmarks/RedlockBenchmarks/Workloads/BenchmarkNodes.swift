@@ -8,6 +8,10 @@ struct BenchmarkNodes {
     let servers: [LocalRedisServer]
     let configuration: RedlockConfiguration
     let subject: BenchmarkReport.Subject
+    /// Where clients connect, if not to the servers themselves.
+    var ports: [Int]?
+
+    static func urls(of ports: [Int]) -> [String] { ports.map { "redis://127.0.0.1:\($0)" } }
 
     /// The name of the lock of one task; the limit locks the same names, as longer ones would be more bytes.
     static func lockName(ofTask task: Int) -> String { "benchmark/\(task)" }
@@ -18,7 +22,7 @@ struct BenchmarkNodes {
         var configuration = RedlockConfiguration()
         switch workload {
         case .uncontended, .concurrent: configuration.nodeTimeout = .seconds(1)
-        case .contended, .renewing, .waiting: break
+        case .service, .contended, .renewing, .waiting: break
         }
         return configuration
     }
@@ -28,7 +32,7 @@ struct BenchmarkNodes {
         _: Client.Type = Client.self,
         _ body: (Client) async throws -> Value
     ) async throws -> Value {
-        let client = try Client(nodes: servers.map(\.url), configuration: configuration)
+        let client = try Client(nodes: ports.map(Self.urls) ?? servers.map(\.url), configuration: configuration)
         let outcome: Result<Value, any Error>
         do {
             try await waitUntilAllNodesVote(client)

@@ -18,6 +18,8 @@ struct ContendedWorkload<Client: LockClient> {
             let holds = holdsOfEach.flatMap(\.self)
             measurement.cycles = holds.count
             measurement.acquisitionsOfEach = holdsOfEach.map(\.count)
+            let waits: [Int64] = holdsOfEach.flatMap { zip($0, $0.dropFirst()).map { $1.begin - $0.end } }
+            measurement.longestWaitMilliseconds = waits.max().map { Double($0) / 1e6 }
             // One process has seen everything; of several, the coordinator finds out what was between their holds.
             if order.begin == nil {
                 measurement.add(HoldTimeline(holds))

@@ -48,11 +48,16 @@ struct CycleWorkload<Client: LockClient> {
                 let client = clients[task % clients.count]
                 let cycle = cycle(client, tally)
                 group.addTask(executorPreference: order.executor(of: client)) {
+                    var number: Int64 = begin
+                    func nextName() -> String {
+                        number += 1
+                        return order.freshNames ? "\(name)/\(number)" : name
+                    }
                     switch end {
                     case .time(let nanoseconds):
-                        repeat { try await cycle(name) } while MonotonicClock.now - begin < nanoseconds
+                        repeat { try await cycle(nextName()) } while MonotonicClock.now - begin < nanoseconds
                     case .cycles(let count):
-                        for _ in 0..<count / order.tasks { try await cycle(name) }
+                        for _ in 0..<count / order.tasks { try await cycle(nextName()) }
                     }
                 }
             }

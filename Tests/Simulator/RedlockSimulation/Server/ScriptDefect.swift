@@ -145,7 +145,7 @@ extension ScriptDefect {
             .acquire,
             .acquireInTurn,
             .acquireSlot,
-            piece: "if last - tokenCount - string.sub(admitted, 18, 33) < 0 then",
+            piece: "if former < threshold then",
             by: "if false then"
         )
     )

@@ -47,6 +47,8 @@ extension SimulatedServer {
             case "*appendfsync*": fsync
             case "*append*":
                 fsync + ["appendonly", settings.hasAppendOnlyFile ? "yes" : "no", "appendfilename", "appendonly.aof"]
+            case "appendonly" where words.count == 5 && !settings.isBeforeVersion7:
+                fsync + ["appendonly", settings.hasAppendOnlyFile ? "yes" : "no"]
             case "dir": ["dir", settings.directory]
             case "maxmemory*" where !settings.hidesEviction:
                 ["maxmemory", "\(settings.memoryLimitBytes)", "maxmemory-policy", settings.evictionPolicy]

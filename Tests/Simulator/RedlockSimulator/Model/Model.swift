@@ -62,6 +62,11 @@ final class Model {
     private func lose(_ kind: LossKind, _ node: Int, _ world: inout ModelState) -> Bool {
         guard world.ledger.lossesLeft > 0, rules.bounds.lossKinds.contains(kind) else { return false }
         world.ledger.lossesLeft -= 1
+        guard kind != .counterExpired else {
+            let counter: Int = exchange(&world.nodes[node].counter, with: 0)
+            if rules.defect != .noHighWaterMark { world.nodes[node].seed = counter + 1 }
+            return counter > 0
+        }
         world.nodes[node].dropKey()
         world.nodes[node].counter = 0
         if kind != .restartedFromFile { world.nodes[node].hasRecord = false }

@@ -12,6 +12,7 @@ struct ModelNode: BitPacked {
     private static let quarantine = BitField(offset: 21, width: 3)
     private static let hasJumped = BitField(offset: 24, width: 1)
     private static let wasFast = BitField(offset: 25, width: 1)
+    private static let seed: BitField = BitField(offset: 26, width: 5)
 
     private var bits: UInt32 = 0
     var word: UInt64 {
@@ -38,6 +39,11 @@ struct ModelNode: BitPacked {
     var enrolmentToken: Int {
         get { self[Self.enrolmentToken] }
         set { self[Self.enrolmentToken] = newValue }
+    }
+    /// Where a missing counter restarts: above those that have expired on this node.
+    var seed: Int {
+        get { self[Self.seed] }
+        set { self[Self.seed] = newValue }
     }
     /// Tells the record from every other that the node ever had.
     var generation: Int {

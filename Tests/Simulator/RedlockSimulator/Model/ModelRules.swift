@@ -14,7 +14,7 @@ struct ModelBounds {
     /// How many times a node may lose what it had in memory.
     var losses = 0
     /// The ways in which that happens.
-    var lossKinds = LossKind.allCases
+    var lossKinds: [LossKind] = [.emptied, .restartedEmpty, .restartedFromFile]
     /// How many times the clock of a node may leap, so that all keys expire there.
     var jumps = 0
     /// How many nodes may be fast: each gains one tick on true time, at any moment.
@@ -33,6 +33,8 @@ enum ModelDefect: String, CaseIterable {
     case noQuarantine = "without quarantine"
     /// Votes count without a look at the clock behind them.
     case noClockAudit = "without clock audit"
+    /// An expired counter restarts from a clock that was set back, as it does for an older client.
+    case noHighWaterMark = "without a high-water mark"
     /// One vote of three is taken for two.
     case oneVoteIsEnough = "one vote is enough"
     /// A release deletes the key, even if it belongs to another owner.

@@ -143,6 +143,11 @@ final class Simulation: @unchecked Sendable {
         configuration.handOverTime = .nanoseconds(scenario.handOverTime)
         // Hosts are updated one after another: old and new clients share the nodes.
         configuration.sendsBatches = number.map { $0 % 3 != 1 } ?? true
+        if !configuration.sendsBatches {
+            configuration.simulatedCounterLifeMilliseconds = TokenCounter.lifeMilliseconds
+        } else if scenario.countersExpire {
+            configuration.simulatedCounterLifeMilliseconds = scenario.maximumTTL / .millisecond
+        }
         if scenario.areTasksInStep, let number, number % 3 == 2 { configuration.tasksWorthAWrite = 0 }
         // Some clients queue nearly every command.
         if scenario.areTasksInStep, scenario.seed % 16 == 13, number == 0 { configuration.commandWindow = 4 }

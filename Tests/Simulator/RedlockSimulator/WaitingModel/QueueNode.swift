@@ -13,6 +13,7 @@ struct QueueNode: Hashable {
     struct Place: Hashable {
         let client: Int
         let ticket: Int
+        var isHinted: Bool = false
     }
 
     enum Command: Hashable {
@@ -101,7 +102,8 @@ struct QueueNode: Hashable {
             queue.removeFirst()
             guard listeners[first.client] else { continue }
             (turnClient, turnEnd) = (first.client, now.advanced(byNanoseconds: Self.turnNanoseconds))
-            let hints = queue.enumerated().map { (client: $1.client, rank: Int64($0 + 1)) }
+            let hints = queue.enumerated().filter { !$1.isHinted }.map { (client: $1.client, rank: Int64($0 + 1)) }
+            for index in queue.indices { queue[index].isHinted = true }
             return [(first.client, 0)] + hints.filter { listeners[$0.client] }
         }
         return []

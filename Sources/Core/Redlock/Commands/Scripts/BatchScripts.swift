@@ -41,14 +41,14 @@ extension CommandScript<Batch<Acquire>> {
                 holding[2 * number - 1], holding[2 * number] = lock, readers
             end
             local areFree = redis.call('EXISTS', unpack(holding)) == 0
-            local count, enrolled = tonumber(tokenCount), tonumber(\(Lua.enrolmentTime))
+            \(Lua.prepareCounters)
             local isAsked = {}
             local function grant(lock, fence, readers, ownerToken)
                 if not areFree or isAsked[lock] then
                     \(Lua.requireFreeLock())
                 end
                 isAsked[lock] = true
-                \(Lua.takeTokens(countAsNumber: "count", enrolmentTime: "enrolled"))
+                \(Lua.takeTokens)
                 redis.call('SET', lock, ownerToken, 'PX', ttl)
                 return last - count + 1
             end

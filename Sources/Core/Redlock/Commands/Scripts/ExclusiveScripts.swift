@@ -32,9 +32,10 @@ extension CommandScript<Acquire> {
         body: """
             \(Lua.requireAdmission)
             \(Lua.requireFreeLock())
+            \(Lua.prepareCounters)
             \(Lua.takeTokens)
             redis.call('SET', lock, ownerToken, 'PX', ttl)
-            return last - tokenCount + 1
+            return last - count + 1
             """
     )
 
@@ -46,10 +47,11 @@ extension CommandScript<Acquire> {
             \(Lua.requireAdmission)
             \(Lua.requireFreeLock())
             \(Lua.requireTurn())
+            \(Lua.prepareCounters)
             \(Lua.takeTokens)
             redis.call('SET', lock, ownerToken, 'PX', ttl)
             \(Lua.endPlace)
-            return last - tokenCount + 1
+            return last - count + 1
             """
     )
 }
@@ -68,7 +70,8 @@ extension CommandScript<Raise> {
             for each lock do
                 local counter = tonumber(redis.call('GET', fence) or '0')
                 if counter < tonumber(blockEnd) then
-                    redis.call('SET', fence, blockEnd, 'PX', counterLife)
+                    local life = math.max(counterLife + 0, \(Lua.remainingLife(of: "fence")))
+                    redis.call('SET', fence, blockEnd, 'PX', string.format('%.0f', life))
                 else
                     local left = redis.call('PTTL', fence)
                     if left >= 0 and left < tonumber(counterLife) then redis.call('PEXPIRE', fence, counterLife) end

@@ -23,6 +23,9 @@ extension Lua {
     /// are woken together. A client that is gone does not hear its message, so that the next one is woken instead, a
     /// few times at most. If the Redis user may not do all this, no waiter is woken, and the waiters look for themselves.
     ///
+    /// A hinted waiter polls within three turns, and needs no other hint until then. Half a microsecond on its ticket records that,
+    /// and the poll restores the ticket.
+    ///
     /// With a member and a ticket, only waiters before the two are woken. An heir is woken instead of the first, if it
     /// waits. It returns 1 if a waiter is woken, 0 if none is.
     static let wake = """
@@ -49,7 +52,13 @@ extension Lua {
                         if other ~= first then
                             rank = rank + 1
                             areReaders = areReaders and \(isReader("other"))
-                            tell(queue, other, areReaders and 0 or rank)
+                            local score = tonumber(redis.pcall('ZSCORE', queue, other))
+                            if areReaders then
+                                tell(queue, other, 0)
+                            elseif not score or score % 1 == 0 then
+                                tell(queue, other, rank)
+                                if score then redis.pcall('ZADD', queue, score + 0.5, other) end
+                            end
                         end
                     end
                     return 1

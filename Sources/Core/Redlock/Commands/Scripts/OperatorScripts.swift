@@ -90,6 +90,8 @@ package struct RaiseByHand: Sendable {
 
 extension CommandScript<RaiseByHand> {
     /// Returns the counter, and lists it among the raised fences if it is ahead of the clock.
+    ///
+    /// A missing counter may have expired at a higher value, so it restarts from its seed at the least.
     package static let raiseByHand = CommandScript(
         keys: [.text("fence") { $0.counterKey }, .text("raised") { $0.raisedFencesKey }],
         arguments: [
@@ -98,6 +100,14 @@ extension CommandScript<RaiseByHand> {
         ],
         body: """
             local counter = tonumber(redis.call('GET', fence) or '0')
+            local now, tolerance = now + 0, 0
+            \(Lua.readHighWaterMark(beside: "raised", endingIn: LockProfile.raisedFencesInfix))
+            \(Lua.computeFloor)
+            local seed = math.max(now, floor or 0)
+            if counter < \(TokenCounter.earliestSeed) and tonumber(atLeast) >= \(TokenCounter.earliestSeed) and atLeast - seed < 0 then
+                atLeast = string.format('%.0f', seed)
+                counterLife = string.format('%.0f', \(TokenCounter.lifeMilliseconds) + (seed - now) / 1000)
+            end
             if counter < tonumber(atLeast) then
                 redis.call('SET', fence, atLeast, 'PX', counterLife)
                 counter = tonumber(atLeast)

@@ -22,30 +22,34 @@ extension CommandScript<Acquire> {
             for each lock do
                 \(Lua.requireFreeLock { "{\($0), number}" })
             end
-            \(Lua.proposeSeed)
-            local enrolled = tonumber(\(Lua.enrolmentTime))
-            local start = proposal - life * 1000
+            \(Lua.prepareCounters)
+            \(Lua.computeSeed)
+            local start = refreshed - life * 1000
             local counters = {}
             for each lock do
                 local counter = tonumber(redis.call('GET', fence) or '0')
                 counters[number] = counter
                 start = math.max(start, counter, enrolled)
-                if counter < enrolled then start = math.max(start, proposal) end
+                if counter < threshold then start = math.max(start, counter < enrolled and seed or refreshed) end
             end
-            local last = start + tokenCount
+            local last = start + count
             \(Lua.requireTokensLeft)
-            life = life + math.max(0, math.floor((last - now) / 1000))
+            \(Lua.computeCounterLife)
             for each lock do
                 if counters[number] == start then
                     redis.call('INCRBY', fence, tokenCount)
+                    if refreshBelow == 0 then
+                        \(Lua.ensureExplicitLife)
+                    end
                 else
+                    local life = math.max(counterLife, refreshBelow > 0 and (\(Lua.remainingLife(of: "fence"))) or 0)
                     redis.call('SET', fence, string.format('%.0f', last), 'PX', string.format('%.0f', life))
                 end
             end
             for each lock do
                 redis.call('SET', lock, ownerToken, 'PX', ttl)
             end
-            return {last - tokenCount + 1, 0}
+            return {last - count + 1, 0}
             """
     )
 }

@@ -68,7 +68,19 @@ extension Lua {
     }
 
     /// Notes how many slots there are; only behind `requireAgreement`, as a command may arrive late.
-    fileprivate static let agree = "redis.call('SET', agreement, slotCount, 'PX', '\(TokenCounter.lifeMilliseconds)')"
+    ///
+    /// It never shortens the life, on which a holder with a longer maximum TTL may depend.
+    fileprivate static func agree(life: String = "\(TokenCounter.lifeMilliseconds)") -> String {
+        """
+        local agreementLife = math.max(\(life), \(remainingLife(of: "agreement")))
+        redis.call('SET', agreement, slotCount, 'PX', string.format('%.0f', agreementLife))
+        """
+    }
+
+    /// An automatic counter life outlasts a TTL and a minimum hold; an explicit life need not.
+    fileprivate static let agreementLife: String =
+        "refreshBelow > 0 and math.max(\(TokenCounter.idleMilliseconds), string.match(admission, '(%d+) %x+$') + 0)"
+        + " or \(TokenCounter.lifeMilliseconds)"
 
     /// Leaves in `free` the first slot that is free, from a number on and round, and -2 in `left`.
     ///
@@ -122,11 +134,12 @@ extension CommandScript<Acquire> {
             if not free then return {\(Lua.refusal), 0} end
             \(Lua.requireTurn { "{\($0), 0}" })
             local fence = \(Lua.slotKey("free", start: "fenceStart"))
+            \(Lua.prepareCounters)
             \(Lua.takeTokens)
             redis.call('SET', \(Lua.slotKey("free")), ownerToken, 'PX', ttl)
-            \(Lua.agree)
+            \(Lua.agree(life: Lua.agreementLife))
             \(Lua.endPlace)
-            return {last - tokenCount + 1, free}
+            return {last - count + 1, free}
             """
     )
 }
@@ -139,7 +152,7 @@ extension CommandScript<Repair> {
         body: """
             \(Lua.requireAgreement(otherwise: "0"))
             \(Lua.repair.replacing("for each lock do", with: "do"))
-            \(Lua.agree)
+            \(Lua.agree())
             return outcome
             """
     )

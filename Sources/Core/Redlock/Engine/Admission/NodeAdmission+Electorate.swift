@@ -52,6 +52,12 @@ extension NodeAdmission: Electorate, ClockAuditing {
         !handle(.clockRead(node, sample)).contains(.voidVotes)
     }
 
+    func persistenceCommand(for nodes: NodeSet) -> [String] {
+        // Redis has reported this count, and accepted several names, since 7.0.
+        nodes.allSatisfy { machine.nodes[$0].report?.facts.rewriteCount != nil }
+            ? NodeInspection.exactPersistenceCommand : NodeInspection.persistenceCommand
+    }
+
     func persistenceRead(_ reply: RESPValue, at node: Int) {
         var facts = ServerFacts()
         NodeInspection.readPersistence(reply, into: &facts)

@@ -33,6 +33,11 @@ struct NodeInspection {
     /// Reads the settings of the append-only file.
     static let persistenceCommand: [String] = ["CONFIG", "GET", "*append*"]
 
+    /// Reads those that decide durability; matching a pattern costs a server more than granting a lock.
+    static let exactPersistenceCommand: [String] = [
+        "CONFIG", "GET", "appendonly", "appendfsync", "no-appendfsync-on-rewrite",
+    ]
+
     /// Returns null before Redis 7.0, and needs no right to INFO.
     ///
     /// Some hosted servers run only scripts that name a key.

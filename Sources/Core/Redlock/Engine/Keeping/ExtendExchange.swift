@@ -79,6 +79,7 @@ final class ExtendExchange: RoundReceiver {
         nodes.electorate.inspectOverdueNodes()
         let asked = nodes.electorate.extendingNodes
         nodes.renewAgreement(of: command.keys.lock, on: asked)
+        CounterRefresh.sendIfDue(with: command, of: lease, to: asked, nodes)
         tokens.split(asked) { nodes.send(command(under: $0), to: $1, receiver: self) }
         for node in context.allNodes.subtracting(asked) {
             problems[node] = nodes.electorate.problem(of: node)

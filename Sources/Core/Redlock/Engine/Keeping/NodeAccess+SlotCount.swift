@@ -9,7 +9,11 @@ extension NodeAccess {
     func renewAgreement(of lock: LockKind, on nodes: NodeSet) {
         guard lock.slotCount != nil else { return }
         let key = context.profile.keys(of: lock)[.agreement]
-        let command = NodeCommand.plain(["PEXPIRE", key, "\(TokenCounter.lifeMilliseconds)"])
+        let life: Int64 = max(TokenCounter.idleMilliseconds, context.configuration.automaticCounterLifeMilliseconds)
+        // PEXPIRE with GT needs Redis 7.0.
+        let script: String =
+            "if redis.call('PTTL', KEYS[1]) < ARGV[1] + 0 then redis.call('PEXPIRE', KEYS[1], ARGV[1]) end"
+        let command = NodeCommand.plain(["EVAL", script, "1", key, "\(life)"])
         send(command, to: nodes, receiver: ReplyCollector(replyCount: nodes.count) { _ in })
     }
 }

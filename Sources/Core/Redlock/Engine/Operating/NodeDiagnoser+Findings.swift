@@ -262,6 +262,9 @@ extension NodeDiagnoser {
     }
 
     private func takesWrites(_ snapshot: Snapshot) -> Diagnosis.Finding {
+        if snapshot.refusedWrite == nil, let shortage = snapshot.memoryShortage {
+            return .fail(.takesWrites, shortage.reason, MemoryShortage.remedy)
+        }
         if snapshot.isReadOnly {
             return .unknown(.takesWrites, "this Redis user is read-only", "check with the user that takes locks")
         }

@@ -31,6 +31,7 @@ struct NodeDiagnoser {
         var deletions: [String: Int64]?
         /// Why the server did not take a write; nil if it did.
         var refusedWrite: Explanation?
+        var memoryShortage: MemoryShortage?
         var isReadOnly: Bool = false
         var isStandby: Bool = false
         var failover: FailoverFinding?
@@ -100,9 +101,13 @@ struct NodeDiagnoser {
         }
         switch await engine.ask(
             node,
-            [.plain(["INFO", "commandstats"]), .plain(Self.writeWithoutEffect(on: nameless[.lock]))]
+            [
+                .plain(["INFO", "commandstats"]), .plain(Self.writeWithoutEffect(on: nameless[.lock])),
+                .plain(["INFO", "memory"]),
+            ]
         ) {
         case .success(let replies):
+            snapshot.memoryShortage = replies[2].string.flatMap(MemoryShortage.init)
             snapshot.deletions = replies[0].string.map(Self.deletions(inCommandStatistics:))
             if snapshot.deletions == nil {
                 snapshot.unanswered[.statistics] = Question.statistics.refused(with: replies[0])

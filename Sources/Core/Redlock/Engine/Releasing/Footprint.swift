@@ -16,6 +16,8 @@ final class Footprint {
     @exclusivity(unchecked) var timing: LeaseTiming
     /// When a node was last sent something that has it keep the key for the whole TTL.
     @exclusivity(unchecked) var lastAsked: Instant
+    /// When the life of the counter was last restarted.
+    @exclusivity(unchecked) var counterRefreshed: Instant
     /// The nodes that were asked for the lock, and have not refused.
     @exclusivity(unchecked) var asked: NodeSet = []
     /// The nodes whose vote came too late: a release is on its way there.
@@ -31,6 +33,7 @@ final class Footprint {
         self.timing = timing
         self.start = start
         lastAsked = start
+        counterRefreshed = start
     }
 
     var tokens: NodeTokens { NodeTokens(ownerToken, nodesWithSpare: takenBack) }

@@ -39,6 +39,7 @@ protocol ClockAuditing: AnyObject {
 
     /// The nodes that keep their vote over a restart, and whose settings must therefore be verified behind every vote.
     var durableNodes: NodeSet { get }
+    func persistenceCommand(for nodes: NodeSet) -> [String]
     /// The nodes that can change behind an open connection, and what to verify after each write with votes.
     var checkedNodes: NodeSet { get }
     func voteChecks(of node: Int) -> [VoteCheck]

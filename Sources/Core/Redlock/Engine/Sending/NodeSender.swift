@@ -197,8 +197,8 @@ final class NodeSender: CommandSending {
                 requestAcknowledgement(from: node)
             }
             let durable: NodeSet = exchange(&nodesVoting, with: []).intersection(auditor?.durableNodes ?? [])
-            if !durable.isEmpty {
-                _ = append(.plain(NodeInspection.persistenceCommand), .digest, to: durable, awaiting: .persistence)
+            if !durable.isEmpty, let command = auditor?.persistenceCommand(for: durable) {
+                _ = append(.plain(command), .digest, to: durable, awaiting: .persistence)
             }
             _ = append(.time, .digest, to: exchange(&nodesToTime, with: []), awaiting: .time(sent: surroundings.now))
         }

@@ -270,7 +270,7 @@ final class AcquireAttempt: RoundReceiver {
                 footprint: footprint,
                 validUntil: validUntil,
                 tokens: token.map { $0...$0 + command.tokenCount - 1 },
-                counterLifeMilliseconds: command.seeding.lifeMilliseconds
+                counterLifeMilliseconds: command.seeding.longLifeMilliseconds
             )
             if let blockEnd = grant.tokens?.upperBound { listCountersIfAhead(blockEnd) }
             observer.take()?.attemptSucceeded(self, grant)
@@ -288,9 +288,9 @@ final class AcquireAttempt: RoundReceiver {
     private func listCountersIfAhead(_ blockEnd: Int64) {
         let (context, seeding) = (nodes.context, command.seeding)
         let lead: Int64 = blockEnd - seeding.proposedMicroseconds
-        // Names with a short counter life are many and never return.
+        // Names with a short explicit counter life are many and never return.
         guard lead > seeding.toleranceMicroseconds, lead > context.minimumFenceLeadMicroseconds,
-            seeding.lifeMilliseconds == TokenCounter.lifeMilliseconds, let now = nodes.electorate.medianMicroseconds
+            seeding.longLifeMilliseconds == TokenCounter.lifeMilliseconds, let now = nodes.electorate.medianMicroseconds
         else { return }
         let keys: LockKeys = context.profile.keys(of: footprint.lock)
         for index in 0..<keys.lockCount {
@@ -312,7 +312,7 @@ final class AcquireAttempt: RoundReceiver {
             blockEnd: token + command.tokenCount - 1,
             counterLifeMilliseconds: nodes.counterLifeMilliseconds(
                 raisedTo: token,
-                life: command.seeding.lifeMilliseconds
+                life: command.seeding.lifeMilliseconds(leadMicroseconds: token - command.seeding.proposedMicroseconds)
             )
         )
         nodes.context.reporter.raised()

@@ -92,7 +92,7 @@ extension LineDriver {
             ownerToken: ownerToken(for: operation),
             ttlMilliseconds: terms.timing.ttlMilliseconds,
             recordIDs: room.nodes.electorate.recordIDs,
-            seeding: seeding(lifeMilliseconds: terms.counterLifeMilliseconds),
+            seeding: seeding(for: terms),
             tokenCount: takeTokenCount(for: terms),
             turn: turn(of: operation),
             firstSlot: carryOver.firstSlot
@@ -118,13 +118,14 @@ extension LineDriver {
     /// Not the client's wall clock: those of many clients are apart by more than those of a few servers, and nothing
     /// checks them. Nor what the client knows of the nodes' clocks if it stood still meanwhile, so that a node takes its
     /// own time where the other is apart by more than an answer may take.
-    private func seeding(lifeMilliseconds: Int64) -> TokenCounter.Seeding {
+    private func seeding(for terms: LeaseTerms) -> TokenCounter.Seeding {
         let proposal = room.nodes.electorate.nodeMicroseconds ?? 0
         let tolerance = context.nodeTimeoutNanoseconds / 1_000
         return TokenCounter.Seeding(
             proposedMicroseconds: proposal,
             toleranceMicroseconds: tolerance,
-            lifeMilliseconds: lifeMilliseconds
+            lifeMilliseconds: terms.counterLifeMilliseconds,
+            isAutomatic: terms.hasAutomaticCounterLife
         )
     }
 
