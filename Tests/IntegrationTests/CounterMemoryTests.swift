@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Foundation
 import LocalRedis
 import Redlock
 import Testing
@@ -19,6 +20,32 @@ struct CounterMemoryTests {
                 #expect((seconds - 60...seconds + 1).contains(left), "\(name)")
             }
             await client.shutdown()
+        }
+    }
+
+    @Test
+    func countersStayForAWeekUnlessOlderClientsAreRuledOut() async throws {
+        let file = URL(filePath: #filePath + "/../../Support/Fixtures/0.3.0/acquire.lua").standardized
+        let releasedScript = try String(contentsOf: file, encoding: .utf8)
+        try await withLocalRedis(nodes: 1) { redis in
+            try await RedlockClient.enrolled(redis).shutdown()
+            func expectRetention(of name: String, advice: String?) async throws {
+                let client = try RedlockClient(nodes: redis.urls, configuration: .patient)
+                try await client.withLock(name) { _ in }
+                let left = Int(try await redis[0].send("TTL", name.fenceKey) ?? "") ?? 0
+                #expect(advice == nil ? (1...301).contains(left) : left > 600_000)
+                let finding = try await client.diagnose().nodes[0].findings.first { $0.assumption == .takesWrites }
+                #expect(finding?.verdict == .pass)
+                #expect(advice.map { finding?.remedy?.contains($0) == true } ?? (finding?.remedy == nil))
+                await client.shutdown()
+            }
+            try await expectRetention(of: "a", advice: nil)
+            try await redis[0].send("SCRIPT", "LOAD", releasedScript)
+            for name in ["a", "b"] { try await expectRetention(of: name, advice: "SCRIPT FLUSH") }
+            try await redis[0].send("SCRIPT", "FLUSH")
+            try await expectRetention(of: "c", advice: nil)
+            try await redis[0].send("ACL", "SETUSER", "default", "-script", "+script|load")
+            try await expectRetention(of: "d", advice: "+script|exists")
         }
     }
 

@@ -41,6 +41,7 @@ struct RenewalTests {
         var extendingNodes: NodeSet { [0] }
         var untriedNodes: NodeSet { [] }
         var recordIDs: [RecordID] { [] }
+        var mayHaveOlderClients: Bool { false }
         var isQuorumNear: Bool { false }
         var outlook: WaitingLine.Outlook { .open }
         var nodeMicroseconds: Int64? { nil }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Foundation
 import Hiredis
 import RedlockSimulation
 import Testing
@@ -9,19 +10,25 @@ import Testing
 /// The real scripts, with counters that expire, clocks that are set back, and older clients.
 struct CounterExpiryTests {
     private enum Step: CaseIterable {
-        case grant, grantTogether, grantForAWeek, grantToOlderClient, grantOfAnotherName
+        case grant, grantTogether, grantForADay, grantToOlderClient, grantOfAnotherName
         case raiseToFirstToken, manyGrantsToOlderClients, waitForRefresh, waitForExpiry, shortStepBack, longStepBack
+        case returnAfterExpiry
     }
 
     private static let week = TokenCounter.lifeMilliseconds
     private let node = Driven()
+    private let releasedScript: String
 
-    init() { node.enrol() }
+    init() throws {
+        let file = URL(filePath: #filePath + "/../../Support/Fixtures/0.3.0/acquire.lua").standardized
+        releasedScript = try String(contentsOf: file, encoding: .utf8)
+        node.enrol()
+    }
 
     private func advance(_ seconds: Double) {
         node.clock.microseconds += Int64(seconds * 1e6)
         // Redis also deletes expired keys that no client reads.
-        _ = life()
+        _ = node.server.execute(["EXISTS", "fence:a", "high-water-recent"])
     }
 
     private func life(of name: String = "a") -> Int64? { node.server.execute(["PTTL", "fence:\(name)"]).integer }
@@ -49,6 +56,15 @@ struct CounterExpiryTests {
         return (reply.array?.first ?? reply).integer ?? 0
     }
 
+    private func grantToOlderClient() -> Int64 {
+        advance(0.001)
+        let id = node.server.value(at: "node")?.prefix(16) ?? ""
+        let arguments = ["ann", "1000", "\(node.clock.microseconds) 50000 \(Self.week) \(id)"]
+        defer { node.server.delete("lock:a") }
+        let keys = ["node", "lock:a", "fence:a", "readers:a"]
+        return node.server.execute(["EVAL", releasedScript, "4"] + keys + arguments).integer ?? 0
+    }
+
     private func raise(to token: Int64) {
         advance(0.001)
         let command = RaiseByHand(
@@ -62,22 +78,24 @@ struct CounterExpiryTests {
         #expect(node.server.execute(.raiseByHand(command), wholeScript: true).integer ?? 0 >= token)
     }
 
-    private func tokensIncrease(_ steps: [Step], keepsMark: Bool) -> Bool {
+    private func tokensIncrease(_ steps: [Step], without key: String?) -> Bool {
         node.server.flushAll()
         node.enrol()
         var (highest, latestTime) = (grant(), node.clock.microseconds)
         let first = highest
         for step in steps + [.grant] {
             latestTime = max(latestTime, node.clock.microseconds)
-            if !keepsMark { node.server.delete("high-water") }
+            if key == "high-water" { node.server.delete("high-water") }
+            // A copy that never expires reveals nothing.
+            if key == "high-water-recent" { _ = node.server.execute(["SET", "high-water-recent", ""]) }
             var token: Int64?
             switch step {
             case .grant: token = grant()
             case .grantTogether: token = grant(["a", "b"])
-            case .grantForAWeek: token = grant(life: Self.week)
-            // Any other explicit life ignores the mark, as older clients do. They tolerate a step of four minutes.
+            case .grantForADay: token = grant(life: Self.week / 7)
+            // An older client that arrives undetected tolerates a step of four minutes.
             case .grantToOlderClient:
-                if latestTime - node.clock.microseconds < 240_000_000 { token = grant(life: Self.week - 1) }
+                if latestTime - node.clock.microseconds < 240_000_000 { token = grantToOlderClient() }
             case .raiseToFirstToken: for token in [1, first] { raise(to: token) }
             case .grantOfAnotherName: grant(["b"])
             case .manyGrantsToOlderClients:
@@ -87,6 +105,10 @@ struct CounterExpiryTests {
             case .waitForExpiry: advance(311)
             case .shortStepBack: advance(-29)
             case .longStepBack: advance(-3_600)
+            case .returnAfterExpiry:
+                advance(311)
+                latestTime = max(latestTime, node.clock.microseconds)
+                advance(-311.001)
             }
             guard let token else { continue }
             guard token > highest else { return false }
@@ -95,13 +117,13 @@ struct CounterExpiryTests {
         return true
     }
 
-    @Test(arguments: [true, false])
-    func tokensIncreaseInEveryOrderOfSteps(keepsMark: Bool) {
+    @Test(arguments: [nil, "high-water", "high-water-recent"])
+    func tokensIncreaseInEveryOrderOfSteps(without key: String?) {
         let sequences = (0..<4).reduce([[Step]()]) { shorter, _ in
             shorter.flatMap { steps in Step.allCases.map { steps + [$0] } }
         }
-        let violation = sequences.first { !tokensIncrease($0, keepsMark: keepsMark) }
-        #expect((violation == nil) == keepsMark, "\(violation ?? [])")
+        let violation = sequences.first { !tokensIncrease($0, without: key) }
+        #expect((violation == nil) == (key == nil), "\(violation ?? [])")
     }
 
     @Test(arguments: [["a"], ["a", "b"]])
@@ -140,6 +162,15 @@ struct CounterExpiryTests {
         advance(delay)
         grant(["c"])
         #expect(node.server.keyNames.contains("raised-fences") == isListed)
+    }
+
+    @Test
+    func aQuarantineOutlastsTheEffectOfAnEvictedCopy() {
+        grant(["b"])
+        node.server.delete("high-water-recent")
+        grant(["c"])
+        advance(31.3)
+        #expect(grant() == node.clock.microseconds + 1)
     }
 
     @Test

@@ -307,7 +307,8 @@ struct RandomSteps {
         case 1: return try .plain("GET", key)
         case 2: return try .plain("SET", "probe", "1", "PX", "1000")
         case 3: return try .plain("SCAN", "0", "MATCH", "lock\\:*", "COUNT", "500")
-        case 4: return try .plain("PING")
+        case 4:
+            return try one(of: true, false) ? .plain("PING") : .plain("SCRIPT", "EXISTS", Self.digests[marker] ?? "")
         case 5:
             return try .plain("CONFIG", "GET", one(of: "*appendfsync*", "no-such-setting"))
         case 6: return try .plain("SCRIPT", "LOAD", marker)

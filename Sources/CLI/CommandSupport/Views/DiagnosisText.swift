@@ -149,9 +149,9 @@ package struct DiagnosisText {
         return [line, "\(indentation)-> \(Reporter.inOneLine(remedy))"]
     }
 
-    /// A passed check is not explained, unless it states the conditions of a failover.
+    /// A passed check is not explained, unless it has advice or states the conditions of a failover.
     private func isShort(_ finding: Diagnosis.Finding) -> Bool {
-        finding.verdict == .pass && !isVerbose
+        finding.verdict == .pass && !isVerbose && finding.remedy == nil
             && !(finding.assumption == .independentMaster && diagnosis.nodes.contains(where: \.isReplicated))
     }
 

@@ -45,6 +45,9 @@ package enum TokenCounter {
     /// The part of an automatic life that does not depend on the maximum TTL.
     static let idleMilliseconds: Int64 = 240_000
 
+    /// The life of the high-water mark's copy, which must expire well before any counter.
+    static let recentMarkLifeMilliseconds: Int64 = idleMilliseconds / 2
+
     /// The longest life of a counter that is not ahead of the clock: 7 days.
     package static let lifeMilliseconds: Int64 = 604_800_000
 

@@ -78,6 +78,7 @@ final class InMemoryServer {
                 "server_name:in-memory\nrun_id:in-memory\nrole:master\nmaxmemory:0\naof_enabled:0\nevicted_keys:0\n"
             )
         case "EVAL" where words[1] == Script.probe.text: return .integer(1)
+        case "SCRIPT" where words[1] == "EXISTS": return .array(words.dropFirst(2).map { _ in .integer(0) })
         case "CONFIG", "ZRANGE": return .array([])
         case "GET": return .text(records[key] ?? number(at: key.text).map { "\($0)" })
         case "LRANGE": return .array(tail.map(RESPValue.text))

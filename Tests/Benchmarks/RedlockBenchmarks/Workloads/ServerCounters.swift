@@ -20,7 +20,7 @@ struct ServerCounters {
     /// A script that asks for the time is counted twice by that.
     private static func isSent(_ command: String, isCompatible: Bool) -> Bool {
         switch command {
-        case "eval", "evalsha", "time", "info", "ping", "subscribe", "unsubscribe", "script|load": true
+        case "eval", "evalsha", "time", "info", "ping", "subscribe", "unsubscribe", "script|load", "script|exists": true
         case "set": isCompatible
         default: command.hasPrefix("config|")
         }

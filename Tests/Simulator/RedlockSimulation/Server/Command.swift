@@ -31,6 +31,7 @@ package enum Command: String, CaseIterable, Sendable {
     case removeRangeByScore = "ZREMRANGEBYSCORE"
     case setEnd = "PEXPIREAT"
     case loadScript = "SCRIPT|LOAD"
+    case findScripts = "SCRIPT|EXISTS"
     case evaluate = "EVAL"
     case information = "INFO"
     case getConfiguration = "CONFIG|GET"
@@ -83,6 +84,7 @@ package enum Command: String, CaseIterable, Sendable {
         case .time: wordCount == 1
         case .get, .remainingLife, .countScores: wordCount == 2
         case .incrementBy, .loadScript, .publish, .rank, .score, .wait: wordCount == 3
+        case .findScripts: wordCount >= 3
         case .removeRangeByScore: wordCount == 4
         case .information, .ping: wordCount >= 1
         case .delete, .exists, .scan, .subscribe: wordCount >= 2
@@ -102,7 +104,7 @@ package enum Command: String, CaseIterable, Sendable {
     /// Whether scripts may call it.
     var isForScripts: Bool {
         switch self {
-        case .evaluate, .evaluateDigest, .getConfiguration, .loadScript, .subscribe, .wait: false
+        case .evaluate, .evaluateDigest, .findScripts, .getConfiguration, .loadScript, .subscribe, .wait: false
         default: true
         }
     }

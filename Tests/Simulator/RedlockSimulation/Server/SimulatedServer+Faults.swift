@@ -231,7 +231,7 @@ extension SimulatedServer {
         if deniedCommands.contains(command) || refusal == .noPermission {
             throw isInScript ? .deniedInScript : .denied(command)
         }
-        if let redirection, !command.needsNoKeys, command != .loadScript, command != .ping {
+        if let redirection, !command.needsNoKeys, ![.findScripts, .loadScript, .ping].contains(command) {
             throw CommandError(text: redirection)
         }
         let isWrite = command.isWrite

@@ -9,6 +9,11 @@ extension SimulatedServer {
         .text(try keep(words[2]).digest)
     }
 
+    /// SCRIPT EXISTS.
+    func findScripts(_ words: Words) -> Reply {
+        .array((2..<words.count).map { index in .integer(scripts.contains { $0.isNamed(words[index]) } ? 1 : 0) })
+    }
+
     /// Keeps a script, with the mistake that scripts are given now.
     private func keep(_ text: UnsafeRawBufferPointer) throws(CommandError) -> CompiledScript {
         let script = try interpreter.script(text, with: defect)

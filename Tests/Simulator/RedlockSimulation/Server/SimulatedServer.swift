@@ -194,6 +194,7 @@ package final class SimulatedServer {
         case .getConfiguration: return configuration(words)
         case .incrementBy: return try increment(words)
         case .information: return information(words)
+        case .findScripts: return findScripts(words)
         case .loadScript: return try load(words)
         case .ping: return .status("PONG")
         case .publish: return publish(words)

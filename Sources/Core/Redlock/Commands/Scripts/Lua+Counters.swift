@@ -25,77 +25,8 @@ extension Lua {
         seed = skew > tolerance and now or proposal
         if seed < enrolled then seed = enrolled end
         refreshed = seed < proposal and seed or proposal
-        if refreshBelow > 0 or life == \(TokenCounter.lifeMilliseconds) then
-            \(applyHighWaterMark)
-        end
+        \(applyHighWaterMark)
         """
-
-    /// Leaves the key of the high-water mark in `highWater`, and its value or an error in `stored`.
-    ///
-    /// The key is derived from another, and not declared, so that an ACL which does not cover it still permits the script.
-    static func readHighWaterMark(beside key: String, endingIn infix: String) -> String {
-        """
-        local highWater = \(prefix(of: key, endingIn: infix)) .. 'high-water'
-        local stored = redis.pcall('GET', highWater) or '0 0 0'
-        """
-    }
-
-    /// Leaves in `floor` a bound of the expired counters if the clock `now` was set back; nil if `stored` is unusable.
-    ///
-    /// The value holds `mark`, the second of the last seed; the floor; and `span`, the longest automatic life. After a long step, a
-    /// refresh interval covers the increments since the seed, and raises by nodes with faster clocks. A short step adds only the
-    /// error of the mark, because tokens far ahead of the clock would not survive a loss of data.
-    static let computeFloor: String = """
-        local mark, floor, span = string.match(type(stored) == 'string' and stored or '', '^(%d+) (%d+) (%d+)$')
-        if mark then
-            mark, floor, span = mark * 1000000, floor + 0, span + 0
-            local interval = \(refreshInterval("span"))
-            if now < mark then
-                floor = math.max(floor, mark + 1000000 + tolerance + (mark - now > interval and interval or 0))
-            end
-        end
-        """
-
-    /// Keeps `seed` above the floor, and advances the mark.
-    ///
-    /// A clock that the client contradicts must not move the mark. Without a mark, counters get the longest life.
-    private static let applyHighWaterMark: String = """
-        \(readHighWaterMark(beside: "record", endingIn: LockKeys.recordInfix))
-        if stored ~= time[1] .. ' 0 ' .. wanted then
-            \(computeFloor)
-            local isMarked = false
-            if floor then
-                if refreshBelow > 0 and life > span then span = life end
-                if floor > seed then seed, floor = floor, floor + count elseif floor < now - 1000000 then floor = 0 end
-                local updated = string.format('%s %.0f %d', time[1], floor, span)
-                isMarked = span > 0 and skew <= \(refreshInterval("span"))
-                if isMarked and updated ~= stored then isMarked = redis.pcall('SET', highWater, updated).ok end
-                if isMarked and floor == 0 and now - mark >= 1000000 then
-                    \(pruneRaisedFences)
-                end
-            end
-            if not isMarked then life = \(TokenCounter.lifeMilliseconds) end
-        end
-        """
-
-    /// Removes a page of raised fences that the clock has passed; after a clock step, every new name is listed.
-    ///
-    /// A missing counter stays listed, because it may have been evicted.
-    private static let pruneRaisedFences: String = """
-        local raised = \(prefix(of: "record", endingIn: LockKeys.recordInfix)) .. '\(LockProfile.raisedFencesInfix)'
-        local listed = tonumber(redis.pcall('ZCARD', raised)) or 0
-        if listed > 0 then
-            local first = time[1] % math.ceil(listed / 64) * 64
-            for _, key in ipairs(redis.pcall('ZRANGE', raised, first, first + 63)) do
-                local counter = tonumber(redis.pcall('GET', key)) or 0
-                if counter >= enrolled and counter < now - \(refreshInterval("span")) then redis.pcall('ZREM', raised, key) end
-            end
-        end
-        """
-
-    private static func prefix(of key: String, endingIn infix: String) -> String {
-        "string.sub(\(key), 1, -\(infix.utf8.count + 1))"
-    }
 
     /// In microseconds, for a life in milliseconds.
     static func refreshInterval(_ life: String) -> String {

@@ -101,7 +101,7 @@ extension CommandScript<RaiseByHand> {
         body: """
             local counter = tonumber(redis.call('GET', fence) or '0')
             local now, tolerance = now + 0, 0
-            \(Lua.readHighWaterMark(beside: "raised", endingIn: LockProfile.raisedFencesInfix))
+            \(Lua.readRecentMark(beside: "raised", endingIn: LockProfile.raisedFencesInfix))
             \(Lua.computeFloor)
             local seed = math.max(now, floor or 0)
             if counter < \(TokenCounter.earliestSeed) and tonumber(atLeast) >= \(TokenCounter.earliestSeed) and atLeast - seed < 0 then

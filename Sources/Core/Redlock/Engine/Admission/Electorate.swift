@@ -12,6 +12,8 @@ protocol Electorate: AnyObject {
     var untriedNodes: NodeSet { get }
     /// The ids of the records that were admitted, by node.
     var recordIDs: [RecordID] { get }
+    /// Whether a voting node has, or cannot rule out, `OlderClients`.
+    var mayHaveOlderClients: Bool { get }
 
     /// Whether a quorum may be there within moments: nodes are being connected to for the first time, or enrolled.
     var isQuorumNear: Bool { get }

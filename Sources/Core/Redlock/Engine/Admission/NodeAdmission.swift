@@ -15,6 +15,11 @@ final class NodeAdmission {
     @exclusivity(unchecked) private(set) var machine: AdmissionStateMachine
     /// What each node refused to report, for the diagnosis.
     private(set) var unanswered: [Int: [Question: Explanation]] = [:]
+    private(set) var olderClients: [Int: OlderClients] = [:] {
+        didSet { mixedNodes = NodeSet(olderClients.filter { $0.value != .absent }.map(\.key)) }
+    }
+    /// The nodes that older clients may use; cached, because each acquire reads it.
+    private(set) var mixedNodes: NodeSet = []
     private(set) var evictions: EvictionMonitor = EvictionMonitor()
     private var heartbeat: (any LoopTimer)?
     private var clockTimer: (any LoopTimer)?
@@ -133,6 +138,7 @@ final class NodeAdmission {
                 address: context.surroundings.primaryAddress(of: node)
             )
             unanswered[node] = inspection.unanswered
+            olderClients[node] = inspection.olderClients
             evictions.inspected(
                 node,
                 inspection.facts,

@@ -13,6 +13,7 @@ struct NodeInspection {
     var record: String?
     /// The server's clock; nil if the user may not ask for it.
     let serverMicroseconds: Int64?
+    let olderClients: OlderClients
 
     var report: NodeReport { NodeReport(facts: facts, recordText: record, serverMicroseconds: serverMicroseconds) }
 
@@ -27,6 +28,7 @@ struct NodeInspection {
             ["TIME"],
             ["CONFIG", "GET", "dir"],
             ["CONFIG", "GET", "maxmemory*"],
+            OlderClients.command,
         ]
     }
 
@@ -93,6 +95,7 @@ struct NodeInspection {
             throw NodeFailure(.permission, "its record cannot be read: \(replies[2].problem.printable())")
         }
         serverMicroseconds = replies[3].serverMicroseconds
+        olderClients = OlderClients(reply: replies[6])
     }
 
     /// The value of one setting in an answer to CONFIG GET; nil if the user may not ask.

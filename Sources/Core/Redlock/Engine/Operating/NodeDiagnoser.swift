@@ -32,6 +32,7 @@ struct NodeDiagnoser {
         /// Why the server did not take a write; nil if it did.
         var refusedWrite: Explanation?
         var memoryShortage: MemoryShortage?
+        var olderClients: OlderClients?
         var isReadOnly: Bool = false
         var isStandby: Bool = false
         var failover: FailoverFinding?
@@ -216,6 +217,7 @@ struct NodeDiagnoser {
             twin: machine.twin(of: node),
             kindWithoutLocks: engine.admission.kindWithoutLocks(of: node),
             unanswered: engine.admission.unanswered[node] ?? [:],
+            olderClients: engine.admission.olderClients[node],
             isStandby: !engine.context.quorum.voters.contains(node)
         )
     }
