@@ -187,7 +187,7 @@ struct CounterExpiryTests {
         let time = grant()
         advance(step)
         grant(["b"], proposal: time)
-        advance(1 - step)
+        advance(32 - step)
         #expect(grant(["c"]) == node.clock.microseconds + 1)
     }
 

@@ -2,7 +2,7 @@
 
 /// How a node keeps new counters above expired ones after its clock was set back.
 ///
-/// The key `high-water` holds `mark`, the second of the last seed; `floor`, the lowest seed; and `span`, the longest automatic life.
+/// The key `high-water` holds `mark`, the latest second with a seed; `floor`, the lowest seed; and `span`, the longest automatic life.
 /// Its copy, `high-water-recent`, expires before any counter, and so reveals time that passed while the node was idle.
 extension Lua {
     /// Leaves the key of the copy in `recentKey`, and its value or an error in `recent`.
@@ -50,7 +50,7 @@ extension Lua {
                 isMarked = span > 0 and skew <= \(refreshInterval("span"))
             end
             if isMarked then
-                local updated = string.format('%s %.0f %d', time[1], floor, span)
+                local updated = string.format('%.0f %.0f %d', math.max(time[1] + 0, mark / 1000000), floor, span)
                 if updated ~= recent or updated ~= stored then
                     isMarked = redis.pcall('SET', highWater, updated).ok
                         and redis.pcall('SET', recentKey, updated, 'PX', '\(TokenCounter.recentMarkLifeMilliseconds)').ok
