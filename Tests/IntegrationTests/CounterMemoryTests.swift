@@ -43,9 +43,17 @@ struct CounterMemoryTests {
             try await redis[0].send("SCRIPT", "LOAD", releasedScript)
             for name in ["a", "b"] { try await expectRetention(of: name, advice: "SCRIPT FLUSH") }
             try await redis[0].send("SCRIPT", "FLUSH")
+            try await expectRetention(of: "after a restart", advice: "delete redlock:high-water-ignored")
+            try await redis[0].send("DEL", "redlock:high-water-ignored")
             try await expectRetention(of: "c", advice: nil)
             try await redis[0].send("ACL", "SETUSER", "default", "-script", "+script|load")
             try await expectRetention(of: "d", advice: "+script|exists")
+            try await redis[0].send(
+                "SET",
+                "redlock:high-water",
+                "\(Int(Date().timeIntervalSince1970) + 3_600) 0 300000"
+            )
+            try await expectRetention(of: "after a clock step", advice: "delete redlock:high-water on")
         }
     }
 

@@ -41,13 +41,13 @@ struct RenewalTests {
         var extendingNodes: NodeSet { [0] }
         var untriedNodes: NodeSet { [] }
         var recordIDs: [RecordID] { [] }
-        var mayHaveOlderClients: Bool { false }
         var isQuorumNear: Bool { false }
         var outlook: WaitingLine.Outlook { .open }
         var nodeMicroseconds: Int64? { nil }
         var medianMicroseconds: Int64? { nil }
         func readClocks(of nodes: NodeSet) {}
         func countsVote(of node: Int, under record: RecordID) -> Bool { true }
+        func checkForOlderClients() -> Bool { false }
         func inspectOverdueNodes() {}
         func countsExtension(of node: Int) -> Bool { true }
         func problem(of node: Int) -> String { "none" }

@@ -28,6 +28,10 @@ package enum LockProfile: Hashable, Sendable {
     /// The key that lists the counters which are ahead of the clock, each with its lead in microseconds.
     package var raisedFencesKey: String { keyPrefix + Self.raisedFencesInfix }
 
+    static let highWaterInfix: String = "high-water"
+    var highWaterKey: String { keyPrefix + Self.highWaterInfix }
+    var olderClientsKey: String { highWaterKey + "-ignored" }
+
     /// The key that is written before each wait for an acknowledgement.
     var acknowledgementKey: String { keyPrefix + "acknowledged" }
 
@@ -46,7 +50,7 @@ package enum LockProfile: Hashable, Sendable {
                 ["EVALSHA", Script.probe.digest, "0"], ["EVAL", Script.probe.text, "0"],
             ]
         }
-        return NodeInspection.commands(recordKey: recordKey) + loading(Script.preloaded)
+        return NodeInspection.commands(self) + loading(Script.preloaded)
     }
 
     /// Why a node cannot be used that answered the handshake like this; nil if it can.

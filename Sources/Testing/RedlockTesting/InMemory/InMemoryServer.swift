@@ -79,6 +79,7 @@ final class InMemoryServer {
             )
         case "EVAL" where words[1] == Script.probe.text: return .integer(1)
         case "SCRIPT" where words[1] == "EXISTS": return .array(words.dropFirst(2).map { _ in .integer(0) })
+        case "PTTL": return .integer(life(of: key) ?? -2)
         case "CONFIG", "ZRANGE": return .array([])
         case "GET": return .text(records[key] ?? number(at: key.text).map { "\($0)" })
         case "LRANGE": return .array(tail.map(RESPValue.text))

@@ -228,7 +228,7 @@ extension NodeCommand {
     var isRoutine: Bool {
         if case .time = self { return true }
         if case .plain(let words) = self {
-            return ["INFO", "CONFIG", "TIME", "SCRIPT", "PING", "SUBSCRIBE", "WAIT"].contains(words.first)
+            return ["INFO", "CONFIG", "TIME", "SCRIPT", "PTTL", "PING", "SUBSCRIBE", "WAIT"].contains(words.first)
         }
         return false
     }

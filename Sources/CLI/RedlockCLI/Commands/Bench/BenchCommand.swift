@@ -15,7 +15,7 @@ struct BenchCommand: ParsableCommand {
             clients of the servers.
 
             It locks redlock-bench/RANDOM/NUMBER, and releases everything even if it is interrupted. One fencing \
-            counter for each of the --concurrency names remains for 5 minutes; nothing remains with --compatible.
+            counter for each of the --concurrency names remains until it expires; nothing remains with --compatible.
 
             With --json prints {"nodes": [names], "quorum", "concurrency", "durationMilliseconds", "uncontended": \
             {"tasks", "elapsedMilliseconds", "cycles", "cyclesPerSecond", "acquireMicroseconds": {"p50", "p90", \

@@ -10,7 +10,7 @@ extension Lua {
     /// The keys are derived from another, and not declared, so that an ACL which does not cover them still permits the script.
     static func readRecentMark(beside key: String, endingIn infix: String) -> String {
         """
-        local recentKey = \(prefix(of: key, endingIn: infix)) .. 'high-water\(recentSuffix)'
+        local recentKey = \(prefix(of: key, endingIn: infix)) .. '\(LockProfile.highWaterInfix)\(recentSuffix)'
         local recent = redis.pcall('GET', recentKey)
         """
     }

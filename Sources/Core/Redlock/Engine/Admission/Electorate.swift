@@ -12,8 +12,6 @@ protocol Electorate: AnyObject {
     var untriedNodes: NodeSet { get }
     /// The ids of the records that were admitted, by node.
     var recordIDs: [RecordID] { get }
-    /// Whether a voting node has, or cannot rule out, `OlderClients`.
-    var mayHaveOlderClients: Bool { get }
 
     /// Whether a quorum may be there within moments: nodes are being connected to for the first time, or enrolled.
     var isQuorumNear: Bool { get }
@@ -34,6 +32,8 @@ protocol Electorate: AnyObject {
     /// Whether a lock can be on a node: a Sentinel has no keys, and a node of a cluster refuses most.
     func canHaveLocks(_ node: Int) -> Bool
 
+    /// Returns whether a voting node may have `OlderClients`, and records new evidence there; only for callers that write.
+    func checkForOlderClients() -> Bool
     /// Asks a node again what it is, because of what it answered.
     func inspect(_ node: Int)
     /// Inspects the nodes whose records were not read recently, ahead of the next command.

@@ -15,7 +15,6 @@ extension NodeAdmission: Electorate, ClockAuditing {
     var untriedNodes: NodeSet { machine.untriedNodes }
     var enrolsNodes: Bool { machine.enrolsNodes }
     var isQuorumNear: Bool { machine.isQuorumNear }
-    var mayHaveOlderClients: Bool { !mixedNodes.intersection(votingNodes).isEmpty }
 
     var outlook: WaitingLine.Outlook {
         machine.outlook(unfit: evictions.unfitNodes) { node in

@@ -15,11 +15,7 @@ final class NodeAdmission {
     @exclusivity(unchecked) private(set) var machine: AdmissionStateMachine
     /// What each node refused to report, for the diagnosis.
     private(set) var unanswered: [Int: [Question: Explanation]] = [:]
-    private(set) var olderClients: [Int: OlderClients] = [:] {
-        didSet { mixedNodes = NodeSet(olderClients.filter { $0.value != .absent }.map(\.key)) }
-    }
-    /// The nodes that older clients may use; cached, because each acquire reads it.
-    private(set) var mixedNodes: NodeSet = []
+    @exclusivity(unchecked) private(set) var olderClients: OlderClients = OlderClients()
     private(set) var evictions: EvictionMonitor = EvictionMonitor()
     private var heartbeat: (any LoopTimer)?
     private var clockTimer: (any LoopTimer)?
@@ -75,7 +71,7 @@ final class NodeAdmission {
     private func perform(_ action: AdmissionAction) {
         switch action {
         case .inspect(let node):
-            query(node, NodeInspection.commands(recordKey: context.profile.recordKey)) {
+            query(node, NodeInspection.commands(context.profile)) {
                 self.event(of: node, inspection: $0)
             }
         case .probeMarker(let node, let digest):
@@ -138,7 +134,7 @@ final class NodeAdmission {
                 address: context.surroundings.primaryAddress(of: node)
             )
             unanswered[node] = inspection.unanswered
-            olderClients[node] = inspection.olderClients
+            olderClients.inspected(node, inspection.olderClients)
             evictions.inspected(
                 node,
                 inspection.facts,
@@ -149,6 +145,15 @@ final class NodeAdmission {
         } catch {
             return .inspectionFailed(node, problem: error.message)
         }
+    }
+
+    func checkForOlderClients() -> Bool {
+        guard !olderClients.nodes.intersection(votingNodes).isEmpty else { return false }
+        for node in olderClients.takeUnrecorded(among: votingNodes) {
+            // The next inspection detects a failed write.
+            sender.send([.plain(OlderClients.recordCommand(context.profile))], to: node, form: .digest) { _ in }
+        }
+        return true
     }
 
     func votesAreWanted() {

@@ -13,23 +13,22 @@ struct NodeInspection {
     var record: String?
     /// The server's clock; nil if the user may not ask for it.
     let serverMicroseconds: Int64?
-    let olderClients: OlderClients
+    let olderClients: OlderClients.Evidence
 
     var report: NodeReport { NodeReport(facts: facts, recordText: record, serverMicroseconds: serverMicroseconds) }
 
     /// The questions, in the order of the answers.
     ///
     /// Users may lack the right to INFO and CONFIG. Redis 6.2 accepts one pattern for each CONFIG GET.
-    static func commands(recordKey: String) -> [[String]] {
+    static func commands(_ profile: LockProfile) -> [[String]] {
         [
             ["INFO"],
             persistenceCommand,
-            ["GET", recordKey],
+            ["GET", profile.recordKey],
             ["TIME"],
             ["CONFIG", "GET", "dir"],
             ["CONFIG", "GET", "maxmemory*"],
-            OlderClients.command,
-        ]
+        ] + OlderClients.commands(profile)
     }
 
     /// Reads the settings of the append-only file.
@@ -95,7 +94,7 @@ struct NodeInspection {
             throw NodeFailure(.permission, "its record cannot be read: \(replies[2].problem.printable())")
         }
         serverMicroseconds = replies[3].serverMicroseconds
-        olderClients = OlderClients(reply: replies[6])
+        olderClients = OlderClients.Evidence(scripts: replies[6], keyLife: replies[7])
     }
 
     /// The value of one setting in an answer to CONFIG GET; nil if the user may not ask.

@@ -2,8 +2,7 @@
 
 /// A server that uses 80% of its memory or more.
 struct MemoryShortage: Sendable {
-    static let remedy: String =
-        "give it more memory, or remove other data; if fence: keys dominate, shorten counterLife"
+    static let remedy: String = "give it more memory, or remove other data"
 
     let reason: String
 

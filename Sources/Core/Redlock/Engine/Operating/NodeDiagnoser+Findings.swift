@@ -262,7 +262,7 @@ extension NodeDiagnoser {
     }
 
     private func takesWrites(_ snapshot: Snapshot) -> Diagnosis.Finding {
-        let retention: Explanation? = snapshot.isReadOnly ? nil : snapshot.olderClients?.longRetention
+        let retention: Explanation? = snapshot.isReadOnly ? nil : snapshot.longRetention
         if snapshot.refusedWrite == nil, let shortage = snapshot.memoryShortage {
             let advice: [String?] = [MemoryShortage.remedy, retention?.reason, retention?.remedy]
             return .fail(.takesWrites, shortage.reason, advice.compactMap(\.self).joined(separator: "; "))

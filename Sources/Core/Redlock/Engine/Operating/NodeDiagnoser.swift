@@ -32,7 +32,8 @@ struct NodeDiagnoser {
         /// Why the server did not take a write; nil if it did.
         var refusedWrite: Explanation?
         var memoryShortage: MemoryShortage?
-        var olderClients: OlderClients?
+        var olderClients: OlderClients.Evidence?
+        var longRetention: Explanation?
         var isReadOnly: Bool = false
         var isStandby: Bool = false
         var failover: FailoverFinding?
@@ -104,11 +105,17 @@ struct NodeDiagnoser {
             node,
             [
                 .plain(["INFO", "commandstats"]), .plain(Self.writeWithoutEffect(on: nameless[.lock])),
-                .plain(["INFO", "memory"]),
+                .plain(["INFO", "memory"]), .plain(["GET", engine.context.profile.highWaterKey]), .plain(["TIME"]),
             ]
         ) {
         case .success(let replies):
             snapshot.memoryShortage = replies[2].string.flatMap(MemoryShortage.init)
+            snapshot.longRetention = LongRetention.cause(
+                olderClients: snapshot.olderClients,
+                mark: replies[3],
+                time: replies[4],
+                profile: engine.context.profile
+            )
             snapshot.deletions = replies[0].string.map(Self.deletions(inCommandStatistics:))
             if snapshot.deletions == nil {
                 snapshot.unanswered[.statistics] = Question.statistics.refused(with: replies[0])
@@ -217,7 +224,7 @@ struct NodeDiagnoser {
             twin: machine.twin(of: node),
             kindWithoutLocks: engine.admission.kindWithoutLocks(of: node),
             unanswered: engine.admission.unanswered[node] ?? [:],
-            olderClients: engine.admission.olderClients[node],
+            olderClients: engine.admission.olderClients.evidence[node],
             isStandby: !engine.context.quorum.voters.contains(node)
         )
     }

@@ -66,7 +66,7 @@ struct SetEnrolment {
         await engine.waitForStragglers()
         var candidates: [Candidate] = []
         var problems: [Int: String] = [:]
-        let commands = NodeInspection.commands(recordKey: engine.context.profile.recordKey).map {
+        let commands = NodeInspection.commands(engine.context.profile).map {
             NodeCommand.plain($0)
         }
         for node in nodes ?? engine.context.allNodes {
