@@ -11,7 +11,7 @@ enum LongRetention {
         time: RESPValue,
         profile: LockProfile
     ) -> Explanation? {
-        let effect: String = "new fencing counters stay for 7 days, because"
+        let effect: String = "new fencing counters stay for at least 7 days, because"
         let scope: String = profile.keyPrefix.hasSuffix("}:") ? "on every node, for each partition" : "on every node"
         if let second = mark.string.flatMap({ Int64($0.prefix(while: \.isNumber)) }),
             let now = time.serverMicroseconds, case let minutes = (second - max(0, now) / 1_000_000) / 60, minutes > 0
