@@ -114,7 +114,7 @@ private struct BodyScope: @unchecked Sendable {
         let (lease, number): (any LeaseOfAnyKind, Int)
         switch source {
         case .acquired(let operation, let kind):
-            (lease, number) = (kind.init(try await core.hold(operation), of: core), BodyCanceller.firstBody)
+            (lease, number) = (try await core.acquire(operation, as: kind), BodyCanceller.firstBody)
         case .joined(let outer, let body): (lease, number) = (outer, body)
         }
         defer { withExtendedLifetime(lease) {} }

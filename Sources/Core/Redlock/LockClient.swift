@@ -284,25 +284,24 @@ extension LockClientCore {
 
     /// Waits for the lease, as a part of its caller: each async function has a frame for as long as it waits.
     @inline(__always)
-    nonisolated(nonsending) func acquire<Kind>(_ operation: AcquireOperation) async throws -> Lease<Kind> {
-        Lease(try await hold(operation), of: self)
-    }
-
-    @inline(__always)
-    nonisolated(nonsending) func hold(_ operation: AcquireOperation) async throws -> HeldLease {
+    nonisolated(nonsending) func acquire<Result: LeaseOfAnyKind>(
+        _ operation: AcquireOperation,
+        as type: Result.Type = Result.self
+    ) async throws -> Result {
         operation.engine = if let partitions { try await partitions.engine(for: operation) } else { engine }
         // The closures capture one object, so that the frames of a waiter fit into its task's first allocation.
-        return try await withTaskCancellationHandler {
+        let held = try await withTaskCancellationHandler {
             // Unsafe only in name: the engine completes every operation exactly once, and this is the hot path.
             try await withUnsafeThrowingContinuation { operation.start(resuming: $0) }
         } onCancel: {
             operation.cancel()
         }
+        return Result(held, of: self)
     }
 
     func tryAcquire<Kind>(_ operation: AcquireOperation) async throws -> Lease<Kind>? {
         do {
-            return try await acquire(operation)
+            return try await acquire(operation, as: Lease<Kind>.self)
         } catch let error as RedlockError where error.code == .timedOut {
             return nil
         }
