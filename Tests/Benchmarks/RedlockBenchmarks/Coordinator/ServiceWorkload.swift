@@ -3,14 +3,14 @@
 /// W0: how services use locks, with a name for each order, over a network, and from many processes.
 struct ServiceWorkload: Sendable {
     let place: Findings.Place
-    /// The measured ratios to the limit, with `acquire` and with `withLock`; a check fails a fifth below them.
+    /// The reference ratios to the limit, with `acquire` and with `withLock`; a check fails a fifth below them.
     let ratios: (acquire: Double, withLock: Double)
 
     static let all: [ServiceWorkload] = [
         Self(nodes: 1, tasks: 64, ratios: (0.27, 0.22)) { $0.hasFreshNames = true },
         Self(nodes: 3, tasks: 64, ratios: (0.42, 0.42)) { ($0.hasFreshNames, $0.roundTripMilliseconds) = (true, 1) },
-        Self(nodes: 1, tasks: 64, ratios: (0.3, 0.27)) { _ in },
-        Self(nodes: 3, tasks: 1, ratios: (0.68, 0.67)) { $0.isDurable = true },
+        Self(nodes: 1, tasks: 64, ratios: (0.35, 0.33)) { _ in },
+        Self(nodes: 3, tasks: 1, ratios: (0.77, 0.73)) { $0.isDurable = true },
         Self(nodes: 3, tasks: 64, ratios: (0.42, 0.42)) { $0.isDurable = true },
         Self(nodes: 3, tasks: 8, ratios: (0.41, 0.42)) {
             ($0.processCount, $0.holdMicroseconds, $0.roundTripMilliseconds) = (8, 2_000, 1)
