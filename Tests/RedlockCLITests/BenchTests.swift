@@ -134,7 +134,7 @@ struct BenchTests {
     func helpSaysWhatStaysOnTheServers() async throws {
         let help = try await Executable.run(["bench", "--help"]).output
         let words = help.split(whereSeparator: \.isWhitespace).joined(separator: " ")
-        let promise = "One fencing counter for each of the --concurrency names remains for 5 minutes"
+        let promise = "One fencing counter for each of the --concurrency names remains until it expires"
         #expect(words.contains(promise), "\(help)")
     }
 
