@@ -97,6 +97,24 @@ struct CounterMemoryTests {
         }
     }
 
+    @Test(arguments: [true, false])
+    func aUserWithoutTheMarkExtendsTheRetentionForOtherUsers(locks: Bool) async throws {
+        try await withLocalRedis(nodes: 1) { redis in
+            try await RedlockClient.enrolled(redis).shutdown()
+            let rules = ["on", ">hunter2", "~redlock:node", "~redlock:*:team/*", "&*", "+@all"]
+            try await redis[0].send(["ACL", "SETUSER", "team"] + rules)
+            let url = redis.urls[0].replacing("://", with: "://team:hunter2@")
+            let team = try RedlockClient(nodes: [url], configuration: .patient)
+            if locks { try await team.withLock("team/a") { _ in } } else { _ = try await team.inspect("team/a") }
+            await team.shutdown()
+
+            let client = try RedlockClient(nodes: redis.urls, configuration: .patient)
+            try await client.withLock("team/b") { _ in }
+            #expect((Int(try await redis[0].send("TTL", "team/b".fenceKey) ?? "") ?? 0 > 600_000) == locks)
+            await client.shutdown()
+        }
+    }
+
     @Test
     func anExtensionByOwnerTokenKeepsTheCounter() async throws {
         try await withLocalRedis(nodes: 1) { redis in

@@ -149,9 +149,9 @@ final class NodeAdmission {
 
     func checkForOlderClients() -> Bool {
         guard !olderClients.nodes.intersection(votingNodes).isEmpty else { return false }
-        for node in olderClients.takeUnrecorded(among: votingNodes) {
+        for (node, command) in olderClients.takeWrites(among: votingNodes, context.profile) {
             // The next inspection detects a failed write.
-            sender.send([.plain(OlderClients.recordCommand(context.profile))], to: node, form: .digest) { _ in }
+            sender.send([.plain(command)], to: node, form: .digest) { _ in }
         }
         return true
     }

@@ -21,7 +21,7 @@ enum LongRetention {
                 remedy: "wait, or stop the clients, delete \(profile.highWaterKey) \(scope), and fence rejected names"
             )
         }
-        if olderClients == .unknown || mark.isDenied {
+        if olderClients == .unknown || olderClients == .unannounced || mark.isDenied {
             return Explanation(
                 "\(effect) the server refused a command that early expiry needs",
                 remedy: "grant +script|exists, +pttl and the keys \(profile.highWaterKey)*"
@@ -29,8 +29,8 @@ enum LongRetention {
         }
         guard olderClients == .recorded || olderClients == .unrecorded else { return nil }
         return Explanation(
-            "\(effect) a client of 0.3.0 or older has connected",
-            remedy: "when all clients are upgraded, run SCRIPT FLUSH (a quarantine for users without +info); "
+            "\(effect) a client of 0.3.0 or older, or a user without access to \(profile.highWaterKey)*, has connected",
+            remedy: "when no such client remains, run SCRIPT FLUSH (a quarantine for users without +info); "
                 + "then wait a week, or delete \(profile.olderClientsKey) \(scope)"
         )
     }
