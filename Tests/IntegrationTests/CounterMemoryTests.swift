@@ -3,6 +3,7 @@
 import Foundation
 import LocalRedis
 import Redlock
+import TestSupport
 import Testing
 
 struct CounterMemoryTests {
@@ -97,20 +98,40 @@ struct CounterMemoryTests {
         }
     }
 
-    @Test(arguments: [true, false])
-    func aUserWithoutTheMarkExtendsTheRetentionForOtherUsers(locks: Bool) async throws {
+    @Test(arguments: ["lock", "fence", "inspect"], ["~redlock:none", "~redlock:high-water-*"])
+    func aUserWithoutTheMarkExtendsTheRetentionForOtherUsers(action: String, keys: String) async throws {
         try await withLocalRedis(nodes: 1) { redis in
             try await RedlockClient.enrolled(redis).shutdown()
-            let rules = ["on", ">hunter2", "~redlock:node", "~redlock:*:team/*", "&*", "+@all"]
-            try await redis[0].send(["ACL", "SETUSER", "team"] + rules)
+            let rules = ["~redlock:node", "~redlock:raised-fences", "~redlock:*:team/*", keys, "&*", "+@all"]
+            try await redis[0].send(["ACL", "SETUSER", "team", "on", ">hunter2"] + rules)
             let url = redis.urls[0].replacing("://", with: "://team:hunter2@")
             let team = try RedlockClient(nodes: [url], configuration: .patient)
-            if locks { try await team.withLock("team/a") { _ in } } else { _ = try await team.inspect("team/a") }
+            switch action {
+            case "lock": try await team.withLock("team/a") { _ in }
+            case "fence": _ = try await team.raiseFence(of: "team/a", toAtLeast: FencingToken(rawValue: 1))
+            default: _ = try await team.inspect("team/a")
+            }
             await team.shutdown()
 
             let client = try RedlockClient(nodes: redis.urls, configuration: .patient)
             try await client.withLock("team/b") { _ in }
-            #expect((Int(try await redis[0].send("TTL", "team/b".fenceKey) ?? "") ?? 0 > 600_000) == locks)
+            let left = Int(try await redis[0].send("TTL", "team/b".fenceKey) ?? "") ?? 0
+            #expect((left > 600_000) == (action != "inspect"))
+            await client.shutdown()
+        }
+    }
+
+    @Test
+    func anOlderClientOnOneNodeIsRecordedOnAll() async throws {
+        let file = URL(filePath: #filePath + "/../../Support/Fixtures/0.3.0/acquire.lua").standardized
+        try await withLocalRedis(nodes: 3) { redis in
+            try await RedlockClient.enrolled(redis).shutdown()
+            try await redis[1].send("SCRIPT", "LOAD", String(contentsOf: file, encoding: .utf8))
+            let client = try RedlockClient(nodes: redis.urls, configuration: .patient)
+            try await client.withLock("a") { _ in }
+            for server in redis.servers {
+                try await eventually { try await server.send("EXISTS", "redlock:high-water-ignored") == "1" }
+            }
             await client.shutdown()
         }
     }

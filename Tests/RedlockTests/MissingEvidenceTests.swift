@@ -16,6 +16,7 @@ struct MissingEvidenceTests {
     private func facts(information: RESPValue, memorySettings: RESPValue) throws -> ServerFacts {
         try NodeInspection(replies: [
             information, denied, .null, .array(["1767225600", "0"].map(text)), denied, memorySettings, denied, denied,
+            denied, denied,
         ]).facts
     }
 

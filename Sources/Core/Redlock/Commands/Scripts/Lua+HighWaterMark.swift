@@ -63,7 +63,7 @@ extension Lua {
         end
         """
 
-    private static let recentSuffix: String = "-recent"
+    static let recentSuffix: String = "-recent"
 
     /// Removes a page of raised fences that the clock has passed; after a clock step, every new name is listed.
     ///

@@ -64,6 +64,7 @@ final class NodeAdmission {
         updateEnvironment()
         let actions: [AdmissionAction] = machine.handle(event) { context.surroundings.randomBits() }
         context.quorum = machine.quorum
+        recordOlderClients()
         for action in actions { perform(action) }
         return actions
     }
@@ -147,13 +148,11 @@ final class NodeAdmission {
         }
     }
 
-    func checkForOlderClients() -> Bool {
-        guard !olderClients.nodes.intersection(votingNodes).isEmpty else { return false }
-        for (node, command) in olderClients.takeWrites(among: votingNodes, context.profile) {
-            // The next inspection detects a failed write.
-            sender.send([.plain(command)], to: node, form: .digest) { _ in }
+    private func recordOlderClients() {
+        guard machine.enrolsNodes else { return }
+        for node in olderClients.unwritten.intersection(votingNodes) {
+            sender.send([.plain(olderClients.takeWrite(for: node, context.profile))], to: node, form: .digest) { _ in }
         }
-        return true
     }
 
     func votesAreWanted() {

@@ -94,7 +94,7 @@ struct NodeInspection {
             throw NodeFailure(.permission, "its record cannot be read: \(replies[2].problem.printable())")
         }
         serverMicroseconds = replies[3].serverMicroseconds
-        olderClients = OlderClients.Evidence(scripts: replies[6], keyLife: replies[7])
+        olderClients = OlderClients.Evidence(Array(replies[6...]))
     }
 
     /// The value of one setting in an answer to CONFIG GET; nil if the user may not ask.

@@ -21,15 +21,15 @@ enum LongRetention {
                 remedy: "wait, or stop the clients, delete \(profile.highWaterKey) \(scope), and fence rejected names"
             )
         }
-        if olderClients == .unknown || olderClients == .unannounced || mark.isDenied {
+        if olderClients?.isUnknown == true || mark.isDenied {
             return Explanation(
                 "\(effect) the server refused a command that early expiry needs",
                 remedy: "grant +script|exists, +pttl and the keys \(profile.highWaterKey)*"
             )
         }
-        guard olderClients == .recorded || olderClients == .unrecorded else { return nil }
+        guard olderClients?.isAbsent == false else { return nil }
         return Explanation(
-            "\(effect) a client of 0.3.0 or older, or a user without access to \(profile.highWaterKey)*, has connected",
+            "\(effect) a client of 0.3.0 or older, or a user without +pttl on \(profile.highWaterKey)*, was detected",
             remedy: "when no such client remains, run SCRIPT FLUSH (a quarantine for users without +info); "
                 + "then wait a week, or delete \(profile.olderClientsKey) \(scope)"
         )

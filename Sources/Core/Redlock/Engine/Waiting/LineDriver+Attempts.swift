@@ -121,7 +121,7 @@ extension LineDriver {
     private func seeding(for terms: LeaseTerms) -> TokenCounter.Seeding {
         let proposal = room.nodes.electorate.nodeMicroseconds ?? 0
         let tolerance = context.nodeTimeoutNanoseconds / 1_000
-        if room.nodes.electorate.checkForOlderClients(), terms.hasAutomaticCounterLife {
+        if room.nodes.electorate.mayHaveOlderClients, terms.hasAutomaticCounterLife {
             return TokenCounter.Seeding(proposedMicroseconds: proposal, toleranceMicroseconds: tolerance)
         }
         return TokenCounter.Seeding(
