@@ -38,9 +38,12 @@ package final class PostgreSQLServer: Sendable {
     /// Starts a server with settings of the form `name=value`.
     ///
     /// - Parameter tlsFile: returns the paths of `server.crt` and `server.key`, to enable TLS.
-    package init(settings: [String], tlsFile: ((String) -> String)? = nil, primary: PostgreSQLServer? = nil)
-        async throws
-    {
+    package init(
+        settings: [String],
+        tlsFile: ((String) -> String)? = nil,
+        primary: PostgreSQLServer? = nil,
+        language: String? = nil
+    ) async throws {
         folder = FileManager.default.temporaryDirectory.appending(path: "redlock-postgresql-\(UUID().uuidString)")
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         port = try PortChooser.reserveAny()
@@ -49,6 +52,8 @@ package final class PostgreSQLServer: Sendable {
         let asUser = getuid() == 0 ? "setpriv --reuid=postgres --regid=postgres --clear-groups" : ""
         var settings =
             ["port=\(port)", "listen_addresses=127.0.0.1", "unix_socket_directories="] + settings
+        // gettext ignores LANGUAGE in the plain C locale.
+        if language != nil { settings.append("lc_messages=C.UTF-8") }
         if let tlsFile {
             for name in ["server.crt", "server.key"] {
                 try FileManager.default.copyItem(atPath: tlsFile(name), toPath: folder.path + "/" + name)
@@ -69,6 +74,7 @@ package final class PostgreSQLServer: Sendable {
             if [ -e server.key ]; then chmod 600 server.key; fi
             [ -d data ] || \(asUser) '\(programs)/\(creation) -D "$1/data" --no-sync >initdb.log 2>&1
             if mkdir "$template" 2>/dev/null; then cp -Rp data "$template" && touch "$template/ready"; fi
+            export LANGUAGE=\(language ?? "en")
             # Started again after a crash, until it is no longer wanted.
             until [ -e unwanted ]; do
                 \(asUser) '\(programs)/postgres' -D "$1/data" \(settings.map { "-c '\($0)'" }.joined(separator: " ")) \

@@ -11,12 +11,14 @@ package func withPostgreSQL<Result>(
     settings: [String] = ["fsync=off"],
     certificates: Certificates? = nil,
     standbyOf primary: PostgreSQLServer? = nil,
+    language: String? = nil,
     _ body: (PostgreSQLServer) async throws -> Result
 ) async throws -> Result {
     let server = try await PostgreSQLServer(
         settings: ["max_connections=50"] + settings,
         tlsFile: certificates?.path,
-        primary: primary
+        primary: primary,
+        language: language
     )
     defer { server.stop() }
     return try await body(server)

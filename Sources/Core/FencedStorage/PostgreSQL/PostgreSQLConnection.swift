@@ -18,6 +18,7 @@
 
         var isPooled: Bool { session.isPooled }
         var isServerCrowded: Bool { session.isServerCrowded }
+        var hasUnknownCommit: Bool { session.hasUnknownCommit.isSet }
         var isListening: Bool { !isAbandoned.isSet && reader.withLock { $0?.isActive == true } }
 
         /// Whether it can be used for another write; a server that ended the session meanwhile is noticed.
@@ -133,7 +134,7 @@
             let session = self.session
             @Sendable func abandon() {
                 isAbandoned.set()
-                PostgreSQLSession.cancelQueue.async { session.cancel() }
+                CancelRequests.send(for: session)
             }
             do {
                 return try await withTaskCancellationHandler {

@@ -21,6 +21,8 @@
             var waiters: Deque<Waiter> = []
             var lastNumber: UInt64 = 0
             var isClosed = false
+            /// How many commits had an unknown outcome, and how many of them are known to be on the synchronous standbys or lost.
+            var unknownCommits: (all: Int, settled: Int) = (0, 0)
         }
 
         /// A call that waits.
@@ -54,7 +56,7 @@
         /// A connection for the caller alone, until it is given back.
         func take() async throws -> PostgreSQLConnection {
             // The server forks a process even for a connection that it refuses.
-            try await Retry(
+            let connection: PostgreSQLConnection = try await Retry(
                 .system,
                 until: .now + configuration.waitTimeout.bounded,
                 delays: .milliseconds(400) ... .seconds(4)
@@ -62,6 +64,23 @@
                 if: { $0.cause == .tooManyConnections },
                 takeOnce
             )
+            try await settleUnknownCommits(on: connection)
+            return connection
+        }
+
+        /// Keeps callers from reading their unknown commit, and taking it for a success, before the standbys have it.
+        private func settleUnknownCommits(on connection: PostgreSQLConnection) async throws {
+            let (all, settled): (Int, Int) = state.withLock { $0.unknownCommits }
+            guard settled < all else { return }
+            do {
+                try await connection.transaction(.writing, by: nil) { _ in }
+                state.withLock { $0.unknownCommits.settled = max($0.unknownCommits.settled, all) }
+            } catch {
+                giveBack(connection)
+                guard (error as? StorageError)?.code == .outcomeUnknown else { throw error }
+                try Task.checkCancellation()
+                throw StorageError(.timedOut, "an earlier commit is still unconfirmed: check the synchronous standbys")
+            }
         }
 
         private func takeOnce() async throws -> PostgreSQLConnection {
@@ -88,6 +107,7 @@
         func giveBack(_ connection: PostgreSQLConnection) {
             let isUsable = connection.isUsable
             let waiter: Waiter? = state.withLock { state in
+                if connection.hasUnknownCommit { state.unknownCommits.all += 1 }
                 if let waiter = state.waiters.popFirst() { return waiter }
                 if isUsable, !state.isClosed { state.idle.append(connection) } else { state.openCount -= 1 }
                 scheduleSweep(&state)

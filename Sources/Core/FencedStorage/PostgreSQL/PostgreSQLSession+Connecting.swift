@@ -5,6 +5,12 @@
     import CLibpq
     import Redlock
 
+    #if canImport(FoundationEssentials)
+        import FoundationEssentials
+    #else
+        import Foundation
+    #endif
+
     #if canImport(Glibc)
         import Glibc
     #elseif canImport(Musl)
@@ -20,9 +26,9 @@
         /// Throws for a connection string that cannot be read, or whose parts stand where they would be told in errors;
         /// also where libpq is not installed.
         ///
-        /// - Returns: whether it names several hosts.
+        /// - Returns: its settings.
         @discardableResult
-        static func validate(_ connectionString: String) throws(StorageError) -> Bool {
+        static func validate(_ connectionString: String) throws(StorageError) -> [String: String] {
             if let problemOfLibrary {
                 let remedy = "install libpq5 with apt, or libpq with brew"
                 throw StorageError(
@@ -42,7 +48,7 @@
             guard let options else { throw refusal }
             defer { PQconninfoFree(options) }
             var option = options
-            var hosts: String = getenv("PGHOST").map { String(cString: $0) } ?? ""
+            var settings: [String: String] = [:]
             while let keyword = option.pointee.keyword {
                 let value = option.pointee.val.map { String(cString: $0) } ?? ""
                 switch String(cString: keyword) {
@@ -51,10 +57,26 @@
                 case "port": if value.contains(where: { !$0.isNumber && $0 != "," }) { throw refusal }
                 default: break
                 }
-                if String(cString: keyword).hasPrefix("host"), !value.isEmpty { hosts = value }
+                if !value.isEmpty { settings[String(cString: keyword)] = value }
                 option += 1
             }
-            return hosts.contains(",")
+            return settings
+        }
+
+        /// The settings for which we have defaults, as libpq takes them from the string, the service and the environment.
+        private static func effectiveSettings(of connectionString: String) throws(StorageError) -> [String: String] {
+            let environment: [String: String] = ProcessInfo.processInfo.environment
+            var settings: [String: String] = try validate(connectionString)
+            if let service = settings["service"] ?? environment["PGSERVICE"] {
+                settings.merge(ServiceFile.settings(of: service, environment: environment)) { given, _ in given }
+            }
+            for (keyword, variable) in [
+                "host": "PGHOST", "hostaddr": "PGHOSTADDR", "connect_timeout": "PGCONNECT_TIMEOUT",
+                "target_session_attrs": "PGTARGETSESSIONATTRS",
+            ] where settings[keyword] == nil {
+                settings[keyword] = environment[variable]
+            }
+            return settings
         }
 
         /// Connects to the server, or to the primary among several; the timeout applies to each host.
@@ -64,11 +86,19 @@
             address: String? = nil
         ) throws(StorageError) -> OpaquePointer {
             let seconds = max(1, (timeout.bounded.milliseconds + 999) / 1_000)
-            let hasSeveralHosts: Bool = try validate(connectionString)
-            let findsPrimary: Bool = hasSeveralHosts && getenv("PGTARGETSESSIONATTRS") == nil
-            // The connection string overrides what precedes it. Names are compared as bytes, so the encoding is fixed.
+            let given: [String: String] = try effectiveSettings(of: connectionString)
+            let hasSeveralHosts: Bool = [given["host"], given["hostaddr"]].contains { $0?.contains(",") == true }
+            let findsPrimary: Bool = hasSeveralHosts && given["target_session_attrs"] == nil
+            // libpq translates its messages in a program that has set a locale.
+            let untranslated: locale_t? = newlocale(0, "C", nil)
+            let previousLocale: locale_t? = uselocale(untranslated)
+            defer {
+                uselocale(previousLocale)
+                if let untranslated { freelocale(untranslated) }
+            }
+            // Names are compared as bytes, so the encoding is fixed.
             let settings: KeyValuePairs<String, String?> = [
-                "connect_timeout": getenv("PGCONNECT_TIMEOUT") == nil ? "\(seconds)" : nil,
+                "connect_timeout": given["connect_timeout"] == nil ? "\(seconds)" : nil,
                 "target_session_attrs": findsPrimary ? (PQlibVersion() >= 140_000 ? "primary" : "read-write") : nil,
                 "hostaddr": address,
                 "dbname": connectionString, "client_encoding": "UTF8", "fallback_application_name": "redlock-guard",
@@ -81,13 +111,20 @@
             guard let connection else { throw StorageError(.unreachable, "no memory for a connection") }
             // By default libpq prints what servers remark.
             _ = PQsetNoticeReceiver(connection, { _, _ in }, nil)
+            let message: String = failure(of: connection).message
+            if PQstatus(connection) != CONNECTION_OK, ConnectionFailure.needsSQLState(message) {
+                // libpq shows it only in verbose messages, which cannot be enabled before a blocking attempt.
+                _ = PQsetErrorVerbosity(connection, PQERRORS_VERBOSE)
+                PQreset(connection)
+                _ = PQsetErrorVerbosity(connection, PQERRORS_DEFAULT)
+            }
             guard PQstatus(connection) == CONNECTION_OK, PQsetnonblocking(connection, 1) == 0 else {
                 defer { PQfinish(connection) }
-                let message: String = failure(of: connection).message
                 if address == nil, let last = LastServerAddresses.fallback(for: connectionString, after: message) {
                     return try connect(connectionString, timeout: timeout, address: last)
                 }
-                throw StorageError(.unreachable, cause: .init(connectionFailure: message), message)
+                let cause: StorageError.Cause? = ConnectionFailure.cause(of: failure(of: connection).message)
+                throw StorageError(.unreachable, cause: cause, message)
             }
             do throws(StorageError) {
                 try requireVersion(PQserverVersion(connection))

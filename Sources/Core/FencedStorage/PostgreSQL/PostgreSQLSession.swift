@@ -3,7 +3,6 @@
 #if PostgreSQL
 
     import CLibpq
-    import Dispatch
     import Redlock
 
     #if canImport(Glibc)
@@ -40,6 +39,10 @@
         private var isLost = false
         /// Set when the server has committed and then waited in vain for a standby to confirm it.
         private var isCommitUnconfirmed = false
+        /// Whether a statement of the open transaction has changed a row.
+        private var hasChangedRows: Bool = false
+        /// Set, together with `isLost`, when the outcome of a commit is unknown.
+        let hasUnknownCommit: AtomicFlag = AtomicFlag()
 
         init(
             _ connectionString: String,
@@ -115,9 +118,6 @@
                 && PQstatus(connection) == CONNECTION_OK
         }
 
-        /// For cancel requests, each of which is a connection of its own and may have to wait for its server.
-        static let cancelQueue = DispatchQueue(label: "redlock.postgresql.cancel", attributes: .concurrent)
-
         /// Asks the server to stop what it does for this session; waits for the server, not for the statement.
         func cancel() {
             guard let cancelHandle else { return }
@@ -135,6 +135,7 @@
             try forgetStatements()
             self.deadline = deadline
             self.access = access
+            hasChangedRows = false
             // An explicit READ WRITE would override default_transaction_read_only.
             try execute(
                 """
@@ -164,6 +165,7 @@
             try requireTime(before: deadline)
             let answer = try run(statement, parameters, isPrepared: isPrepared)
             let tag = answer.tag
+            if answer.affectedRowCount > 0, !tag.hasPrefix("SELECT") { hasChangedRows = true }
             // A return to a savepoint has the same tag as the end of everything.
             let isEnd =
                 ["COMMIT", "BEGIN", "START TRANSACTION", "PREPARE TRANSACTION"].contains(tag)
@@ -195,25 +197,38 @@
                 )
             }
             do throws(StorageError) {
-                let tag = try run("COMMIT", []).tag
+                let isPlain: Bool = access == .reading || hasChangedRows
+                let tag = try (isPlain ? run("COMMIT", []) : execute(Self.commitAwaitingStandbys)).tag
                 if tag != "COMMIT" { throw StorageError(.refused, "the server rolled back the transaction") }
             } catch {
-                throw Self.outcome(ofCommitThatFailed: error)
+                throw outcome(ofCommitThatFailed: error)
             }
         }
 
-        /// What is known of a commit: some errors are told before anything is committed.
-        private static func outcome(ofCommitThatFailed error: StorageError) -> StorageError {
-            let isCertain =
+        /// Commits a write transaction that may have written nothing, such as the repeat of an idempotent request.
+        ///
+        /// A commit whose wait for a standby was cancelled is visible, but a failover can still lose it. Only a transaction with a
+        /// WAL record waits for the standbys, and thereby for all that it has read.
+        private static let commitAwaitingStandbys: String = """
+            DO $$ BEGIN
+                IF current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() THEN
+                    PERFORM pg_logical_emit_message(true, 'redlock', '') WHERE txid_current_if_assigned() IS NULL;
+                END IF;
+            EXCEPTION WHEN insufficient_privilege THEN NULL;
+            END $$;
+            COMMIT
+            """
+
+        /// What is known of a commit: some errors are reported before anything is committed.
+        private func outcome(ofCommitThatFailed error: StorageError) -> StorageError {
+            let isCertain: Bool =
                 [.refused, .conflict].contains(error.code)
                 || ["25006", "25P03", "55P03", "57014"].contains(error.sqlState)
-            return isCertain || error.code == .outcomeUnknown
-                ? error
-                : StorageError(
-                    .outcomeUnknown,
-                    sqlState: error.sqlState,
-                    "no response to the commit, which may have succeeded: \(error.message)"
-                )
+            if isCertain { return error }
+            hasUnknownCommit.set()
+            guard error.code != .outcomeUnknown else { return lost(error) }
+            let message: String = "no response to the commit, which may have succeeded: \(error.message)"
+            return lost(StorageError(.outcomeUnknown, sqlState: error.sqlState, message))
         }
 
         /// Undoes the transaction; what cannot be undone by a statement is undone by the end of the session.
@@ -236,7 +251,7 @@
             do throws(StorageError) {
                 answers = try run(statements, isPrepared: true)
             } catch {
-                throw access == .reading ? error : Self.outcome(ofCommitThatFailed: error)
+                throw access == .reading ? error : outcome(ofCommitThatFailed: error)
             }
             guard PQtransactionStatus(connection) == PQTRANS_IDLE else {
                 throw lost(StorageError(.refused, "a standalone statement cannot begin a transaction"))
@@ -405,10 +420,12 @@
                         if isCancelled {
                             // The request may arrive late, and must not cancel a statement of another transaction.
                             isLost = true
-                            Self.cancelQueue.async { self.cancel() }
+                            CancelRequests.send(for: self)
                         }
                         continue
                     }
+                    // A commit that waits for a standby has no server timeout, and does not notice a closed connection.
+                    CancelRequests.send(for: self)
                     let place = Self.place(of: connection)
                     throw lost(StorageError(.timedOut, "the server at \(place) did not respond in time"))
                 }

@@ -28,7 +28,7 @@
             defer { connections.giveBack(connection) }
             if listening?.isListening == true {
                 // Only a round trip detects a connection that was dropped silently.
-                _ = try await connection.run("SELECT 1")
+                _ = try await connection.run(["SELECT 1"], .reading)
                 return true
             }
             guard !connection.isPooled, !connection.isServerCrowded else { return false }

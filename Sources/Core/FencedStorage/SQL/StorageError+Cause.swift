@@ -30,21 +30,6 @@ extension StorageError {
             default: return nil
             }
         }
-
-        /// Classifies a connection failure by its English text, as libpq reports no SQLSTATE for it.
-        init?(connectionFailure message: String) {
-            let phrases: KeyValuePairs<Cause, [String]> = [
-                .tooManyConnections: [
-                    "too many clients", "too many connections", "slots are reserved", "no more connections",
-                ],
-                .permission: ["authentication failed", "no password supplied", "pg_hba.conf", "permission denied for"],
-                .setup: ["does not exist", "no such database"],
-            ]
-            guard let match = phrases.first(where: { $1.contains { message.firstRange(of: $0) != nil } }) else {
-                return nil
-            }
-            self = match.key
-        }
     }
 
     /// Whether modules report it with the code `storeRejected`.

@@ -20,6 +20,7 @@ typedef struct pg_cancel PGcancel;
 typedef void (*PQnoticeReceiver)(void *argument, const PGresult *result);
 
 typedef enum { CONNECTION_OK, CONNECTION_BAD } ConnStatusType;
+typedef enum { PQERRORS_TERSE, PQERRORS_DEFAULT, PQERRORS_VERBOSE } PGVerbosity;
 typedef enum { PQTRANS_IDLE, PQTRANS_ACTIVE, PQTRANS_INTRANS, PQTRANS_INERROR } PGTransactionStatusType;
 typedef enum {
     PGRES_EMPTY_QUERY,
@@ -62,6 +63,8 @@ typedef struct {
 #define LIBPQ_FUNCTIONS(FUNCTION)                                                                                      \
     FUNCTION(PGconn *, PQconnectdbParams, (const char *const *keywords, const char *const *values, int expand),        \
              (keywords, values, expand))                                                                               \
+    FUNCTION(void, PQreset, (PGconn *connection), (connection))                                                        \
+    FUNCTION(PGVerbosity, PQsetErrorVerbosity, (PGconn *connection, PGVerbosity level), (connection, level))           \
     FUNCTION(void, PQfinish, (PGconn *connection), (connection))                                                       \
     FUNCTION(PQconninfoOption *, PQconninfoParse, (const char *text, char **error), (text, error))                     \
     FUNCTION(void, PQconninfoFree, (PQconninfoOption *options), (options))                                             \

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Classifies libpq's message about a failed connection, the only form in which libpq reports it.
+enum ConnectionFailure {
+    /// By precedence: a message has a line for each host, and for each attempt with and without TLS.
+    private static let phrases: KeyValuePairs<StorageError.Cause, [String]> = [
+        .tooManyConnections: [
+            ":  53300: ", "too many clients", "too many connections", "slots are reserved", "no more connections",
+        ],
+        .permission: [
+            ":  28P01: ", ":  42501: ", " ClientAuthentication, ", " auth_failed, ",
+            "authentication failed", "no password supplied", "pg_hba.conf", "permission denied for",
+            // The server rejected the client's certificate.
+            "alert unknown ca", "alert bad certificate", "alert certificate", "alert unsupported certificate",
+            "alert decrypt error",
+        ],
+        .setup: [
+            ":  28000: ", ":  3D000: ", ":  42704: ", ":  22023: ", ":  0A000: ", "does not exist", "no such database",
+            // libpq itself rejected a setting, a file or the server.
+            " value: \"", "invalid integer value", "invalid port number", "could not match",
+            "definition of service", "service file", "SSL was required", "encryption required", "weak sslmode",
+            "channel binding", "certificate file", "private key", "certificate verify failed",
+            "does not match host name", "host name from server certificate", "SSL protocol version",
+            "alert protocol version", "unsupported protocol", "SSL required", "SSL connection is required",
+        ],
+    ]
+
+    /// Matches libpq's and the poolers' English, and the SQLSTATE and source function of a verbose message.
+    ///
+    /// Nil for an outage.
+    static func cause(of message: String) -> StorageError.Cause? {
+        phrases.first { $1.contains { message.firstRange(of: $0) != nil } }?.key
+    }
+
+    /// Whether it is a server's message that no phrase matches; libpq puts two spaces after the severity, in any language.
+    static func needsSQLState(_ message: String) -> Bool {
+        message.firstRange(of: ":  ") != nil && cause(of: message) == nil
+    }
+}

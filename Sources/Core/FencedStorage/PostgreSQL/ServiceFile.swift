@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
+
+/// Reads libpq's connection service files, so that our defaults do not override their settings.
+///
+/// libpq reports a service's settings only after connecting, and then mixed with its own defaults.
+/// See https://www.postgresql.org/docs/current/libpq-pgservice.html.
+enum ServiceFile {
+    /// The places that distributions compile into libpq.
+    private static let systemFolders: [String] = [
+        "/etc/postgresql-common", "/etc/sysconfig/pgsql", "/etc/postgresql", "/etc", "/usr/local/pgsql/etc",
+        "/opt/homebrew/etc/postgresql", "/usr/local/etc/postgresql",
+    ]
+
+    /// The settings of the first file that defines the service; libpq reports a missing one.
+    static func settings(of service: String, environment: [String: String]) -> [String: String] {
+        let home: String = environment["HOME"] ?? FileManager.default.homeDirectoryForCurrentUser.path()
+        let folders: [String] = environment["PGSYSCONFDIR"].map { [$0] } ?? systemFolders
+        let paths: [String] =
+            [environment["PGSERVICEFILE"] ?? home + "/.pg_service.conf"] + folders.map { $0 + "/pg_service.conf" }
+        for path in paths {
+            guard let bytes = FileManager.default.contents(atPath: path) else { continue }
+            if let found = settings(of: service, in: String(decoding: bytes, as: UTF8.self)) { return found }
+        }
+        return [:]
+    }
+
+    /// As in libpq, the first section of that name and the first value of each setting count.
+    static func settings(of service: String, in text: String) -> [String: String]? {
+        let lines: [Substring] = text.split(whereSeparator: \.isNewline).map { $0.drop(while: \.isWhitespace) }
+        guard let header = lines.firstIndex(where: { $0.hasPrefix("[\(service)]") }) else { return nil }
+        let pairs: [(String, String)] = lines[(header + 1)...].prefix { !$0.hasPrefix("[") }.compactMap { line in
+            line.firstIndex(of: "=").map { (String(line[..<$0]), String(line[$0...].dropFirst())) }
+        }
+        return Dictionary(pairs) { first, _ in first }
+    }
+}
