@@ -1,13 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import FencedStorage
 import InMemoryTracing
 import Instrumentation
 import LocalRedis
 import Logging
 import Metrics
 import MetricsTestKit
+import MicroservicesCoordination
 import Redlock
+import ResourceAllocation
+import SessionManagement
 import Synchronization
+import TaskScheduling
 import Testing
 import Tracing
 
@@ -42,6 +47,34 @@ struct ObservabilityTests {
             #expect(try count("timed_out") >= 1)
             #expect(try metrics.expectTimer("redlock_acquisition_seconds").values.isEmpty == false)
             #expect(try metrics.expectTimer("redlock_hold_seconds").values.isEmpty == false)
+        }
+    }
+
+    @Test
+    func countersStartAtZero() async throws {
+        let metrics = Self.metrics
+        try await Layout.one.withClient { client, _ in
+            let scheduler = try TaskScheduler(client, name: "zero", ledger: .inMemory(), worker: "a")
+            try scheduler.add(ScheduledTask("backup", schedule: .cron("@daily")) { _ in })
+            _ = try await SessionManager(store: .inMemory()).withSession(cookieHeaders: [], route: "zero") { _ in }
+            var counters = [
+                ("nodes_refused", [("reason", "listed_twice")]),
+                ("schedule_runs", [("scheduler", "zero"), ("task", "backup"), ("outcome", "lost")]),
+                ("schedule_omissions", [("scheduler", "zero"), ("task", "backup"), ("reason", "missed")]),
+                ("schedule_incidents", [("scheduler", "zero"), ("kind", "hung")]),
+                ("session_failures", [("route", "zero"), ("code", "storeUnavailable")]),
+            ]
+            #if SQLite
+                let database = try await SQLiteDatabase.inMemory()
+                _ = try await ResourcePool("zero", in: database, redlock: client)
+                let saga = try SagaDefinition<Int>("zero", version: 1, stages: [.sleep("rest", for: .seconds(1))])
+                _ = try await SagaCoordinator(SagaLog(database), redlock: client, definitions: [saga])
+                counters.append(("pool_cleanings", [("pool", "zero"), ("outcome", "failed")]))
+                counters.append(("saga_results", [("definition", "zero@1"), ("outcome", "stuck")]))
+            #endif
+            for (name, dimensions) in counters {
+                #expect(throws: Never.self, "\(name)") { try metrics.expectCounter("redlock_\(name)", dimensions) }
+            }
         }
     }
 

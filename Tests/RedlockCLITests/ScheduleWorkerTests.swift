@@ -66,6 +66,11 @@
                     if option != "--watch" { worker.send(SIGUSR2) }
                     try await worker.waitFor(message)
                 }
+                for series in [
+                    #"runs{scheduler="default",task="old",outcome="failed"}"#, #"task="old",reason="missed"}"#,
+                ] {
+                    #expect(try await get("metrics").contains(series + " 0\n"))
+                }
                 try await reload("61 * * * * x\n", expecting: "the reload failed")
                 #expect(try await get("metrics").contains(#"redlock_schedule_reload_ok{scheduler="default"} 0"#))
                 _ = try await site.schedule("trigger", "old")
@@ -79,6 +84,9 @@
                 _ = try await site.schedule("cancel", "old")
                 try await worker.waitFor("an operator cancelled it")
                 #expect(!isRunning(process))
+                // No task is due, so only the monitor can notice.
+                for server in site.redis.servers { await server.kill() }
+                try await eventually { try await get("metrics").contains(#"ready{scheduler="default"} 0"#) }
             }
         }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Redlock
 import Synchronization
 import TaskScheduling
 
@@ -8,6 +9,7 @@ package final class WorkerMonitor: Sendable {
     private struct State {
         var obstacle: String? = "starting"
         var isDraining: Bool = false
+        var hasQuorum: Bool = true
         var taskCount: Int = 0
         var isReloadOK: Bool = true
         /// By task, and by outcome or reason.
@@ -23,9 +25,26 @@ package final class WorkerMonitor: Sendable {
 
     package func drain() { state.withLock { $0.isDraining = true } }
 
-    /// - Parameter taskCount: nil if the tasks are unchanged.
-    package func loaded(taskCount: Int?, isComplete: Bool) {
-        state.withLock { ($0.taskCount, $0.isReloadOK) = (taskCount ?? $0.taskCount, isComplete) }
+    /// Starts the counters of new tasks at zero, because monitoring sees no increase in a new series.
+    package func loaded(tasks: [String], isComplete: Bool) {
+        state.withLock { state in
+            (state.taskCount, state.isReloadOK) = (tasks.count, isComplete)
+            for task in tasks {
+                for outcome in RunRecord.State.outcomes { state.runs[[task, outcome.rawValue], default: 0] += 0 }
+                for reason in Omission.Reason.all { state.omissions[[task, reason.rawValue], default: 0] += 0 }
+            }
+        }
+    }
+
+    package func reloadFailed() { state.withLock { $0.isReloadOK = false } }
+
+    /// Polls the nodes until it is cancelled: the scheduler notices their outage only when a task is due.
+    package func watchQuorum(of client: RedlockClient) async throws {
+        while true {
+            try await Task.sleep(for: .seconds(5))
+            let hasQuorum: Bool = (try? await client.diagnose().hasQuorum) == true
+            state.withLock { $0.hasQuorum = hasQuorum }
+        }
     }
 
     package func record(_ incident: ScheduleIncident) {
@@ -46,7 +65,12 @@ package final class WorkerMonitor: Sendable {
     }
 
     /// Why no task can start.
-    var problems: [String] { state.withLock { [$0.obstacle, $0.isDraining ? "draining" : nil].compactMap(\.self) } }
+    var problems: [String] {
+        state.withLock { state in
+            let obstacle: String? = state.obstacle ?? (state.hasQuorum ? nil : ScheduleObstacle.locks.rawValue)
+            return [obstacle, state.isDraining ? "draining" : nil].compactMap(\.self)
+        }
+    }
 
     var metrics: String {
         let state: State = state.withLock { $0 }

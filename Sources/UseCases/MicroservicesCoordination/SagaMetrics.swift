@@ -13,16 +13,24 @@ enum SagaMetrics {
         Timer(label: "redlock_saga_call_seconds", dimensions: dimensions).recordNanoseconds(time.nanoseconds)
     }
 
-    static func logged(_ saga: Saga) {
-        guard saga.activeSteps.isEmpty else { return }
-        Counter(
-            label: "redlock_saga_results",
-            dimensions: [("definition", "\(saga.plan.version)"), ("outcome", saga.state.rawValue)]
-        ).increment()
+    /// Creates the counters at zero, because monitoring sees no increase in a new series.
+    static func register(_ version: SagaVersion) {
+        for state in [SagaState.completed, .compensated, .stuck] { _ = results(version, state) }
+        _ = staleRefusals(version)
     }
 
-    static func refusedAsStale(_ version: SagaVersion) {
-        Counter(label: "redlock_saga_stale_refusals", dimensions: [("definition", "\(version)")]).increment()
+    static func logged(_ saga: Saga) {
+        if saga.activeSteps.isEmpty { results(saga.plan.version, saga.state).increment() }
+    }
+
+    static func refusedAsStale(_ version: SagaVersion) { staleRefusals(version).increment() }
+
+    private static func results(_ version: SagaVersion, _ state: SagaState) -> Counter {
+        Counter(label: "redlock_saga_results", dimensions: [("definition", "\(version)"), ("outcome", state.rawValue)])
+    }
+
+    private static func staleRefusals(_ version: SagaVersion) -> Counter {
+        Counter(label: "redlock_saga_stale_refusals", dimensions: [("definition", "\(version)")])
     }
 
     /// These are of the whole log: each coordinator tells the same.

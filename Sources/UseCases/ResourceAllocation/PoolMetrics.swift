@@ -12,16 +12,26 @@ enum PoolMetrics {
 
     /// How long a claim had its units, and how many of them it did not leave clean.
     static func gaveBack(after time: Duration, uncleanCount: Int, to pool: String) {
-        let dimensions = [("pool", pool)]
-        Timer(label: "redlock_pool_use_seconds", dimensions: dimensions).recordNanoseconds(time.nanoseconds)
-        if uncleanCount > 0 {
-            Counter(label: "redlock_pool_unclean_units", dimensions: dimensions).increment(by: uncleanCount)
-        }
+        Timer(label: "redlock_pool_use_seconds", dimensions: [("pool", pool)]).recordNanoseconds(time.nanoseconds)
+        if uncleanCount > 0 { uncleanUnits(pool).increment(by: uncleanCount) }
     }
 
     /// A cleaner has ended with a unit.
-    static func cleaned(isSuccess: Bool, in pool: String) {
-        let dimensions = [("pool", pool), ("outcome", isSuccess ? "clean" : "failed")]
-        Counter(label: "redlock_pool_cleanings", dimensions: dimensions).increment()
+    static func cleaned(isSuccess: Bool, in pool: String) { cleanings(pool, isSuccess: isSuccess).increment() }
+
+    /// Creates the counters at zero, because monitoring sees no increase in a new series.
+    static func register(_ pool: String) {
+        _ = (uncleanUnits(pool), cleanings(pool, isSuccess: true), cleanings(pool, isSuccess: false))
+    }
+
+    private static func uncleanUnits(_ pool: String) -> Counter {
+        Counter(label: "redlock_pool_unclean_units", dimensions: [("pool", pool)])
+    }
+
+    private static func cleanings(_ pool: String, isSuccess: Bool) -> Counter {
+        Counter(
+            label: "redlock_pool_cleanings",
+            dimensions: [("pool", pool), ("outcome", isSuccess ? "clean" : "failed")]
+        )
     }
 }

@@ -81,6 +81,7 @@ public final class ResourcePool: Sendable {
             throw PoolError(.invalidArgument, "patience must not be negative, and historyLife must be positive")
         }
         try redlock.validate(lockTTL: configuration.lockTTL) { PoolError(.invalidArgument, $0) }
+        PoolMetrics.register(name)
         self.name = name
         self.redlock = redlock
         self.configuration = configuration

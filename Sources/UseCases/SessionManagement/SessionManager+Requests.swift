@@ -23,6 +23,7 @@ extension SessionManager {
         isolation: isolated (any Actor)? = #isolation,
         _ handler: (Session) async throws -> Value
     ) async throws -> SessionResult<Value> {
+        SessionMetrics.register(route)
         do {
             return try await withSpan("redlock.session") { span in
                 span.attributes["redlock.session.route"] = route

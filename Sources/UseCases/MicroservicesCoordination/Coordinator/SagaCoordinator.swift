@@ -102,6 +102,7 @@ public final class SagaCoordinator: Service {
             SagaDispatcher($0.erased, log, capacity: configuration.concurrency, logger: logger)
         }
         try await log.register(plans)
+        for plan in plans { SagaMetrics.register(plan.version) }
     }
 
     /// Drives sagas until the graceful shutdown of the application, until ``drain()``, or until the task is cancelled.

@@ -19,24 +19,24 @@ struct ScheduleMetrics: Sendable {
         lateness = Timer(label: "redlock_schedule_lateness_seconds", dimensions: dimensions)
         clockOffset = Gauge(label: "redlock_schedule_clock_offset_seconds", dimensions: dimensions)
         ready = Gauge(label: "redlock_schedule_ready", dimensions: dimensions)
+        for kind in ScheduleIncident.Kind.allCases { _ = incidents(kind) }
+    }
+
+    /// Creates the task's counters at zero, because monitoring sees no increase in a new series.
+    func register(task: String) {
+        for state in RunRecord.State.outcomes { _ = runs(task, state) }
+        for reason in Omission.Reason.all { _ = omissions(task, reason) }
     }
 
     func started(_ run: RunRecord) {
         if let late = run.lateness { lateness.recordNanoseconds(late.nanoseconds) }
     }
 
-    func ended(_ run: RunRecord, of task: String) {
-        count("redlock_schedule_runs", task, ("outcome", run.state.rawValue))
-    }
-
+    func ended(_ run: RunRecord, of task: String) { runs(task, run.state).increment() }
     func omitted(_ omission: Omission, of task: String) {
-        count("redlock_schedule_omissions", task, ("reason", omission.reason.rawValue), by: omission.count)
+        omissions(task, omission.reason).increment(by: omission.count)
     }
-
-    func count(_ incident: ScheduleIncident) {
-        let dimensions: [(String, String)] = [("scheduler", scheduler), ("kind", incident.kind.rawValue)]
-        Counter(label: "redlock_schedule_incidents", dimensions: dimensions).increment()
-    }
+    func count(_ incident: ScheduleIncident) { incidents(incident.kind).increment() }
 
     func clockIsAhead(by offset: Duration) {
         clockOffset.record(offset / .seconds(1))
@@ -46,7 +46,28 @@ struct ScheduleMetrics: Sendable {
         ready.record(isReady ? 1 : 0)
     }
 
-    private func count(_ label: String, _ task: String, _ dimension: (String, String), by number: Int = 1) {
-        Counter(label: label, dimensions: [("scheduler", scheduler), ("task", task), dimension]).increment(by: number)
+    private func runs(_ task: String, _ state: RunRecord.State) -> Counter {
+        counter("redlock_schedule_runs", ("task", task), ("outcome", state.rawValue))
     }
+
+    private func omissions(_ task: String, _ reason: Omission.Reason) -> Counter {
+        counter("redlock_schedule_omissions", ("task", task), ("reason", reason.rawValue))
+    }
+
+    private func incidents(_ kind: ScheduleIncident.Kind) -> Counter {
+        counter("redlock_schedule_incidents", ("kind", kind.rawValue))
+    }
+
+    private func counter(_ label: String, _ dimensions: (String, String)...) -> Counter {
+        Counter(label: label, dimensions: [("scheduler", scheduler)] + dimensions)
+    }
+}
+
+extension RunRecord.State {
+    /// The states in which a run ends.
+    package static let outcomes: [Self] = [.succeeded, .failed, .cancelled, .lost]
+}
+
+extension Omission.Reason {
+    package static let all: [Self] = [.overlap, .workerLost, .missed, .paused, .superseded]
 }

@@ -18,6 +18,7 @@ extension TaskScheduler {
             return true
         }
         guard isNew else { throw Self.nameTaken(task) }
+        metrics.register(task: task.name)
     }
 
     /// Removes a task from this worker; runs in progress finish, and the history stays.
@@ -41,6 +42,7 @@ extension TaskScheduler {
             }
             current = named
         }
+        for task in tasks { metrics.register(task: task.name) }
         view.wakeAll()
     }
 

@@ -135,6 +135,14 @@ extension Refusal {
 }
 
 extension AdmissionState {
+    /// Each `code` that is reported as a lost vote, so that its counter can start at zero.
+    static let codesWithoutVote: [String] = [
+        "unacknowledged", "unconfirmed", "quarantined", "not_enrolled", "enrolling", "enrolment_failed",
+        "members_disagree", "replica", "votes_not_acknowledged", "cluster_node", "sentinel", "evicting",
+        "eviction_unknown", "append_only_disabled", "update_incomplete", "other_membership", "maximum_ttl",
+        "other_partitions", "unreadable_record", "restarts_unknown", "listed_twice", "clock_apart", "clock_unknown",
+    ]
+
     /// For metrics and events.
     var code: String {
         switch self {

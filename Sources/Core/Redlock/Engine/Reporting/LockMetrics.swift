@@ -30,6 +30,14 @@ struct LockMetrics {
     private let nodeClockJumps = Counter(label: "redlock_clock_anomalies", dimensions: [("clock", "node")])
     private let ownClockJumps = Counter(label: "redlock_clock_anomalies", dimensions: [("clock", "own")])
 
+    init() {
+        for code in AdmissionState.codesWithoutVote { _ = Self.refusals(code) }
+    }
+
+    private static func refusals(_ code: String) -> Counter {
+        Counter(label: "redlock_nodes_refused", dimensions: [("reason", code)])
+    }
+
     func granted(waitedNanoseconds: Int64) {
         grants.increment()
         waiting.recordNanoseconds(waitedNanoseconds)
@@ -73,9 +81,5 @@ struct LockMetrics {
     func admitted() { admissions.increment() }
     func clockJumped() { nodeClockJumps.increment() }
     func ownClockJumped() { ownClockJumps.increment() }
-
-    func refused(_ standing: AdmissionState) {
-        // Seldom, and with more reasons than are worth a counter each from the start.
-        Counter(label: "redlock_nodes_refused", dimensions: [("reason", standing.code)]).increment()
-    }
+    func refused(_ standing: AdmissionState) { Self.refusals(standing.code).increment() }
 }

@@ -100,6 +100,7 @@ final class ScheduleSession: Sendable {
         async let _: Void = followReloads(scheduler, runner)
         async let _: Void = watchFiles(from: fingerprint)
         async let _: Void = triggerRebootTasks(ledger)
+        async let _: Void = options.site == nil ? () : monitor.watchQuorum(of: client)
         let result: Result<Void, any Error> = await Result(awaiting: {
             try await ledger.url.telling { try await scheduler.run() }
         })
@@ -115,7 +116,7 @@ final class ScheduleSession: Sendable {
         }
         try scheduler.replaceTasks(with: runner.tasks(for: crontabs.commands), from: crontabs.scope)
         loads.continuation.yield(crontabs)
-        monitor.loaded(taskCount: crontabs.commands.count, isComplete: crontabs.rejected.isEmpty)
+        monitor.loaded(tasks: crontabs.commands.map(\.name), isComplete: crontabs.rejected.isEmpty)
     }
 
     private func followReloads(_ scheduler: TaskScheduler, _ runner: CommandRunner) async {
@@ -125,7 +126,7 @@ final class ScheduleSession: Sendable {
             do {
                 try install(crontabs, in: scheduler, runner)
             } catch {
-                monitor.loaded(taskCount: nil, isComplete: false)
+                monitor.reloadFailed()
                 failures.append(CommandFailure(error).description)
             }
             for warning in crontabs.warnings { reporter.report(.warning(warning)) }
