@@ -4,6 +4,7 @@
 
     Tests/Browser/page.py PATH-OF-REDLOCK [FOLDER-FOR-SCREENSHOTS]
 """
+import http.server
 import json
 import os
 import pathlib
@@ -13,6 +14,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+import urllib.parse
 
 sys.dont_write_bytecode = True
 from chromium import Chromium, eventually  # noqa: E402
@@ -187,10 +189,36 @@ class PageTests(unittest.TestCase):
         self.browser.wait_for_text("h1 + p", "Sorry: load the page again")
         self.browser.errors.clear()
 
-    def test_8_it_says_when_it_is_old(self):
+    def test_8_it_updates_in_a_seventh_tab(self):
+        tabs = [self.browser.call("Target.createTarget", url=self.page)["targetId"] for _ in range(6)]
+        for tab in tabs:
+            self.addCleanup(self.browser.call, "Target.closeTarget", targetId=tab)
+        eventually("six more tabs", lambda: sum("redlock" in target["title"] for target in
+                                                self.browser.call("Target.getTargets")["targetInfos"]) == 7)
+        self.browser.open(self.page)
+        self.hold("seen in the seventh tab")
+        self.browser.wait_for_text("#locks", "seen in the seventh tab")
+
+    def test_9_it_says_when_it_is_stale_and_recovers(self):
         self.assertTrue(self.browser.evaluate("document.querySelector('#offline').hidden"))
         self.operate(f"kill $(cat {json.dumps(str(self.folder / 'shop/page.pid'))})")
-        self.browser.wait_for("!document.querySelector('#offline').hidden")
+        self.browser.wait_for("!document.querySelector('#offline').hidden && document.title.includes('No connection')")
+        port, requests = urllib.parse.urlsplit(self.page).port, []
+
+        class FailingProxy(http.server.BaseHTTPRequestHandler):
+            def do_GET(self):
+                requests.append(self.path)
+                self.send_error(502)
+
+            def log_message(self, *_):
+                pass
+
+        with http.server.HTTPServer(("127.0.0.1", port), FailingProxy) as proxy:
+            proxy.timeout = 1
+            eventually("a request to the proxy", lambda: proxy.handle_request() or requests)
+        server = subprocess.Popen([REDLOCK, "serve", f"--port={port}", "--redis=redis://127.0.0.1:1"], stdout=subprocess.DEVNULL)
+        self.addCleanup(lambda: (server.terminate(), server.wait()))
+        self.browser.wait_for("document.querySelector('#offline').hidden && !document.title.includes('No connection')")
 
 
 unittest.main(argv=sys.argv[:1])

@@ -48,7 +48,9 @@
             }
             router.get("page.css") { _, _ in Response(Page.style, type: "text/css") }
             router.get("page.js") { _, _ in Response(Page.script, type: "text/javascript") }
-            router.get("events") { request, _ in events(for: viewer(of: request)) }
+            router.get("events") { request, _ in
+                events(for: viewer(of: request), isSingle: request.uri.queryParameters.has("once"))
+            }
             router.get("metrics") { _, _ in Response(overview.snapshot.metrics, type: "text/plain; version=0.0.4") }
             router.get("health") { _, _ in Response(healthWith: overview.snapshot.healthProblems) }
             router.get("json") { _, _ in Response(overview.snapshot.json) }
@@ -93,12 +95,13 @@
             return Response(answer.page, type: "text/html", status: .init(code: answer.status))
         }
 
-        /// Ends when the visitor has left, as the next event cannot be written then.
-        private func events(for viewer: Viewer) -> Response {
+        /// A stream ends when the visitor has left, as the next event cannot be written then.
+        private func events(for viewer: Viewer, isSingle: Bool) -> Response {
             let body = ResponseBody { writer in
                 var updates = PageUpdates(for: viewer)
                 while true {
                     try await writer.write(ByteBuffer(string: updates.event(for: overview.snapshot)))
+                    if isSingle { return try await writer.finish(nil) }
                     try await Task.sleep(for: min(overview.interval, .seconds(1)))
                 }
             }

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension Page {
-    /// Follows the events of the server; without it, the page is whole and loads itself again now and then.
+    /// Polls the server for updates; without scripts, the page reloads every 30 s.
+    ///
+    /// It keeps no stream open, because a browser has only six connections to a host for all of its tabs.
     static let script = """
         "use strict";
         const button = document.getElementById("follow");
         const offline = document.getElementById("offline");
-        let events, silence;
+        let isPaused = false, isPolling = false;
 
         // Changes only what differs, so that focus, selection and open details stay.
         function patch(old, fresh) {
@@ -37,31 +39,37 @@ extension Page {
           if (moved) moved.focus({preventScroll: true}); else document.activeElement.blur();
         }
 
-        function follow() {
-          events = new EventSource("events" + location.search);
-          events.onerror = () => { offline.hidden = false; };
-          events.onmessage = event => {
-            const {title, pieces} = JSON.parse(event.data);
+        async function poll() {
+          if (isPaused || isPolling) return;
+          isPolling = true;
+          try {
+            // Without the credentials of the page's URL, which fetch rejects.
+            const url = new URL("events" + location.search, location.origin + location.pathname);
+            url.searchParams.set("once", "1");
+            const response = await fetch(url, {signal: AbortSignal.timeout(10000)});
+            const {title, pieces} = JSON.parse((await response.text()).slice("data:".length));
+            if (isPaused) return;
             document.title = title;
             pieces.forEach(show);
             offline.hidden = true;
-            // A server that stands still closes no connection.
-            clearTimeout(silence);
-            silence = setTimeout(() => { offline.hidden = false; }, 10000);
-          };
-          button.textContent = "Pause updates";
+          } catch {
+            offline.hidden = false;
+            document.title = "No connection · redlock";
+            show('<span id="status" class="state bad">No connection</span>');
+          } finally {
+            isPolling = false;
+          }
         }
 
-        function stop() {
-          events.close();
-          events = undefined;
-          clearTimeout(silence);
-          button.textContent = "Resume updates";
-        }
-
-        button.onclick = () => events ? stop() : follow();
+        button.onclick = () => {
+          isPaused = !isPaused;
+          button.textContent = isPaused ? "Resume updates" : "Pause updates";
+          poll();
+        };
         button.hidden = false;
-        follow();
+        document.onvisibilitychange = poll;
+        setInterval(poll, 2000);
+        poll();
 
         """
 }
