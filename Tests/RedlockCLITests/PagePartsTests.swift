@@ -107,6 +107,26 @@ struct PagePartsTests {
         #expect(snapshot.metrics.ranges(of: "# TYPE redlock_units gauge").count == 1)
     }
 
+    @Test(arguments: [true, false])
+    func aStaleOrMissingReadingIsNotHealthy(isStale: Bool) {
+        var pools = reading(FixedPanel(gauges: [Gauge("units", "How many.", [:], 1)]))
+        pools.expiry = isStale ? .distantPast : .distantFuture
+        let snapshot = Overview.Snapshot(readings: [.pools: pools])
+        #expect(snapshot.healthProblems.contains("pools") == isStale && snapshot.healthProblems.contains("stock"))
+        #expect(snapshot.metrics.contains("redlock_part_up{part=\"pools\"} \(isStale ? 0 : 1)"))
+        #expect(snapshot.metrics.contains(#"redlock_part_up{part="stock"} 0"#))
+        #expect(snapshot.metrics.contains("redlock_units") != isStale)
+    }
+
+    @Test
+    func anElectionIsKeptForAnHourAfterItIsFoundWithoutCandidates() {
+        let (known, start) = (KnownElections(), ContinuousClock.now)
+        #expect(known.names(withCandidates: ["a", "b"], at: start) == ["a", "b"])
+        // No poll succeeds during a long outage.
+        #expect(known.names(withCandidates: ["b"], at: start + .seconds(7_200)) == ["a", "b"])
+        #expect(known.names(withCandidates: [], at: start + .seconds(10_800)) == ["b"])
+    }
+
     @Test(arguments: ["a b+c&d=e%41", "ü/€\n", ""])
     func namesComeBackFromAQuery(_ name: String) {
         #expect(FormFields(query: FormFields(["name": name, "other": "1"]).query)["name"] == name)

@@ -131,7 +131,7 @@
                         "REDLOCK_SESSIONS": urls[1], "REDLOCK_STOCK": "postgresql://app:hunter2@127.0.0.1:1/shop",
                     ]
                 )
-                for text in ["batch", "1 signed in", "start it, or correct its URL"] {
+                for text in ["batch", "signed in</dt><dd>1<", "start it, or correct its URL"] {
                     try await site.waitFor(text, at: "/")
                 }
                 let paths =
@@ -247,6 +247,38 @@
         }
 
         @Test
+        func healthFollowsWhatStopsWork() async throws {
+            try await withEnrolledRedis(nodes: 1) { redis in
+                try await withPostgreSQL(settings: []) { postgres in
+                    let database = try await PostgreSQLDatabase(postgres.url)
+                    _ = try await Inventory(database)
+                    try await database.run("DELETE FROM schema_versions WHERE component = 'stock+additions'")
+                    try await database.run("CREATE ROLE viewer")
+                    try await database.run(
+                        "GRANT SELECT ON schema_versions, stock_levels, stock_holds, stock_movements TO viewer"
+                    )
+                    let site = try await Site(
+                        ["--store", postgres.address.replacing("redlock@", with: "viewer@")],
+                        redis: redis.urls
+                    )
+                    try await site.waitFor(#""schedules","pools","sagas","stock","sessions","stores"]"#, at: "/health")
+                    #expect(try await site.get("/health").status == 503)
+                    #expect(try await site.get("/metrics").body.contains(#"redlock_part_up{part="stock"} 0"#))
+
+                    try await database.run("ALTER ROLE viewer LOGIN")
+                    try await site.waitFor(#""healthy":true"#, at: "/health")
+                    let alerts = try await site.waitFor("optional migrations are pending", at: "/json")
+                    #expect(!alerts.contains("failure"))
+
+                    try await database.run("ALTER SYSTEM SET synchronous_standby_names = 'absent'")
+                    try await database.run("SELECT pg_reload_conf()")
+                    try await site.waitFor(#""problems":["stores"]"#, at: "/health")
+                    #expect(try await site.get("/metrics").body.contains(/redlock_store_usable\S+ 0/))
+                }
+            }
+        }
+
+        @Test
         func tenThousandLocksMakeASmallPage() async throws {
             try await withEnrolledRedis(nodes: 1) { redis in
                 let fill =
@@ -263,7 +295,10 @@
         func otherSitesCannotReadIt() async throws {
             let site = try await Site(["--host-name", "locks.example"], redis: ["redis://127.0.0.1:1"])
             #expect(try await site.get("/json", host: "evil.example:7180").status == 421)
-            #expect(try await site.get("/json", host: "locks.example").status == 200)
+            #expect(try await site.get("/json", host: "10.0.0.5.evil.example").status == 421)
+            for host in ["locks.example", "10.0.0.5:7180", "[fd00::5]:7180"] {
+                #expect(try await site.get("/metrics", host: host).status == 200)
+            }
             #expect(try await site.get("/", host: "[::1]:7180").headers("Content-Security-Policy").count == 1)
             #expect(try await site.get("/json/nothing").status == 404)
             try await site.waitFor("No lock is granted", at: "/")

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
 import Foundation
+import Redlock
 import Synchronization
 
 /// The latest reading of each part, and what has happened since the start.
@@ -27,6 +29,8 @@ package final class Overview: Sendable {
     /// A part rests for so many times as long as it took to read: it keeps a server busy for a tenth of the time at most.
     private static let restFactor = 9
     private static let longestRest = Duration.seconds(60)
+    /// A part is stale when a read takes this long, and three times as long as the previous one.
+    private static let shortestReadTimeout: Duration = .seconds(30)
 
     package init(of sources: Sources, every interval: Duration) {
         self.sources = sources
@@ -61,7 +65,9 @@ package final class Overview: Sendable {
     @discardableResult
     func read(_ part: Part) async -> Reading {
         var reading = await sources.read(part, after: snapshot.readings[part])
-        reading.expiry = Date() + (max(interval, Self.longestRest) + .seconds(60)) / .seconds(1)
+        let time: Duration = Duration(from: reading.time, to: Date())
+        let rest: Duration = max(interval, min(time * Self.restFactor, Self.longestRest))
+        reading.expiry = Date() + (rest + max(time * 3, Self.shortestReadTimeout)) / .seconds(1)
         state.withLock { state in
             let former = state.readings[part]
             // An action has its part read out of turn, which may overtake a slow reading.

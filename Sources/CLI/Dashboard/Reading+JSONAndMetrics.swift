@@ -24,13 +24,12 @@ extension Reading {
         let (part, troubles) = (part.rawValue, troubles)
         let own =
             [
-                Gauge("part_up", "Whether all of the part could be read.", ["part": part], failures.isEmpty),
                 Gauge(
                     "part_read_timestamp_seconds",
                     "When the part was read.",
                     ["part": part],
                     time.timeIntervalSince1970
-                ),
+                )
             ]
             + [Trouble.Severity.warning, .failure].map { severity in
                 let count = troubles.count { $0.severity == severity }
@@ -41,6 +40,8 @@ extension Reading {
                     count
                 )
             }
+        // Stale values would hide an outage.
+        guard !isStale else { return own }
         return own
             + items.flatMap { item in
                 item.panel.gauges.map { gauge in
@@ -58,13 +59,23 @@ extension Overview.Snapshot {
     package var json: JSONLine { .object([("parts", .array(inOrder.map { .object($0.summary) }))]) }
 
     /// See https://prometheus.io/docs/instrumenting/exposition_formats/.
-    var metrics: String { inOrder.flatMap(\.gauges).exposition(type: "gauge") }
+    var metrics: String {
+        let parts: [Gauge] = Part.allCases.map {
+            Gauge(
+                "part_up",
+                "Whether all of the part could be read.",
+                ["part": $0.rawValue],
+                readings[$0]?.isComplete == true
+            )
+        }
+        return (parts + inOrder.flatMap(\.gauges)).exposition(type: "gauge")
+    }
 
-    /// The parts that cannot be read, and the servers if they have no quorum.
+    /// The parts whose state is unknown, the servers without a quorum, and the stores if one is unusable.
     var healthProblems: [String] {
         Part.allCases.filter { part in
-            guard let reading = readings[part], reading.failures.isEmpty else { return true }
-            return part == .servers && reading.troubles.contains { $0.severity == .failure }
+            guard let reading = readings[part], reading.isComplete else { return true }
+            return [.servers, .stores].contains(part) && reading.troubles.contains { $0.severity == .failure }
         }.map(\.rawValue)
     }
 }

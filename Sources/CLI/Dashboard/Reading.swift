@@ -21,6 +21,10 @@ struct Reading: Sendable {
     /// By when the next reading must be there.
     var expiry = Date.distantFuture
 
+    var isStale: Bool { Date() > expiry }
+    /// Whether it shows all of the part as it is now.
+    var isComplete: Bool { failures.isEmpty && !isStale }
+
     var hasMetOutage: Bool { !failures.isEmpty || items.contains { ($0.panel as? StorePanel)?.answers == false } }
 
     var troubles: [Trouble] {
@@ -33,7 +37,7 @@ struct Reading: Sendable {
             let text = "\(part.title)\(store.map { " in \($0)" } ?? "") cannot be read: \(reason)"
             return Trouble(severity: .failure, subject: "unread \(store ?? "")", text: text)
         }
-        return (Date() > expiry ? [age] : []) + unread
+        return (isStale ? [age] : []) + unread
             + items.flatMap { item in
                 item.panel.troubles.map { trouble in
                     var trouble = trouble
@@ -44,7 +48,7 @@ struct Reading: Sendable {
     }
 
     var headline: String {
-        if !failures.isEmpty { return "cannot be read" }
+        if !isComplete { return "cannot be read" }
         guard let first = items.first else { return "none" }
         return items.count == 1 ? first.panel.headline : items.count.counting(part.nounOfPanel)
     }

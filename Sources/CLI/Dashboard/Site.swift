@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Foundation
+
 /// Where the dashboard listens.
 package struct Site: Sendable {
     package let bind: String
@@ -24,9 +26,12 @@ package struct Site: Sendable {
     /// Whether a request with this header `Host` is answered.
     ///
     /// Another site can have its name point to the loopback, and read the page through the browser of an operator.
+    /// That needs a name, so IP addresses, which scrapers and probes send, are accepted.
     func accepts(host: String) -> Bool {
         let name = host.hasPrefix("[") ? host.dropFirst().prefix { $0 != "]" } : host.prefix { $0 != ":" }
-        guard isLoopback || !hostNames.isEmpty else { return true }
-        return (["localhost", "127.0.0.1", "::1", bind] + hostNames).contains { $0.lowercased() == name.lowercased() }
+        var address = in6_addr()
+        let isAddress: Bool = [AF_INET, AF_INET6].contains { inet_pton($0, String(name), &address) == 1 }
+        guard !isAddress, isLoopback || !hostNames.isEmpty else { return true }
+        return (["localhost", bind] + hostNames).contains { $0.lowercased() == name.lowercased() }
     }
 }

@@ -14,6 +14,7 @@ package final class Sources: Sendable {
     let client: RedlockClient
     package let stores: [WatchedStore]
     private let lockNodes: StoreDiagnosis.LockNodes
+    private let elections: KnownElections = KnownElections()
     private let readingCount = Atomic(0)
 
     package init(client: RedlockClient, stores: [WatchedStore], lockNodes: StoreDiagnosis.LockNodes) {
@@ -38,7 +39,7 @@ package final class Sources: Sendable {
         switch part {
         case .servers: await add { [ServersPanel(diagnosis: try await client.diagnose())] }
         case .locks: await add { [LocksPanel(try await client.locks())] }
-        case .elections: await add { try await ElectionPanel.all(on: client, after: former) }
+        case .elections: await add { try await ElectionPanel.all(on: client, known: elections) }
         case .schedules: await addFromEachStore { try await SchedulePanel.all(in: $0, after: former) }
         case .pools:
             for store in stores {

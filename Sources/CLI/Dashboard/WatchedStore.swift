@@ -16,6 +16,8 @@ package actor WatchedStore {
     private let poolConfiguration: ResourcePool.Configuration
     private var connecting: Task<StoreConnection, any Error>?
     private var opened: [StoreContents: any Sendable] = [:]
+    /// What the store did not have when it last responded.
+    private var absent: Set<StoreContents> = []
     private var pools: [String: ResourcePool] = [:]
     /// Which file was at its path when that was looked at last; nil for a server.
     private var fileNumber: UInt64?
@@ -83,7 +85,7 @@ package actor WatchedStore {
         if number != fileNumber { (fileNumber, connecting, opened, pools) = (number, nil, [:], [:]) }
     }
 
-    /// Nil as long as the store is not known to have the contents; the part about stores tells if it does not answer.
+    /// Nil if the store does not have the contents; throws if that is unknown.
     private func open<Value: Sendable>(
         _ contents: StoreContents,
         sql: (any SQLDatabase) async throws -> Value,
@@ -91,7 +93,16 @@ package actor WatchedStore {
     ) async throws -> Value? {
         forgetFileThatIsGone()
         if let known = opened[contents] { return known as? Value }
-        guard let connection = try? await connection(), (try? await connection.has(contents)) == true else {
+        let connection: StoreConnection
+        do {
+            connection = try await self.connection()
+            guard try await connection.shows(contents) else {
+                absent.insert(contents)
+                return nil
+            }
+            absent.remove(contents)
+        } catch  where absent.contains(contents) {
+            // The part about stores reports the outage.
             return nil
         }
         let value: Value? =

@@ -22,20 +22,25 @@ extension Inventory {
         ]
     )
 
-    /// The waiting rooms in which buyers are, by their names.
+    /// The waiting rooms that have buyers, by name; nil if this database user may not read them.
     ///
     /// - Throws: ``StockError``.
-    package func crowds() async throws -> [Crowd] {
+    package func crowds() async throws -> [Crowd]? {
         try await StockError.translating { [database] in
-            let rows = try await database.read {
-                try $0.rows(
+            let rows: [SQLRow]? = try await database.read { transaction in
+                if transaction.dialect == .postgreSQL,
+                    try transaction.row("SELECT 1 WHERE has_table_privilege('stock_room_buyers', 'SELECT')") == nil
+                {
+                    return nil
+                }
+                return try transaction.rows(
                     """
                     SELECT room, count(*) AS buyers, count(DISTINCT process) AS processes FROM stock_room_buyers
                     GROUP BY room ORDER BY room
                     """
                 )
             }
-            return try rows.map {
+            return try rows?.map {
                 Crowd(room: try $0.get("room"), buyerCount: try $0.get("buyers"), processCount: try $0.get("processes"))
             }
         }

@@ -91,6 +91,17 @@ extension StoreConnection {
         }
     }
 
+    /// As `has`, but false for contents that a Redis user's ACL excludes, if it includes others.
+    package func shows(_ contents: StoreContents) async throws -> Bool {
+        var keys: [StoreContents: String] = [.ledger: ScheduleLedger.redisKey, .sessions: SessionStore.redisKey]
+        if case .redis(let server, _) = self, let key = keys.removeValue(forKey: contents),
+            try await !server.mayRead(key)
+        {
+            for other in keys.values where try await server.mayRead(other) { return false }
+        }
+        return try await has(contents)
+    }
+
     /// Whether opening the contents would write, to make them.
     func wouldMake(_ contents: StoreContents) async throws -> Bool {
         if case .redis = self, contents != .ledger { return false }

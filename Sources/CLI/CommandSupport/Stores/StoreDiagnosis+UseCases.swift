@@ -12,7 +12,7 @@ extension StoreDiagnosis {
             let connection: StoreConnection = try await connect()
             if case .redis(let server, _) = connection { redis = server }
             var found: [StoreContents] = []
-            for kind in StoreContents.allCases where try await connection.has(kind) { found.append(kind) }
+            for kind in StoreContents.allCases where try await connection.shows(kind) { found.append(kind) }
             contents = found.map(\.rawValue)
             switch connection {
             case .sql(let database):

@@ -9,22 +9,13 @@ import Redlock
 /// One election: its leader, its candidates and its last terms.
 struct ElectionPanel: Panel {
     private let election: ElectionText
-    /// When it had a candidate for the last time.
-    private let lastSeen: Date
 
-    /// For how long an election without candidates is shown, in seconds: the nodes keep no list of elections.
-    private static let memory: TimeInterval = 3_600
     private static let termsShown = 8
 
-    static func all(on client: RedlockClient, after former: Reading?) async throws -> [ElectionPanel] {
-        let (candidates, now) = (try await LeaderElector.candidates(on: client), Date())
-        var lastSeen = candidates.mapValues { _ in now }
-        for case let panel as ElectionPanel in former?.items.map(\.panel) ?? [] {
-            guard now.timeIntervalSince(panel.lastSeen) < memory else { continue }
-            lastSeen[panel.election.name] = lastSeen[panel.election.name] ?? panel.lastSeen
-        }
+    static func all(on client: RedlockClient, known: KnownElections) async throws -> [ElectionPanel] {
+        let candidates: [String: [LiveCandidate]] = try await LeaderElector.candidates(on: client)
         var panels: [ElectionPanel] = []
-        for (name, time) in lastSeen.sorted(by: { $0.key < $1.key }) {
+        for name in known.names(withCandidates: Array(candidates.keys), at: .now) {
             let observer = try LeaderElector(client, name: name, identity: "observer")
             let election = ElectionText(
                 name: name,
@@ -32,7 +23,7 @@ struct ElectionPanel: Panel {
                 candidates: candidates[name] ?? [],
                 terms: try await observer.history()
             )
-            panels.append(ElectionPanel(election: election, lastSeen: time))
+            panels.append(ElectionPanel(election: election))
         }
         return panels
     }

@@ -45,8 +45,16 @@ struct ServersPanel: Panel {
             Gauge("quorum_reached", "Whether enough votes count to grant locks.", [:], diagnosis.hasQuorum),
             Gauge("nodes_that_may_fail", "How many more nodes may fail.", [:], diagnosis.nodesThatMayFail),
         ]
-            + diagnosis.nodes.map {
-                Gauge("node_vote_counts", "Whether the vote of the node counts.", ["node": $0.name], $0.hasVote)
+            + diagnosis.nodes.flatMap {
+                [
+                    Gauge("node_vote_counts", "Whether the vote of the node counts.", ["node": $0.name], $0.hasVote),
+                    Gauge(
+                        "node_standby",
+                        "Whether the node is listed but not a member.",
+                        ["node": $0.name],
+                        $0.isStandby
+                    ),
+                ]
             }
     }
 

@@ -20,12 +20,14 @@ struct StockPanel: Panel {
 
     private let audit: StockAuditText
     private let crowds: [Crowd]
+    private let areRoomsReadable: Bool
     /// Those whose numbers differ first, then those of which most is held.
     private let entries: [StockAudit.Entry]
 
     init(_ stock: Inventory) async throws {
         audit = StockAuditText(audit: try await stock.audit(), repairedCount: nil)
-        crowds = try await stock.crowds()
+        let found: [Crowd]? = try await stock.crowds()
+        (crowds, areRoomsReadable) = (found ?? [], found != nil)
         entries = audit.audit.entries.sorted {
             ($0.isRight ? 0 : 1, $0.level.held) > ($1.isRight ? 0 : 1, $1.level.held)
         }
@@ -102,7 +104,9 @@ struct StockPanel: Panel {
         let waiting = Markup.table("Waiting rooms", ["Waiting room", "Buyers", "Processes"], rooms.shown) {
             [.name($0.room), .brief($0.buyerCount.grouped), .brief($0.processCount.grouped)]
         }
-        return .html("\(table)\(selection.remark)\(waiting)\(rooms.remark)")
+        let remark: Markup? =
+            areRoomsReadable ? rooms.remark : .note("To see waiting rooms, grant `SELECT ON stock_room_buyers`.")
+        return .html("\(table)\(selection.remark)\(waiting)\(remark)")
     }
 
     private func demand(_ rung: Rung) -> Markup {

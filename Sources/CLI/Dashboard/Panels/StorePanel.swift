@@ -15,11 +15,10 @@ struct StorePanel: Panel {
     var headline: String { answers ? diagnosis.server ?? "answers" : "does not respond" }
 
     var troubles: [Trouble] {
-        // Tables of an older version are not read, so that their troubles would not show.
         diagnosis.findings.filter { $0.verdict == .fail || $0.verdict == .unknown && $0.need == .schemas }.map {
             finding in
             Trouble(
-                severity: [.answers, .primary, .schemas].contains(finding.need) ? .failure : .warning,
+                severity: finding.stopsWork ? .failure : .warning,
                 subject: finding.need.rawValue,
                 text: "The store \(diagnosis.store): \(finding.reason); \(finding.remedy ?? "")"
             )
@@ -31,6 +30,12 @@ struct StorePanel: Panel {
     var gauges: [Gauge] {
         [
             Gauge("store_up", "Whether the store responds.", [:], answers),
+            Gauge(
+                "store_usable",
+                "Whether the store responds, accepts writes and has tables that this version can read.",
+                [:],
+                !diagnosis.findings.contains(where: \.stopsWork)
+            ),
             Gauge("store_failed_checks", "How many checks of redlock doctor fail.", [:], diagnosis.failures.count),
         ]
     }

@@ -159,7 +159,8 @@ extension StoreDiagnosis {
             return .fail(
                 .failover,
                 "every commit hangs; synchronous standbys missing: \(facts.missingStandbyCount)",
-                "start them, or correct synchronous_standby_names"
+                "start them, or correct synchronous_standby_names",
+                stopsWork: true
             )
         }
         if facts.isStandbyStateHidden {

@@ -76,7 +76,8 @@ extension StoreDiagnosis {
     package static let skippedWrites: Finding = .fail(
         .durability,
         SkippedWrites.reason,
-        RedisDataConnection.skippedWritesRemedy
+        RedisDataConnection.skippedWritesRemedy,
+        stopsWork: true
     )
 
     private static func durability(_ facts: RedisFacts) -> Finding {

@@ -45,13 +45,16 @@ package struct StoreDiagnosis: Sendable {
         package let verdict: Diagnosis.Verdict
         package let reason: String
         package var remedy: String?
+        /// Whether services cannot use the store, as opposed to a risk.
+        package var stopsWork: Bool = false
 
         package static func pass(_ need: Need, _ reason: String) -> Finding {
             Finding(need: need, verdict: .pass, reason: reason)
         }
 
-        package static func fail(_ need: Need, _ reason: String, _ remedy: String) -> Finding {
-            Finding(need: need, verdict: .fail, reason: reason, remedy: remedy)
+        package static func fail(_ need: Need, _ reason: String, _ remedy: String, stopsWork: Bool = false) -> Finding {
+            let stops: Bool = stopsWork || [.answers, .primary, .schemas].contains(need)
+            return Finding(need: need, verdict: .fail, reason: reason, remedy: remedy, stopsWork: stops)
         }
 
         package static func unknown(_ need: Need, _ reason: String, _ remedy: String? = nil) -> Finding {
@@ -117,10 +120,14 @@ package struct StoreDiagnosis: Sendable {
             return .fail(.schemas, list(found), "a newer version created these tables: update this program")
         }
         guard pending.isEmpty else {
-            return .unknown(
-                .schemas,
-                "\(list(found)); migrations are pending for \(pending.joined(separator: ", "))",
-                "run `redlock store migrate`"
+            let isRequired: Bool = found.contains { $0.version < $0.known }
+            return Finding(
+                need: .schemas,
+                verdict: .unknown,
+                reason:
+                    "\(list(found)); \(isRequired ? "" : "optional ")migrations are pending for \(pending.joined(separator: ", "))",
+                remedy: "run `redlock store migrate`",
+                stopsWork: isRequired
             )
         }
         return .pass(.schemas, found.isEmpty ? "no tables of this package" : list(found))

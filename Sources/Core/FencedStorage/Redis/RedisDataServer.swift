@@ -106,6 +106,18 @@ package final class RedisDataServer: RedisScriptRunner {
         return keys
     }
 
+    /// Uses `GET`, which the ACL of every store allows.
+    package func hasString(at key: String) async throws -> Bool {
+        try await ask(["GET", connection.keyTag + key], isRead: true) != .null
+    }
+
+    package func mayRead(_ key: String) async throws -> Bool {
+        do { _ = try await hasString(at: key) } catch let error as StorageError where error.cause == .permission {
+            return false
+        }
+        return true
+    }
+
     /// - Throws: `StorageError` for an answer that is an error.
     private func understood(_ reply: RESPValue) throws -> RESPValue {
         guard let error = reply.error else { return reply }

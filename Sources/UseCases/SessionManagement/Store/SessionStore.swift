@@ -10,6 +10,9 @@ import Redlock
 public struct SessionStore: Sendable {
     package static let schema = Schema("session", SQLSessionStorage.migrations)
 
+    /// A key that a Redis user of the store may read.
+    package static let redisKey: String = RedisSessionStorage.kept
+
     /// Whether a server has a session; nothing is written.
     package static func exists(in server: RedisDataServer) async throws -> Bool {
         try await !server.keys(matching: RedisSessionStorage.kept + "*", limit: 1).isEmpty

@@ -20,8 +20,11 @@ public struct ScheduleLedger: Sendable {
 
     /// Whether a server has a ledger; nothing is written.
     package static func exists(in server: RedisDataServer) async throws -> Bool {
-        try await server.ask(["EXISTS", server.connection.keyTag + RedisLedgerKeys.layout], isRead: true) == .integer(1)
+        try await server.hasString(at: redisKey)
     }
+
+    /// A key that a Redis user of the ledger may read.
+    package static let redisKey: String = RedisLedgerKeys.layout
 
     let storage: any LedgerStorage
     /// Workers with this ledger use them as well.

@@ -26,7 +26,7 @@ struct ServeCommand: ParsableCommand {
               /json/PART     servers, locks, elections, schedules, pools, sagas, stock, sessions or stores
               /json/journal  recent events, newest first
               /metrics       Prometheus metrics
-              /health        200, or 503 without a quorum or with an unreadable part
+              /health        200, or 503 without a quorum, with an unusable store or an unreadable part
 
             EXAMPLES
               redlock serve
