@@ -15,7 +15,7 @@ RELEASE_FLAGS = --configuration release --traits default,SQLite,PostgreSQL,Hummi
 	-Xcc -ffile-prefix-map=$(CURDIR)=. -Xcxx -ffile-prefix-map=$(CURDIR)=. $(SWIFT_FLAGS)
 COMMAND = "$$(swift build $(RELEASE_FLAGS) --show-bin-path)/redlock"
 # What redlock --version says beside its number.
-release deb examples install: export REDLOCK_COMMIT = $(shell git describe --always --dirty --exclude '*' 2>/dev/null)
+release deb dist examples install: export REDLOCK_COMMIT = $(shell git describe --always --dirty --exclude '*' 2>/dev/null)
 
 # make install PREFIX="$$HOME/.local"    make install SUDO=sudo    make install DESTDIR=/tmp/image PREFIX=/usr
 PREFIX ?= /usr/local
@@ -69,7 +69,7 @@ export SWIFT_FLAGS
 export SWIFT_DETERMINISTIC_HASHING = 1
 
 .NOTPARALLEL:
-.PHONY: help build release install uninstall deb test test-only test-full lint check format docs examples demo shop report
+.PHONY: help build release install uninstall deb dist alerts endurance test test-only test-full lint check format docs examples demo shop report
 .PHONY: benchmarks bench trials trial simulator simulate mutated-simulator mutants mutant-controls quickstart necessity model soak sanitize maintenance failovers gates cron-comparison clean
 .PHONY: requirements python-packages requirements-for-simulator requirements-for-tests
 
@@ -91,6 +91,18 @@ uninstall: ## Removes what make install installed below PREFIX
 
 deb: release ## Makes a package for Debian and Ubuntu, and prints where it is
 	@.scripts/package $(COMMAND) .build
+
+# A folder with only the static hiredis and SQLite, and pkg-config files that name it.
+STATIC_LIBRARIES = $(CURDIR)/.build/static-libraries
+
+dist: requirements ## Makes the tarball, the Debian package, licence notices and checksums in .build/dist (Debian)
+	@.scripts/install-requirements dist
+	@mkdir -p $(STATIC_LIBRARIES)
+	@for name in hiredis sqlite3; do ln -sf "$$(clang -print-file-name=lib$$name.a)" $(STATIC_LIBRARIES) && \
+		sed "s|^Libs:.*|Libs: -L$(STATIC_LIBRARIES) -l$$name|" "$$(pkg-config --variable=pcfiledir $$name)/$$name.pc" \
+			>$(STATIC_LIBRARIES)/$$name.pc || exit; done
+	swift build $(RELEASE_FLAGS) --product redlock --pkg-config-path $(STATIC_LIBRARIES)
+	@.scripts/dist $(COMMAND) .build/dist
 
 test: requirements-for-tests lint check ## Runs everything CI runs: lint, layers, all tests, the demo, simulated worlds
 	@.scripts/test $(TEST_OPTIONS)
@@ -188,6 +200,14 @@ gates: release ## Compares 1,000 conversations through a gate with direct ones (
 
 cron-comparison: release ## Runs crontabs under Debian's cron and under a worker (two minutes; needs root and cron)
 	Tests/Trials/cron.py $(COMMAND)
+
+alerts: requirements-for-tests examples ## Stages incidents, and checks the alerts of a real Prometheus (half an hour)
+	Tests/Trials/alerts.py $(COMMAND)
+
+# make endurance PREVIOUS=/usr/bin/redlock MINUTES=45
+MINUTES ?= 45
+endurance: requirements-for-tests examples ## Runs everything together through maintenance and an upgrade from the command PREVIOUS
+	Tests/Trials/endurance.py $(COMMAND) $(or $(PREVIOUS),$(error PREVIOUS must be the path of the last release's command)) $(MINUTES)
 
 # make failovers EVENTS=crash ROUNDS=5
 EVENTS ?= switchover crash partition freeze replicas
