@@ -1,0 +1,245 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Runs the operating recipes from the text of the manual; only addresses, paths and passwords are replaced.
+
+Usage: recipes.py REDLOCK [TEST...]. ExampleShop must be beside the command.
+"""
+
+import json
+import re
+import sys
+import time
+import unittest
+
+from deployment import ROOT, Deployment, get, recipe
+from namespaces import wait_until
+
+REDLOCK = sys.argv.pop(1)
+
+
+class RecipeTests(unittest.TestCase):
+    def setUp(self):
+        self.site = self.enterContext(Deployment(REDLOCK))
+        self.site.start_nodes()
+
+    def on_host(self, host, script):
+        return self.site.run(script.replace("redis-cli", f"redis-cli -h 10.0.0.{host}"))
+
+    def assert_healthy(self, options, **variables):
+        """Returns the metrics of a dashboard that can read everything."""
+        line = f"redlock serve --port 0 --every 200ms {options}"
+        page = self.site.start_until(r"http://\S+/", "serve", line, **variables)
+        try:
+            wait_until(lambda: get(page + "health")[0] == 200, 30)
+        except TimeoutError:
+            self.fail(get(page + "json"))
+        self.assertNotIn("grant <code>", get(page)[1])
+        return get(page + "metrics")[1]
+
+    def wait_for_order(self, shop):
+        self.site.buy(shop, "ann")
+        shipped = "SELECT count(*) FROM orders WHERE state = 'shipped'"
+        wait_until(lambda: self.site.sql(shipped) == "1")
+
+    def test_the_acls_of_lock_nodes(self):
+        site = self.site
+        page = (ROOT / "docs/security.md").read_text()
+        default = re.search(r"`user (default off [^`]*\+@all)`", page)[1]
+        for host in (1, 2, 3):
+            self.on_host(host, "redis-cli FLUSHALL")
+            self.on_host(host, "redis-cli ACL SETUSER admin on '>admin' '~*' +@all")
+            for user in ("monitor", "locker"):
+                self.on_host(host, recipe("security.md", f"SETUSER {user}"))
+            site.run(
+                f"printf '%s\\n' 'ACL SETUSER {default}' 'CONFIG REWRITE' | redis-cli -h 10.0.0.{host} --user admin --pass admin"
+            )
+        nodes = site.environment["REDLOCK_REDIS"]
+        site.environment |= {
+            "REDLOCK_REDIS": nodes.replace("//", "//locker@"),
+            "REDLOCK_REDIS_PASSWORD": "PASSWORD",
+            "REDLOCK_POOL_STORE": "sqlite:pool.db",
+        }
+        site.run("redlock init; redlock run --record 2 a -- true")
+        for host in (1, 2, 3):
+            site.stop(f"redis-{host}")
+            site.start_redis(host)
+        site.run(
+            """
+            for kind in '' --fair -s '--slots 2' '--min-hold 1s' '--record 2' b; do
+                redlock run $kind a -- sleep 0.5 & first=$!
+                redlock run $kind a -- sleep 0.5
+                wait $first
+            done
+            redlock run --ttl 1s --slots 2 c -- sleep 1
+            redlock elect e -- true
+            redlock elect --history e
+            redlock fence a --at-least 4000000000000000
+            redlock acquire held && redlock release --force held && redlock acquire held
+            echo '[unit] rest=1s\nunit-1' | redlock pool define - && redlock claim unit -- true
+            """
+        )
+        reading = "redlock doctor; redlock status held; redlock list; redlock history a"
+        self.assertIn("3 of 3 votes count", site.run(reading))
+        for host in (1, 2, 3):
+            denials = self.on_host(host, "redis-cli --user admin --pass admin ACL LOG")
+            self.assertEqual(denials.strip(), "")
+        monitor = nodes.replace("//", "//monitor@")
+        self.assertIn("3 of 3 votes count", site.run(reading, REDLOCK_REDIS=monitor))
+        self.assertIn("locks_held 1", self.assert_healthy("", REDLOCK_REDIS=monitor))
+        # The control.
+        self.assertEqual(
+            site.run("redlock run -n d -- echo ran", False, REDLOCK_REDIS=monitor), ""
+        )
+
+    def test_the_acls_of_stores(self):
+        site = self.site
+        site.start_redis(4)
+        self.on_host(4, recipe("security.md", "SETUSER sessions"))
+        sessions, ledger = (
+            f"redis://{user}:PASSWORD@{site.subnet}4" for user in ("sessions", "ledger")
+        )
+        site.environment |= {"REDLOCK_SESSIONS": sessions, "REDLOCK_LEDGER": ledger}
+        site.buy(site.start_shop(store="sqlite:shop.db", SHOP_SESSIONS=sessions), "ann")
+        site.run("echo '#: name=invoices\n@yearly echo sent' >jobs")
+        site.start_until("ready for", "worker", "redlock schedule run jobs")
+        site.run("redlock schedule trigger invoices --wait")
+        self.assertIn("sent", site.run(recipe("troubleshooting.md", "schedule logs")))
+        metrics = self.assert_healthy("")
+        self.assertRegex(metrics, r"sessions_signed_in{.*} 1")
+        self.assertRegex(metrics, r"scheduler_workers{.*} 1")
+        site.run("redlock session end-user ann; redlock schedule forget invoices")
+
+    def test_the_grants(self):
+        site = self.site
+        site.start_postgresql()
+        site.run(
+            recipe("stores.md", "store migrate stock")
+            .splitlines()[0]
+            .replace("postgresql://dba@db/shop", site.store())
+            .replace("stock sagas", "ledger pools sagas barrier stock sessions")
+        )
+        # The shop creates its own tables.
+        site.start_shop()
+        site.stop("shop")
+        site.sql(
+            "CREATE ROLE service LOGIN; CREATE ROLE viewer LOGIN; CREATE ROLE till"
+        )
+        site.sql(recipe("security.md", "GRANT SELECT ON schema_versions"))
+        site.sql("GRANT ALL ON orders, accounts, reports TO service")
+        self.wait_for_order(site.start_shop(store=site.store("service")))
+        site.run(f"redlock doctor --store {site.store('service')}")
+        viewer = site.store("viewer")
+        metrics = self.assert_healthy(f"--store {viewer}")
+        for name in ("sagas", "pool_units", "stock_units_held", "sessions_live"):
+            self.assertIn(f"redlock_{name}{{", metrics)
+        saga = site.sql("SELECT id FROM sagas")
+        for command in (
+            "stock levels, stock holds, stock history mug, stock audit, stock export, session stats, session list ann,"
+            f"saga list, saga stats, saga show {saga}, pool list --pool printers, pool history left --pool printers"
+        ).split(","):
+            site.run(f"redlock {command} --store {viewer}")
+        for command in ("list", "runs sales-report", "logs sales-report", "failures"):
+            site.run(f"redlock schedule {command} --name shop --ledger {viewer}")
+        self.assertNotIn("permission denied", site.text("postgresql.log"))
+
+    def restore(self, store, backup, restore, steps):
+        """Returns whether an occurrence that ran after the backup ran again."""
+        site = self.site
+        site.environment |= {"STORE": store, "REDLOCK_POOL": "lab"}
+        site.run(
+            """
+            redlock store migrate sessions --store $STORE
+            echo '[unit] isolation\nunit-1' | redlock pool define - --store $STORE
+            echo '#: name=bill catch-up=1h,100\n@every 1s echo $REDLOCK_OCCURRENCE >>'$PWD/ran >jobs
+            """
+        )
+
+        def work():
+            count = len(site.text("ran").split())
+            site.start("worker", "redlock schedule run jobs --ledger $STORE")
+            wait_until(lambda: len(site.text("ran").split()) >= count + 2)
+            site.stop("worker")
+
+        work()
+        site.run(backup)
+        work()
+        site.run(restore + steps)
+        work()
+        self.assertIn("not clean", site.run("redlock pool list --store $STORE"))
+        runs = site.text("ran").split()
+        return len(runs) > len(set(runs))
+
+    def test_a_restore_of_postgresql(self):
+        self.site.start_postgresql()
+        blocks = [recipe("stores.md", m) for m in ("pg_dump", "pg_restore", "distrust")]
+        self.assertFalse(self.restore(self.site.store(), *blocks))
+
+    def restore_sqlite(self, without="NOTHING"):
+        blocks = [recipe("stores.md", m) for m in (".backup", "cp copy", "distrust")]
+        blocks[2] = blocks[2].replace('psql "$STORE" -c', "sqlite3 store.db")
+        blocks[2] = blocks[2].replace(without, "#")
+        return self.restore("sqlite:store.db", *blocks)
+
+    def test_a_restore_of_sqlite(self):
+        self.assertFalse(self.restore_sqlite())
+
+    def test_a_restore_without_its_step_repeats_jobs(self):
+        self.assertTrue(self.restore_sqlite(without="redlock schedule after-restore"))
+
+    def test_a_restored_node_has_no_vote(self):
+        site = self.site
+        site.stop("redis-1")
+        steps = recipe("deploying-redis.md", "DEL redlock:node")
+        for old, new in {
+            "export REDISCLI_AUTH=PASSWORD": "",
+            "/etc/redis/redis.conf": f"{site.folder}/redis-1/redis.conf --pidfile {site.folder}/pid",
+            "127.0.0.1": "10.0.0.7",
+            "redis-cli": "redis-cli -h 10.0.0.7",
+        }.items():
+            steps = steps.replace(old, new)
+        self.assertEqual(site.run(steps).split()[-1], "1")
+        site.start_redis(1)
+        site.run("redlock run a -- sleep 1")
+        self.assertIn("in quarantine", site.run("redlock doctor", check=False))
+        records = site.run(recipe("troubleshooting.md", "GET redlock:node"))
+        year = time.strftime("%Y")
+        self.assertRegex(
+            records, rf"1: {year}-.* reason=no_record quarantine=3\d{{4}}\n"
+        )
+
+    def test_a_cron_job_runs_on_one_host(self):
+        site = self.site
+        config = json.loads(recipe("cron-jobs.md", '"redis"'))
+        for host in (1, 2, 3):
+            self.on_host(host, "redis-cli FLUSHALL")
+            self.on_host(host, f"redis-cli CONFIG SET requirepass {config['password']}")
+        del site.environment["REDLOCK_REDIS"]
+        site.run(f"umask 077; echo '{json.dumps(config)}' >redlock.json")
+        site.run("redlock init --config redlock.json")
+        job, check = (
+            recipe("cron-jobs.md", marker)
+            .split(maxsplit=5)[5]
+            .replace("/usr/local/bin/report", "echo ran")
+            .replace("/usr/local/bin/", "")
+            .replace("/etc/", "")
+            for marker in ("nightly-report", "redlock doctor")
+        )
+        self.assertEqual(site.run(job + job + check), "ran\n")
+
+    def test_the_scripts(self):
+        site = self.site
+        site.run("for half in first second; do ln -s $(type -P true) $half-half; done")
+        site.run(recipe("cli.md", "./first-half"))
+        site.run(recipe("cli.md", "--renew"))
+        self.assertNotRegex(site.run("redlock list"), "batch|deploy")
+
+    def test_the_prometheus_configuration(self):
+        text = recipe("metrics.md", "scrape_configs")
+        text = text.replace("/usr/share/redlock", f"{ROOT}/Examples/Prometheus")
+        (self.site.folder / "prometheus.yml").write_text(text)
+        self.assertIn(
+            "rules found", self.site.run("promtool check config prometheus.yml")
+        )
+
+
+unittest.main()
