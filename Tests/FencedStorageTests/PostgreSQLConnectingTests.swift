@@ -66,7 +66,7 @@
         }
 
         @Test func aCommitThatTimedOutIsCancelledAndStaysUnknown() async throws {
-            try await withPostgreSQL { server in
+            try await withPostgreSQL(settings: ["fsync=off", "client_min_messages=error"]) { server in
                 let admin = try await PostgreSQLDatabase(server.url)
                 try await admin.run("CREATE TABLE requests (key text PRIMARY KEY)")
                 func awaitStandbys(_ names: SQL) async throws {
@@ -101,6 +101,14 @@
                 try await eventually {
                     try await admin.run("SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep'").isEmpty
                 }
+                let third = try await PostgreSQLDatabase(server.url)
+                async let cancelled = request("cancelled by an operator", in: third)
+                try await eventually {
+                    try await !admin.run(
+                        "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
+                    ).isEmpty
+                }
+                #expect(await cancelled == .outcomeUnknown)
                 try await awaitStandbys("")
                 try await eventually { await request("\(key)", in: first) == nil }
             }

@@ -226,8 +226,8 @@ package struct CommandFailure: Error, CustomStringConvertible {
         let place = "\(error)".firstRange(of: address) == nil ? " \(address)" : ""
         self.init(
             exitCode: exitCode,
-            code: error.code == .newerSchema
-                ? "newerSchema" : exitCode == ExitStatus.unavailable ? "\(noun)Unavailable" : nil,
+            code: [.newerSchema, .outcomeUnknown].contains(error.code)
+                ? "\(error.code)" : exitCode == ExitStatus.unavailable ? "\(noun)Unavailable" : nil,
             "the \(noun)\(place) cannot be used: \(error)"
         )
     }

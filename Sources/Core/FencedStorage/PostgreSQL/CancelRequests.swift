@@ -2,6 +2,7 @@
 
 #if PostgreSQL
     import Dispatch
+    import Synchronization
 
     #if canImport(Glibc)
         import Glibc
@@ -18,12 +19,22 @@
             attributes: .concurrent
         )
 
-        private static let pending: DispatchGroup = {
-            // A command often exits right after its timeout.
-            atexit { _ = CancelRequests.pending.wait(timeout: .now() + .seconds(1)) }
-            return DispatchGroup()
+        private static let pending: DispatchGroup = DispatchGroup()
+
+        /// The sessions that await a response; the server would go on waiting for a lock or a standby after this process has exited.
+        private static let busy: Mutex<[ObjectIdentifier: PostgreSQLSession]> = {
+            atexit { CancelRequests.finish() }
+            return Mutex([:])
         }()
 
         static func send(for session: PostgreSQLSession) { queue.async(group: pending) { session.cancel() } }
+
+        static func watch(_ session: PostgreSQLSession) { busy.withLock { $0[ObjectIdentifier(session)] = session } }
+        static func unwatch(_ session: PostgreSQLSession) { busy.withLock { $0[ObjectIdentifier(session)] = nil } }
+
+        private static func finish() {
+            for session in busy.withLock({ Array($0.values) }) { send(for: session) }
+            _ = pending.wait(timeout: .now() + .seconds(1))
+        }
     }
 #endif

@@ -15,13 +15,16 @@ enum ConnectionFailure {
             "alert decrypt error",
         ],
         .setup: [
-            ":  28000: ", ":  3D000: ", ":  42704: ", ":  22023: ", ":  0A000: ", "does not exist", "no such database",
+            ":  28000: ", ":  3D000: ", ":  42704: ", ":  22023: ", ":  0A000: ", ":  42601: ", ":  55P02: ",
+            "does not exist", "no such database",
             // libpq itself rejected a setting, a file or the server.
             " value: \"", "invalid integer value", "invalid port number", "could not match",
             "definition of service", "service file", "SSL was required", "encryption required", "weak sslmode",
             "channel binding", "certificate file", "private key", "certificate verify failed",
             "does not match host name", "host name from server certificate", "SSL protocol version",
             "alert protocol version", "unsupported protocol", "SSL required", "SSL connection is required",
+            "SSL certificate", "authentication method requirement", "supports protocol version", "requirepeer",
+            "unsupported startup parameter",
         ],
     ]
 

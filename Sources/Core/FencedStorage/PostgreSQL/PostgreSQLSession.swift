@@ -32,6 +32,7 @@
         private(set) var isPooled: Bool = false
         /// Whether three quarters of the server's connections were in use when this one was opened.
         private(set) var isServerCrowded: Bool = false
+        private var mayEmitMessages: Bool = false
         private var access: SQLAccess = .writing
         /// By when the transaction must be committed.
         private var deadline: TransactionDeadline?
@@ -72,22 +73,27 @@
             let facts: [String?] =
                 try execute(
                     """
-                    SELECT pg_backend_pid(), count(*) * 4 > CAST(current_setting('max_connections') AS int) * 3
+                    SELECT pg_backend_pid(), count(*) * 4 > CAST(current_setting('max_connections') AS int) * 3,
+                        (SELECT bool_and(has_function_privilege(oid, 'EXECUTE')) FROM pg_proc WHERE proname = 'pg_logical_emit_message')
                     FROM pg_stat_get_backend_idset()
                     """
                 ).texts.first ?? []
             // A pooler announces a process ID of its own, to route cancel requests.
             isPooled = !configuration.keepsPreparedStatements || facts.first != "\(PQbackendPID(connection))"
+            mayEmitMessages = facts.last == "t"
             guard !isPooled else { return }
-            isServerCrowded = facts.last == "t"
+            isServerCrowded = facts.dropFirst().first == "t"
             // Keepalives end the transaction of a host that dies in the middle of a request.
             try execute("SET tcp_keepalives_idle = 10; SET tcp_keepalives_interval = 2" + settings(isLocal: false))
         }
 
         /// The statements that configure a session, or each transaction behind a pooler.
         private func settings(isLocal: Bool) -> String {
+            let scope: String = isLocal ? "LOCAL" : "SESSION"
             // No other timeout applies while the server cannot send to a stopped process, and its rows would stay locked.
-            "; SET \(isLocal ? "LOCAL" : "SESSION") tcp_user_timeout = \(idleTransactionTimeout)"
+            return "; SET \(scope) tcp_user_timeout = \(idleTransactionTimeout)"
+                // Only a warning reports an unconfirmed commit.
+                + "; SET \(scope) client_min_messages = warning"
                 + searchPath(isLocal: isLocal)
         }
 
@@ -197,7 +203,7 @@
                 )
             }
             do throws(StorageError) {
-                let isPlain: Bool = access == .reading || hasChangedRows
+                let isPlain: Bool = access == .reading || hasChangedRows || !mayEmitMessages
                 let tag = try (isPlain ? run("COMMIT", []) : execute(Self.commitAwaitingStandbys)).tag
                 if tag != "COMMIT" { throw StorageError(.refused, "the server rolled back the transaction") }
             } catch {
@@ -210,12 +216,8 @@
         /// A commit whose wait for a standby was cancelled is visible, but a failover can still lose it. Only a transaction with a
         /// WAL record waits for the standbys, and thereby for all that it has read.
         private static let commitAwaitingStandbys: String = """
-            DO $$ BEGIN
-                IF current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() THEN
-                    PERFORM pg_logical_emit_message(true, 'redlock', '') WHERE txid_current_if_assigned() IS NULL;
-                END IF;
-            EXCEPTION WHEN insufficient_privilege THEN NULL;
-            END $$;
+            SELECT pg_logical_emit_message(true, 'redlock', '') WHERE current_setting('synchronous_standby_names') <> ''
+                AND CASE WHEN NOT pg_is_in_recovery() THEN txid_current_if_assigned() IS NULL END;
             COMMIT
             """
 
@@ -364,6 +366,8 @@
         private func answers(untilSync: Bool) throws(StorageError) -> [PostgreSQLAnswer] {
             // The server is the first to end what takes too long.
             let deadline = ContinuousClock.now + configuration.statementTimeout.bounded + .seconds(2)
+            CancelRequests.watch(self)
+            defer { CancelRequests.unwatch(self) }
             var answers: [PostgreSQLAnswer] = []
             var awaitsSync: Bool = untilSync
             var failure: StorageError?

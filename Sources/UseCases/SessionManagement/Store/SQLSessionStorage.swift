@@ -108,6 +108,10 @@ struct SQLSessionStorage: SessionStorage {
         }
     }
 
+    func awaitStandbys() async throws {
+        if database.dialect == .postgreSQL { try await database.write { _ in } }
+    }
+
     /// A session is not as it was read: nothing of the transaction stays.
     private struct Outdated: Error {}
 

@@ -55,4 +55,11 @@ package protocol SessionStorage: Sendable {
     ///
     /// - Throws: `StorageError`.
     func purge() async throws
+
+    /// Returns once a failover can no longer undo what was read.
+    func awaitStandbys() async throws
+}
+
+extension SessionStorage {
+    package func awaitStandbys() async throws {}
 }

@@ -104,7 +104,11 @@ extension SessionStore {
             let snapshot = try await newest(of: try await read(SessionDigest(text: id)))
             guard var record = snapshot.record, user.map({ record.user?.hasSameBytes(as: $0) == true }) ?? true
             else { return false }
-            guard snapshot.endReason == nil else { return false }
+            guard snapshot.endReason == nil else {
+                // This may repeat a call whose commit no standby has.
+                try await SessionError.translating { try await storage.awaitStandbys() }
+                return false
+            }
             let change = GeneratedIdentifiers.changeIdentifier(random: Runtime.system.randomBits)
             record.terminate(.terminated, at: snapshot.now, change)
             if try await writeIfUnchanged([SessionWrite(former: snapshot, record: record)]) { return true }
