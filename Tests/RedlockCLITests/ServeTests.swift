@@ -9,6 +9,7 @@
     import Redlock
     import ResourceAllocation
     import SessionManagement
+    import TaskScheduling
     import TestSupport
     import Testing
     import TrialSupport
@@ -275,6 +276,45 @@
                     try await site.waitFor(#""problems":["stores"]"#, at: "/health")
                     #expect(try await site.get("/metrics").body.contains(/redlock_store_usable\S+ 0/))
                 }
+            }
+        }
+
+        @Test
+        func aPlainLockIsNoLeader() async throws {
+            try await withEnrolledRedis(nodes: 1) { redis in
+                let client = try RedlockClient(nodes: redis.urls)
+                let lease = try await client.acquire("chief", renewal: .automatic)
+                let candidate = try Executable.Running(
+                    ["elect", "chief", "--", "sleep", "300"],
+                    environment: Executable.environment(redis.urls)
+                )
+                let site = try await Site(redis: redis.urls)
+                try await site.waitFor(#"has_leader{election="chief"} 0"#, at: "/metrics")
+                await lease.release()
+                try await site.waitFor(#"has_leader{election="chief"} 1"#, at: "/metrics")
+                candidate.send(SIGTERM)
+                await client.shutdown()
+            }
+        }
+
+        @Test
+        func aBackoffIsNoDelayAndADamagedTaskIsUnknown() async throws {
+            try await withScheduleSite { schedule in
+                let path = schedule.folder.path + "/ledger.db"
+                let worker = try await schedule.worker(
+                    "#: name=job at-least-once=5,10m while-running=buffer\n@every 1s false\n"
+                )
+                let site = try await Site(["--store", "sqlite:\(path)"], redis: schedule.redis.urls)
+                try await site.waitFor(#"task="job"} 1"#, at: "/metrics")
+                try await eventually {
+                    let task = try await ScheduleLedger.sql(SQLiteDatabase(path: path)).status(of: "default")[0]
+                    return task.waiting.contains { $0.attempt == 2 } && task.next.map { $0 < .now - 2 } == true
+                }
+                #expect(try await site.get("/metrics").body.contains(/task_overdue_seconds\S+ 0\n/))
+                worker.send(SIGKILL)
+                try await site.waitFor(#""healthy":true"#, at: "/health")
+                try await SQLiteDatabase(path: path).run("UPDATE schedule_tasks SET record = '{}'")
+                try await site.waitFor(#""problems":["schedules"]"#, at: "/health")
             }
         }
 

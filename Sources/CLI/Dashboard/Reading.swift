@@ -23,7 +23,7 @@ struct Reading: Sendable {
 
     var isStale: Bool { Date() > expiry }
     /// Whether it shows all of the part as it is now.
-    var isComplete: Bool { failures.isEmpty && !isStale }
+    var isComplete: Bool { failures.isEmpty && !isStale && items.allSatisfy(\.panel.isComplete) }
 
     var hasMetOutage: Bool { !failures.isEmpty || items.contains { ($0.panel as? StorePanel)?.answers == false } }
 

@@ -27,6 +27,11 @@ package enum StoreContents: String, CaseIterable, Sendable {
         }
     }
 
+    /// For what Redis can hold, a key that its ACL covers.
+    static let redisKeys: [StoreContents: String] = [
+        .ledger: ScheduleLedger.redisKey, .sessions: SessionStore.redisKey,
+    ]
+
     /// What messages call its store.
     var noun: String { self == .ledger ? "ledger" : "store" }
 
@@ -93,7 +98,7 @@ extension StoreConnection {
 
     /// As `has`, but false for contents that a Redis user's ACL excludes, if it includes others.
     package func shows(_ contents: StoreContents) async throws -> Bool {
-        var keys: [StoreContents: String] = [.ledger: ScheduleLedger.redisKey, .sessions: SessionStore.redisKey]
+        var keys: [StoreContents: String] = StoreContents.redisKeys
         if case .redis(let server, _) = self, let key = keys.removeValue(forKey: contents),
             try await !server.mayRead(key)
         {

@@ -22,7 +22,12 @@ extension StoreDiagnosis {
                     schemas: StoreContents.allCases.map { ($0.rawValue, $0.schema) }
                 )
             case .redis(let server, let text):
-                try await examine(server, beside: nodes, hasKeysThatExpire: found != [.ledger])
+                try await examine(
+                    server,
+                    beside: nodes,
+                    hasKeysThatExpire: found != [.ledger],
+                    keys: Array(StoreContents.redisKeys.values)
+                )
                 if found.contains(.ledger) { findings += await Self.layout(ofLedger: text) }
             }
         } catch  where redis?.connection.hasSkippedWrites == true {
@@ -32,7 +37,9 @@ extension StoreDiagnosis {
                 .fail(
                     .answers,
                     CommandFailure.text(of: error),
-                    "start it, or correct its URL; services that use it are blocked until then"
+                    (error as? StorageError)?.rejection == nil
+                        ? "start it, or correct its URL; services that use it are blocked until then"
+                        : "correct its URL, or this user's permissions"
                 )
             ]
         }

@@ -121,7 +121,7 @@ package struct ScheduleListText {
             return
                 "skipped until \(end), because the ledger's clock was ahead: run `redlock schedule resume \(task.name)`"
         }
-        guard let next = task.next, time.timeIntervalSince(next) > Self.patience else { return nil }
+        guard let next = task.earliestStart, time.timeIntervalSince(next) > Self.patience else { return nil }
         let since = "due since \(ClockText.brief(of: next, seenAt: time))"
         if !task.running.isEmpty { return "\(since), and runs after that" }
         return present.isEmpty

@@ -17,12 +17,17 @@ struct ElectionPanel: Panel {
         var panels: [ElectionPanel] = []
         for name in known.names(withCandidates: Array(candidates.keys), at: .now) {
             let observer = try LeaderElector(client, name: name, identity: "observer")
-            let election = ElectionText(
-                name: name,
-                leader: try await observer.currentLeader(),
-                candidates: candidates[name] ?? [],
-                terms: try await observer.history()
+            let (holder, terms): (Leadership.Leader?, [PastTerm]) = try await (
+                observer.currentLeader(), observer.history()
             )
+            let live: [LiveCandidate] = candidates[name] ?? []
+            // A plain lock with the election's name keeps every candidate out.
+            let isForeign: Bool =
+                holder.map { holder in
+                    !live.contains { $0.candidate.identity == holder.candidate.identity }
+                        && !terms.contains { $0.number == holder.term }
+                } ?? false
+            let election = ElectionText(name: name, leader: isForeign ? nil : holder, candidates: live, terms: terms)
             panels.append(ElectionPanel(election: election))
         }
         return panels

@@ -10,6 +10,8 @@ protocol Panel: Sendable {
     /// How it is, in a few words.
     var headline: String { get }
     var troubles: [Trouble] { get }
+    /// False if some of it could not be read.
+    var isComplete: Bool { get }
     /// What processes do in it, each as a sentence: the journal tells when they begin and end.
     var roles: Set<String> { get }
     var json: JSONLine { get }
@@ -20,6 +22,7 @@ protocol Panel: Sendable {
 extension Panel {
     var name: String? { nil }
     var troubles: [Trouble] { [] }
+    var isComplete: Bool { true }
     var roles: Set<String> { [] }
 }
 

@@ -59,6 +59,7 @@ struct SchedulePanel: Panel {
     private var workerCount: Int { list.workers.count(where: \.isThere) }
 
     var name: String? { list.scheduler }
+    var isComplete: Bool { problems.isEmpty }
 
     var headline: String { "\(list.tasks.count.counting("task")), \(workerCount.counting("worker"))" }
 
@@ -117,7 +118,7 @@ struct SchedulePanel: Panel {
             + incidents
             + list.tasks.flatMap { task in
                 let labels: KeyValuePairs = ["scheduler": list.scheduler, "task": task.name]
-                let overdue = task.next.map { max(0, list.time.timeIntervalSince($0)) } ?? 0
+                let overdue = task.earliestStart.map { max(0, list.time.timeIntervalSince($0)) } ?? 0
                 return [
                     Gauge("task_paused", "Whether the task is paused.", labels, task.pausedSince != nil),
                     Gauge("task_running", "How many runs are in progress.", labels, task.running.count),

@@ -15,14 +15,23 @@ struct StorePanel: Panel {
     var headline: String { answers ? diagnosis.server ?? "answers" : "does not respond" }
 
     var troubles: [Trouble] {
-        diagnosis.findings.filter { $0.verdict == .fail || $0.verdict == .unknown && $0.need == .schemas }.map {
-            finding in
-            Trouble(
-                severity: finding.stopsWork ? .failure : .warning,
-                subject: finding.need.rawValue,
-                text: "The store \(diagnosis.store): \(finding.reason); \(finding.remedy ?? "")"
-            )
+        let findings: [StoreDiagnosis.Finding] = diagnosis.findings.filter {
+            $0.stopsWork || $0.verdict == .fail || $0.verdict == .unknown && $0.need == .schemas
         }
+        let empty: Trouble = Trouble(
+            severity: .warning,
+            subject: "empty",
+            text:
+                "The store \(diagnosis.store) has no data that this user can see; if it should, check its URL and schema"
+        )
+        return (diagnosis.contents.isEmpty && answers ? [empty] : [])
+            + findings.map { finding in
+                Trouble(
+                    severity: finding.stopsWork ? .failure : .warning,
+                    subject: finding.need.rawValue,
+                    text: "The store \(diagnosis.store): \(finding.reason); \(finding.remedy ?? "")"
+                )
+            }
     }
 
     var json: JSONLine { text.json }

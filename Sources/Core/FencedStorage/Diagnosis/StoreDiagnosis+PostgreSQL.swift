@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Redlock
+
 /// See https://www.postgresql.org/docs/current/non-durability.html and https://www.postgresql.org/docs/current/warm-standby.html.
 extension StoreDiagnosis {
     /// What a server tells of itself, for the sessions of this user.
@@ -15,13 +17,18 @@ extension StoreDiagnosis {
         var missingStandbyCount: Int = 0
         /// Whether this user cannot see which standbys are synchronous.
         var isStandbyStateHidden: Bool = false
+        /// Whether this session is read-only by default, and whether new sessions of all users are.
         var isFrozen: Bool = false
+        var isFrozenForAll: Bool = false
+        /// Tables on which another session holds a lock that blocks writes.
+        var lockedTables: String?
         /// What the user lacks in modules that it can partly write.
         var missingPrivileges: [String] = []
         var readOnlyModules: [String] = []
     }
 
     mutating func examine(server database: any SQLDatabase, schemas: [(String, Schema)]) async throws {
+        let tables: Set<String> = Set(schemas.filter { contents.contains($0.0) }.flatMap(\.1.tables).map(\.name))
         let row = try await database.read {
             try $0.row(
                 """
@@ -35,7 +42,15 @@ extension StoreDiagnosis {
                     CAST(pg_is_in_recovery() AS text) AS standby,
                     (SELECT count(*) FROM pg_stat_replication) AS standbys,
                     (SELECT count(*) FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum')) AS synchronous,
-                    (SELECT count(*) FROM pg_stat_replication WHERE sync_state IS NULL) AS hidden,
+                    (SELECT string_agg(application_name, ',') FROM pg_stat_replication WHERE sync_state IS NULL) AS hidden,
+                    CAST(\(sql: Self.isFrozenForAll) AS text) AS frozen,
+                    (SELECT string_agg(DISTINCT relname, ', ') FROM pg_locks JOIN pg_class c ON c.oid = relation
+                        WHERE granted AND database = \(sql: Self.databaseID) AND pg_table_is_visible(c.oid)
+                            AND mode IN ('ShareLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock')
+                            AND locktype = 'relation' AND \(sql: try $0.dialect.isOne("relname", of: tables))) AS locked,
+                    (SELECT min(nspname) FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace
+                        WHERE relname = 'schema_versions' AND NOT has_schema_privilege(n.oid, 'USAGE')
+                            AND nspname = ANY (string_to_array(translate(current_setting('search_path'), '" ', ''), ','))) AS unusable,
                     (SELECT sum(numbackends) FROM pg_stat_database) AS clients, current_setting('max_connections') AS slots,
                     (SELECT count(*) FROM pg_class WHERE relpersistence = 'u' AND relkind = 'r'
                         AND relname ~ '^(schedule_|pool|saga|stock_|session|fencing_tokens)') AS unlogged
@@ -56,13 +71,19 @@ extension StoreDiagnosis {
         )
         if facts.waitsForStandby, !facts.isStandby {
             let missing: Int = try Self.requiredStandbyCount(text("awaited")) - row.get("synchronous")
-            facts.missingStandbyCount = max(0, try missing - row.get("hidden"))
+            let candidates: Int = try Self.count(of: row.get("hidden"), listedIn: text("awaited"))
+            facts.missingStandbyCount = max(0, missing - candidates)
             facts.isStandbyStateHidden = missing > 0
         }
         facts.isFrozen = try text("read_only") == "on"
+        (facts.isFrozenForAll, facts.lockedTables) = try (text("frozen") == "true", row.get("locked"))
         try await Self.examinePrivileges(for: schemas, in: database, &facts)
         findings = Self.findings(facts)
-        if contents.isEmpty, try text("may_read") == "false" {
+        if contents.isEmpty, let schema = try row.get("unusable", as: String?.self) {
+            findings.append(
+                .fail(.schemas, "this user may not use the schema \(schema)", "grant it USAGE on the schema")
+            )
+        } else if contents.isEmpty, try text("may_read") == "false" {
             findings.append(.fail(.schemas, "this user may not read the tables", "grant it SELECT on them"))
         }
         findings.append(try await Self.clock { try await database.read { try $0.clockMilliseconds() } })
@@ -78,6 +99,27 @@ extension StoreDiagnosis {
                     : .pass(.connections, usage)
             )
         #endif
+    }
+
+    private static let databaseID: SQL = "(SELECT oid FROM pg_database WHERE datname = current_database())"
+
+    /// Reads the catalog, because `ALTER DATABASE` does not affect this session; a role that is exempt may be the services'.
+    private static let isFrozenForAll: SQL = """
+        (SELECT coalesce(bool_or(setrole = 0 AND is_on), false)
+                OR EXISTS (SELECT FROM pg_settings WHERE name = 'default_transaction_read_only' AND setting = 'on'
+                    AND source IN ('configuration file', 'command line'))
+            FROM (SELECT setrole, CAST(split_part(entry, '=', 2) AS boolean) AS is_on
+                FROM pg_db_role_setting, unnest(setconfig) AS entry
+                WHERE setdatabase IN (0, \(sql: databaseID)) AND entry LIKE 'default_transaction_read_only=%') AS defaults
+            HAVING coalesce(bool_and(is_on), true)) IS TRUE
+        """
+
+    /// How many of the comma-separated standbys `synchronous_standby_names` accepts; any user can see their names.
+    static func count(of standbys: String?, listedIn setting: String) -> Int {
+        let listed: [Substring] = setting.lowercased().matches(of: #/"([^"]*)"|[^\s,()]+/#).map { $0.1 ?? $0.0 }
+        return (standbys?.lowercased().split(separator: ",", omittingEmptySubsequences: false) ?? []).count {
+            listed.contains("*") || listed.contains($0)
+        }
     }
 
     /// Parses `synchronous_standby_names`: `a, b`, `2 (a, b)`, `FIRST 2 (a, b)` or `ANY 2 (a, b)`.
@@ -129,11 +171,16 @@ extension StoreDiagnosis {
 
     private static func primary(_ facts: PostgreSQLFacts) -> Finding {
         if facts.isStandby { return .fail(.primary, "it is a standby", "give the address of the primary") }
-        if facts.isFrozen, !facts.isReadOnly {
-            return .unknown(
-                .primary,
-                "default_transaction_read_only is on, so writes are refused",
-                "that is enough for monitoring; turn it off for services"
+        if let tables = facts.lockedTables {
+            return .fail(.primary, "another session blocks writes to \(tables)", "end its transaction; see pg_locks")
+        }
+        if facts.isFrozenForAll || facts.isFrozen && !facts.isReadOnly {
+            return Finding(
+                need: .primary,
+                verdict: .unknown,
+                reason: "default_transaction_read_only is on, so writes are refused",
+                remedy: "that is enough for monitoring; turn it off for services",
+                stopsWork: facts.isFrozenForAll
             )
         }
         guard facts.missingPrivileges.isEmpty else {

@@ -18,9 +18,13 @@ extension StoreDiagnosis {
         var allowsDataLoss: Bool = false
     }
 
-    package mutating func examine(_ redis: RedisDataServer, beside nodes: LockNodes, hasKeysThatExpire: Bool)
-        async throws
-    {
+    /// - Parameter keys: prefixes under which the user may be allowed to write.
+    package mutating func examine(
+        _ redis: RedisDataServer,
+        beside nodes: LockNodes,
+        hasKeysThatExpire: Bool,
+        keys: [String]
+    ) async throws {
         let information = RedisDataServer.facts(in: try await redis.ask(["INFO"], isRead: true).text ?? "")
         server =
             information["valkey_version"].map { "Valkey \($0)" } ?? information["redis_version"].map { "Redis \($0)" }
@@ -51,6 +55,26 @@ extension StoreDiagnosis {
                 return time[0] * 1_000 + time[1] / 1_000
             }
         )
+        // Last, because a rejected write can end the connection.
+        if let index = findings.firstIndex(where: { $0.need == .primary && $0.verdict == .pass }),
+            let failure = try await Self.writeFailure(of: redis, keys: keys)
+        {
+            let remedy: String = "check its log and its disk, or end a CLIENT PAUSE"
+            findings[index] = .fail(.primary, "a test write failed: \(failure)", remedy)
+        }
+    }
+
+    /// Replaces a key that does not exist, which changes nothing; for a read-only user, `PING` still reports a failed snapshot.
+    private static func writeFailure(of redis: RedisDataServer, keys: [String]) async throws -> String? {
+        for command in keys.map({ ["SET", redis.connection.keyTag + $0 + "-absent", "", "XX"] }) + [["PING"]] {
+            do {
+                _ = try await redis.ask(command, isRead: true)
+                return nil
+            } catch let error as StorageError {
+                if error.cause != .permission { return error.message }
+            }
+        }
+        return nil
     }
 
     package static func findings(_ facts: RedisFacts) -> [Finding] {

@@ -41,6 +41,11 @@ public struct TaskStatus: Hashable, Sendable {
     /// How many attempts have failed since then.
     public let failuresInARow: Int
 
+    /// As `next`, but not before the end of a retry's backoff, for which the next occurrence may have to wait.
+    package var earliestStart: Date? {
+        next.map { next in waiting.filter { $0.attempt > 1 }.map(\.due.date).reduce(next, max) }
+    }
+
     package let source: TaskSource?
     /// Whether its crontab line is gone.
     package let isRetired: Bool
