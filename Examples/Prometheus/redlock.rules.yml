@@ -39,7 +39,7 @@ groups:
       # The gauge lasts until the next success. The counter also catches a failure between two scrapes.
       - alert: RedlockJobFailed
         expr: |
-          group by (scheduler, task) (
+          group without (job, instance, pod, store, outcome) (
             (redlock_task_failures_in_a_row > 0 unless redlock_task_paused == 1)
             or increase(redlock_schedule_runs{outcome=~"failed|lost"}[5m]) > 0
           )
@@ -59,7 +59,8 @@ groups:
 
       - alert: RedlockScheduleIncident
         expr: redlock_scheduler_open_incidents{kind!="timeZone"} > 0
-        labels: {severity: critical}
+        # A miss stays open for an hour after the jobs have resumed.
+        labels: {severity: '{{ if eq $labels.kind "missed" }}warning{{ else }}critical{{ end }}'}
         annotations:
           summary: The scheduler {{ $labels.scheduler }} has an open incident of the kind {{ $labels.kind }}.
           runbook_url: docs/troubleshooting.md#a-job-does-not-run
@@ -124,10 +125,11 @@ groups:
           summary: The dashboard {{ $labels.instance }} cannot read the {{ $labels.part }}.
           runbook_url: docs/troubleshooting.md#monitoring-has-no-data
 
-      # The first term finds one set among several, and the second a set that was never scraped.
+      # A job whose scrapes fail; one whose targets have left service discovery; no data at all.
       - alert: RedlockExporterGone
         expr: |
-          (
+          max without (instance, pod) (up{job=~"redlock.*", job!~".*worker.*"}) == 0
+          or (
             group without (instance, pod, part) (present_over_time(redlock_part_up[1d]))
             unless group without (instance, pod, part) (redlock_part_up)
           )

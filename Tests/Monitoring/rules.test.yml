@@ -136,6 +136,15 @@ tests:
         eval_time: 10m
         exp_samples: [{labels: '{alertname="RedlockExporterGone",job="a"}', value: 1}]
 
+  - name: a second set has never answered
+    interval: 1m
+    input_series:
+      - *exporter
+      - {series: 'up{job="redlock-eu",instance="2"}', values: 0x10}
+      - {series: 'up{job="redlock-workers",instance="3"}', values: 0x10}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 10m, exp_samples: [{labels: '{alertname="RedlockExporterGone"}', value: 1}]}
+
   - name: the exporter was never scraped
     interval: 1m
     input_series: []

@@ -81,7 +81,7 @@ def trial(site):
     for start in (work, serve, lead):
         start()
     configuration = recipe("metrics.md", "scrape_configs").replace(
-        "/usr/share/redlock", f"{ROOT}/Examples/Prometheus"
+        "redlock.rules", f"{ROOT}/Examples/Prometheus/redlock.rules"
     )
     (site.folder / "prometheus.yml").write_text(
         configuration.replace("10.0.0.", site.subnet)

@@ -105,13 +105,11 @@ class Endurance:
         name = f"shop-{'ab'[number % 2]}"
         shop, was_down = self.shops[name], self.is_store_down
         try:
-            self.site.buy(shop, f"buyer{number}")
-            self.counts["orders"] += 1
+            if shop:
+                self.site.buy(shop, f"buyer{number}")
+                self.counts["orders"] += 1
         except AssertionError:
-            is_excused = (
-                was_down or self.is_store_down or name not in self.site.processes
-            )
-            if not is_excused and shop == self.shops[name]:
+            if not was_down and not self.is_store_down and shop == self.shops[name]:
                 raise
 
     def sample(self):
@@ -188,6 +186,7 @@ class Endurance:
             self.start(name)
             time.sleep(pause)
         for name in self.shops:
+            self.shops[name] = None
             self.site.stop(name)
             self.shops[name] = self.site.start_shop(name)
         self.site.run(f"redlock store migrate --store {self.site.store()}")

@@ -235,7 +235,9 @@ class RecipeTests(unittest.TestCase):
 
     def test_the_prometheus_configuration(self):
         text = recipe("metrics.md", "scrape_configs")
-        text = text.replace("/usr/share/redlock", f"{ROOT}/Examples/Prometheus")
+        text = text.replace(
+            "redlock.rules", f"{ROOT}/Examples/Prometheus/redlock.rules"
+        )
         (self.site.folder / "prometheus.yml").write_text(text)
         self.assertIn(
             "rules found", self.site.run("promtool check config prometheus.yml")
