@@ -193,9 +193,9 @@ struct LockExamples {
                     if case .lost(let status, _) = change { alert("the holder lost \(status.resource)") }
                 }
             }
-            // The second read begins after the first poll has seen the holder.
+            // Only a read of the lock counts its waiters; the second begins after the first poll has seen the holder.
             try await eventually {
-                try await servers[0].send("INFO", "commandstats")?.contains(/cmdstat_pttl:calls=([2-9]|\d\d)/) == true
+                try await servers[0].send("INFO", "commandstats")?.contains(/cmdstat_zcard:calls=([2-9]|\d\d)/) == true
             }
             for server in servers.servers.prefix(2) { try await server.send("DEL", "redlock:lock:invoices/42") }
             try await eventually { !alerts.value.isEmpty }
