@@ -171,7 +171,7 @@
                 case .tooLarge: (.contentTooLarge, "the session is too large")
                 case .busy, .storeUnavailable, .locksUnavailable, .newerSchema:
                     (.serviceUnavailable, "try again in a moment")
-                case .outcomeUnknown: (.serviceUnavailable, "the outcome is unknown: check before you retry")
+                case .outcomeUnknown: (.serviceUnavailable, "the outcome is unknown: retry if that is safe")
                 default: (.internalServerError, "the session cannot be used (\(error.code)): see the server log")
                 }
             var headers = HTTPFields()

@@ -103,7 +103,7 @@ extension SessionError {
 
     static let unconfirmedSave: SessionError = SessionError(
         .outcomeUnknown,
-        "the store did not respond, and may have saved the changes: check before you retry"
+        "the store did not confirm the changes, and may have saved them: repeat the request if that is safe"
     )
 }
 

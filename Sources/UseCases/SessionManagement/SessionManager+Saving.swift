@@ -116,7 +116,11 @@ extension SessionManager {
                     under: request.lease?.fencingToken,
                     signingInAfter: revocation
                 )
-                guard !decision.writes.isEmpty else { return decision }
+                guard !decision.writes.isEmpty else {
+                    // This may repeat a sign-out whose commit no standby has.
+                    if request.secrets.user != nil || request.secrets.visitor != nil { try await store.awaitStandbys() }
+                    return decision
+                }
                 do {
                     if try await store.writeIfUnchanged(decision.writes) { return decision }
                 } catch let error as SessionError where error.code == .outcomeUnknown {

@@ -106,7 +106,7 @@ extension SessionStore {
             else { return false }
             guard snapshot.endReason == nil else {
                 // This may repeat a call whose commit no standby has.
-                try await SessionError.translating { try await storage.awaitStandbys() }
+                try await awaitStandbys()
                 return false
             }
             let change = GeneratedIdentifiers.changeIdentifier(random: Runtime.system.randomBits)
@@ -147,6 +147,10 @@ extension SessionStore {
 // MARK: - For requests
 
 extension SessionStore {
+    func awaitStandbys() async throws {
+        try await SessionError.translating { try await storage.awaitStandbys() }
+    }
+
     func read(_ digest: SessionDigest) async throws -> SessionSnapshot {
         try await SessionError.translating { try await storage.read(digest) }
     }
