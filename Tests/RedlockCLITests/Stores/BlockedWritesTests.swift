@@ -16,9 +16,12 @@
     @Suite(.timeLimit(.minutes(3)))
     struct BlockedWritesTests {
         /// Waits for the finding that stops work; nil for none.
-        private func expectObstacle(_ text: String?, at address: String) async throws {
+        private func expectObstacle(_ text: String?, at address: String, poll: () async throws -> Void = {})
+            async throws
+        {
             let url = try StoreURL(address)
             try await eventually(text ?? "no obstacle") {
+                try await poll()
                 let diagnosis = await StoreDiagnosis(of: url, beside: .init(keyPrefix: "redlock:", endpoints: [])) {
                     try await url.connect()
                 }
@@ -32,6 +35,7 @@
                 let admin = try await PostgreSQLDatabase(server.url + " schema=ours")
                 _ = try await Inventory(admin)
                 let viewer = server.url + " user=viewer schema=ours"
+                let writable: SQL = "SET default_transaction_read_only = off"
                 for (statements, obstacle): ([SQL], String?) in [
                     (
                         ["CREATE ROLE viewer LOGIN", "GRANT SELECT ON ALL TABLES IN SCHEMA ours TO viewer"],
@@ -44,7 +48,10 @@
                         ], nil
                     ),
                     (["ALTER DATABASE postgres SET default_transaction_read_only = true"], "writes are refused"),
-                    (["ALTER ROLE redlock SET default_transaction_read_only = off"], nil),
+                    (["CREATE ROLE dba LOGIN SUPERUSER", "ALTER ROLE dba \(sql: writable)"], "writes are refused"),
+                    (["ALTER ROLE redlock \(sql: writable)"], nil),
+                    (["ALTER ROLE redlock SET default_transaction_read_only = on"], "writes are refused"),
+                    (["ALTER ROLE redlock \(sql: writable)"], nil),
                 ] {
                     for statement in statements { try await admin.run(statement) }
                     try await expectObstacle(obstacle, at: viewer)
@@ -57,12 +64,26 @@
                     try await transaction.query("LOCK ours.stock_levels IN SHARE MODE")
                     try await expectObstacle("blocks writes to stock_levels", at: viewer)
                 }
-                try await withPostgreSQL(standbyOf: server) { _ in
+                let waiting = try await store.write(ReceivedGrant("a", .init(rawValue: 1))) { transaction in
+                    try await transaction.query("SELECT FROM ours.stock_levels")
+                    let waiting = Task { try await admin.write { try $0.run("LOCK stock_levels") } }
+                    try await expectObstacle("blocks writes to stock_levels", at: viewer)
+                    return waiting
+                }
+                _ = try await waiting.value
+                try await withPostgreSQL(standbyOf: server) { standby in
                     for (names, obstacle): (SQL, String?) in [("other", "hangs"), ("ANY 1 (a, \"WalReceiver\")", nil)] {
                         try await admin.run("ALTER SYSTEM SET synchronous_standby_names = '\(sql: names)'")
                         try await admin.run("SELECT pg_reload_conf()")
                         try await expectObstacle(obstacle, at: viewer)
                     }
+                    try await admin.run("GRANT pg_read_all_stats TO viewer")
+                    _ = try await Executable.shell("psql '\(standby.url)' -c 'SELECT pg_wal_replay_pause()'")
+                    let applying = viewer + " options='-c synchronous_commit=remote_apply'"
+                    try await expectObstacle("not replaying", at: applying) {
+                        try await admin.run("COMMENT ON ROLE viewer IS 'changed'")
+                    }
+                    try await expectObstacle(nil, at: viewer)
                 }
             }
         }
@@ -86,11 +107,21 @@
                         configuration: .init(statementTimeout: .seconds(1))
                     )
                     let store = try await SessionStore.sql(impatient)
-                    _ = try await SessionManager(store: store).withSession(cookieHeaders: []) {
+                    let signedIn = try await SessionManager(store: store).withSession(cookieHeaders: []) {
                         try $0.signIn(as: "jo")
+                    }
+                    let cookies = signedIn.setCookieHeaders.map { String($0.prefix { $0 != ";" }) }
+                    let other = try await PostgreSQLDatabase(
+                        server.url,
+                        configuration: .init(statementTimeout: .seconds(1))
+                    )
+                    let repeating = try await SessionManager(store: .sql(other))
+                    func signOut() async throws {
+                        _ = try await repeating.withSession(cookieHeaders: cookies) { try $0.signOut() }
                     }
                     let id = try #require(try await store.sessions(of: "jo").first).id
                     #expect(try await store.end(id))
+                    try await signOut()
                     let path = Executable.path
                     let definition =
                         "echo '[board] isolation\nboard-1' | '\(path)' pool define - --store '\(server.url)'"
@@ -101,6 +132,7 @@
                     try await admin.run("SELECT pg_reload_conf()")
 
                     try await eventually { (try? await store.end(id)) == nil }
+                    #expect(await #expect(throws: SessionError.self) { try await signOut() }?.code == .outcomeUnknown)
                     let claim = ["claim", "-n", "board", "--store", server.url, "--", "true"]
                     #expect(try await Executable.run(claim, redis: redis.urls).exitCode == 69)
                     try await eventually {

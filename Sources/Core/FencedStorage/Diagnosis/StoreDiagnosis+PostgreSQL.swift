@@ -13,14 +13,14 @@ extension StoreDiagnosis {
         package var isReadOnly = false
         var standbyCount = 0
         var waitsForStandby = false
-        /// How many more standbys a commit waits for than are connected.
+        /// How many more standbys a commit waits for than are connected and keep up.
         var missingStandbyCount: Int = 0
         /// Whether this user cannot see which standbys are synchronous.
         var isStandbyStateHidden: Bool = false
-        /// Whether this session is read-only by default, and whether new sessions of all users are.
+        /// Whether this session is read-only by default, and whether new sessions of all writers are.
         var isFrozen: Bool = false
         var isFrozenForAll: Bool = false
-        /// Tables on which another session holds a lock that blocks writes.
+        /// Tables on which another session holds or awaits a lock that blocks writes.
         var lockedTables: String?
         /// What the user lacks in modules that it can partly write.
         var missingPrivileges: [String] = []
@@ -30,7 +30,8 @@ extension StoreDiagnosis {
     mutating func examine(server database: any SQLDatabase, schemas: [(String, Schema)]) async throws {
         let tables: Set<String> = Set(schemas.filter { contents.contains($0.0) }.flatMap(\.1.tables).map(\.name))
         let row = try await database.read {
-            try $0.row(
+            let isOurs: SQL = try $0.dialect.isOne("relname", of: tables.union(["fencing_tokens"]))
+            return try $0.row(
                 """
                 SELECT current_setting('server_version') AS version, current_setting('fsync') AS fsync,
                     current_setting('synchronous_commit') AS synchronous_commit,
@@ -41,13 +42,15 @@ extension StoreDiagnosis {
                     CAST(coalesce(has_table_privilege(to_regclass('fencing_tokens'), 'UPDATE'), true) AS text) AS may_write,
                     CAST(pg_is_in_recovery() AS text) AS standby,
                     (SELECT count(*) FROM pg_stat_replication) AS standbys,
-                    (SELECT count(*) FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum')) AS synchronous,
+                    (SELECT count(*) FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum')
+                        AND (current_setting('synchronous_commit') = 'remote_apply' AND replay_lsn < flush_lsn
+                            AND replay_lag > interval '5 seconds') IS NOT TRUE) AS synchronous,
                     (SELECT string_agg(application_name, ',') FROM pg_stat_replication WHERE sync_state IS NULL) AS hidden,
-                    CAST(\(sql: Self.isFrozenForAll) AS text) AS frozen,
+                    CAST(\(sql: Self.isFrozen(forWritersOf: isOurs)) AS text) AS frozen,
                     (SELECT string_agg(DISTINCT relname, ', ') FROM pg_locks JOIN pg_class c ON c.oid = relation
-                        WHERE granted AND database = \(sql: Self.databaseID) AND pg_table_is_visible(c.oid)
+                        WHERE database = \(sql: Self.databaseID) AND pg_table_is_visible(c.oid)
                             AND mode IN ('ShareLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock')
-                            AND locktype = 'relation' AND \(sql: try $0.dialect.isOne("relname", of: tables))) AS locked,
+                            AND locktype = 'relation' AND \(sql: isOurs)) AS locked,
                     (SELECT min(nspname) FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace
                         WHERE relname = 'schema_versions' AND NOT has_schema_privilege(n.oid, 'USAGE')
                             AND nspname = ANY (string_to_array(translate(current_setting('search_path'), '" ', ''), ','))) AS unusable,
@@ -103,16 +106,24 @@ extension StoreDiagnosis {
 
     private static let databaseID: SQL = "(SELECT oid FROM pg_database WHERE datname = current_database())"
 
-    /// Reads the catalog, because `ALTER DATABASE` does not affect this session; a role that is exempt may be the services'.
-    private static let isFrozenForAll: SQL = """
-        (SELECT coalesce(bool_or(setrole = 0 AND is_on), false)
-                OR EXISTS (SELECT FROM pg_settings WHERE name = 'default_transaction_read_only' AND setting = 'on'
-                    AND source IN ('configuration file', 'command line'))
-            FROM (SELECT setrole, CAST(split_part(entry, '=', 2) AS boolean) AS is_on
-                FROM pg_db_role_setting, unnest(setconfig) AS entry
-                WHERE setdatabase IN (0, \(sql: databaseID)) AND entry LIKE 'default_transaction_read_only=%') AS defaults
-            HAVING coalesce(bool_and(is_on), true)) IS TRUE
+    /// Whether every role that owns the tables, or was granted writes, starts read-only.
+    ///
+    /// Reads the catalog, because `ALTER DATABASE` does not affect this session. A URL that overrides the default is taken for the services'.
+    private static func isFrozen(forWritersOf tables: SQL) -> SQL {
         """
+        (SELECT bool_and(coalesce(
+                (SELECT CAST(split_part(entry, '=', 2) AS boolean) FROM pg_db_role_setting, unnest(setconfig) AS entry
+                    WHERE setdatabase IN (0, \(sql: databaseID)) AND setrole IN (0, writer) AND starts_with(entry, name || '=')
+                    ORDER BY setrole DESC, setdatabase DESC LIMIT 1),
+                setting = 'on' AND source IN ('configuration file', 'command line')))
+            FROM pg_settings, unnest(coalesce(
+                (SELECT array_agg(DISTINCT r.oid) FROM pg_roles r, pg_class c
+                    WHERE rolcanlogin AND \(sql: tables) AND pg_table_is_visible(c.oid)
+                        AND (relowner = r.oid OR NOT rolsuper AND has_table_privilege(r.oid, c.oid, 'UPDATE'))),
+                '{0}')) AS writer
+            WHERE name = 'default_transaction_read_only' AND (setting, source) <> ('off', 'client')) IS TRUE
+        """
+    }
 
     /// How many of the comma-separated standbys `synchronous_standby_names` accepts; any user can see their names.
     static func count(of standbys: String?, listedIn setting: String) -> Int {
@@ -174,14 +185,10 @@ extension StoreDiagnosis {
         if let tables = facts.lockedTables {
             return .fail(.primary, "another session blocks writes to \(tables)", "end its transaction; see pg_locks")
         }
-        if facts.isFrozenForAll || facts.isFrozen && !facts.isReadOnly {
-            return Finding(
-                need: .primary,
-                verdict: .unknown,
-                reason: "default_transaction_read_only is on, so writes are refused",
-                remedy: "that is enough for monitoring; turn it off for services",
-                stopsWork: facts.isFrozenForAll
-            )
+        let frozen: String = "default_transaction_read_only is on, so writes are refused"
+        if facts.isFrozenForAll { return .fail(.primary, frozen, "turn it off for the services' roles") }
+        if facts.isFrozen, !facts.isReadOnly {
+            return .unknown(.primary, frozen, "that is enough for monitoring; turn it off for services")
         }
         guard facts.missingPrivileges.isEmpty else {
             return .fail(
@@ -194,19 +201,15 @@ extension StoreDiagnosis {
             let others: String = facts.readOnlyModules.joined(separator: ", ")
             return .pass(.primary, "it is the primary" + (others.isEmpty ? "" : "; this user cannot write \(others)"))
         }
-        return .unknown(
-            .primary,
-            "this user is read-only",
-            "that is enough for monitoring; services need write privileges"
-        )
+        return readOnlyUser
     }
 
     private static func failover(_ facts: PostgreSQLFacts) -> Finding {
         if facts.missingStandbyCount > 0 {
             return .fail(
                 .failover,
-                "every commit hangs; synchronous standbys missing: \(facts.missingStandbyCount)",
-                "start them, or correct synchronous_standby_names",
+                "every commit hangs; synchronous standbys missing or not replaying: \(facts.missingStandbyCount)",
+                "start or resume them, or correct synchronous_standby_names",
                 stopsWork: true
             )
         }

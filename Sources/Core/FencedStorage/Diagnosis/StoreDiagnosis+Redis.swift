@@ -57,24 +57,27 @@ extension StoreDiagnosis {
         )
         // Last, because a rejected write can end the connection.
         if let index = findings.firstIndex(where: { $0.need == .primary && $0.verdict == .pass }),
-            let failure = try await Self.writeFailure(of: redis, keys: keys)
+            let finding = try await Self.testWrite(to: redis, keys: keys)
         {
-            let remedy: String = "check its log and its disk, or end a CLIENT PAUSE"
-            findings[index] = .fail(.primary, "a test write failed: \(failure)", remedy)
+            findings[index] = finding
         }
     }
 
     /// Replaces a key that does not exist, which changes nothing; for a read-only user, `PING` still reports a failed snapshot.
-    private static func writeFailure(of redis: RedisDataServer, keys: [String]) async throws -> String? {
+    ///
+    /// - Returns: nil if the write is accepted.
+    private static func testWrite(to redis: RedisDataServer, keys: [String]) async throws -> Finding? {
         for command in keys.map({ ["SET", redis.connection.keyTag + $0 + "-absent", "", "XX"] }) + [["PING"]] {
             do {
                 _ = try await redis.ask(command, isRead: true)
-                return nil
+                if command != ["PING"] { return nil }
             } catch let error as StorageError {
-                if error.cause != .permission { return error.message }
+                guard error.cause != .permission else { continue }
+                let remedy: String = "check its log and its disk, or end a CLIENT PAUSE"
+                return .fail(.primary, "a test write failed: \(error.message)", remedy)
             }
         }
-        return nil
+        return readOnlyUser
     }
 
     package static func findings(_ facts: RedisFacts) -> [Finding] {

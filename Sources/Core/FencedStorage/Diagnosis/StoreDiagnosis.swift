@@ -82,6 +82,12 @@ package struct StoreDiagnosis: Sendable {
         }
     }
 
+    static let readOnlyUser: Finding = .unknown(
+        .primary,
+        "this user is read-only",
+        "that is enough for monitoring; services need write privileges"
+    )
+
     /// The default tolerance of the scheduler.
     private static let clockTolerance: Duration = .seconds(5)
 
