@@ -204,8 +204,9 @@ cron-comparison: release ## Runs crontabs under Debian's cron and under a worker
 alerts: requirements-for-tests examples ## Stages incidents, and checks the alerts of a real Prometheus (half an hour)
 	Tests/Trials/alerts.py $(COMMAND)
 
-# make endurance PREVIOUS=/usr/bin/redlock MINUTES=45
-MINUTES ?= 45
+# make endurance PREVIOUS=/usr/bin/redlock MINUTES=90
+# Redis keys level off after an hour, the retention of a session's counter.
+MINUTES ?= 90
 endurance: requirements-for-tests examples ## Runs everything together through maintenance and an upgrade from the command PREVIOUS
 	Tests/Trials/endurance.py $(COMMAND) $(or $(PREVIOUS),$(error PREVIOUS must be the path of the last release's command)) $(MINUTES)
 

@@ -308,7 +308,7 @@ class Endurance:
         return bool(self.problems)
 
 
-def main(redlock, previous, minutes="45"):
+def main(redlock, previous, minutes="90"):
     with Deployment(redlock) as site:
         try:
             return Endurance(site, previous).run(60 * float(minutes))
