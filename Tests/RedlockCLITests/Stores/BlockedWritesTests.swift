@@ -60,9 +60,14 @@
                     server.url,
                     configuration: .init(idleTransactionTimeout: .seconds(60))
                 )
-                try await store.write(ReceivedGrant("a", .init(rawValue: 1))) { transaction in
-                    try await transaction.query("LOCK ours.stock_levels IN SHARE MODE")
-                    try await expectObstacle("blocks writes to stock_levels", at: viewer)
+                for lock in [
+                    "LOCK ours.stock_levels IN SHARE MODE",
+                    "ALTER INDEX ours.stock_levels_pkey SET TABLESPACE pg_default",
+                ] {
+                    try await store.write(ReceivedGrant("a", .init(rawValue: 1))) { transaction in
+                        try await transaction.query(lock)
+                        try await expectObstacle("blocks writes to stock_levels", at: viewer)
+                    }
                 }
                 let waiting = try await store.write(ReceivedGrant("a", .init(rawValue: 1))) { transaction in
                     try await transaction.query("SELECT FROM ours.stock_levels")
@@ -80,7 +85,7 @@
                     try await admin.run("GRANT pg_read_all_stats TO viewer")
                     _ = try await Executable.shell("psql '\(standby.url)' -c 'SELECT pg_wal_replay_pause()'")
                     let applying = viewer + " options='-c synchronous_commit=remote_apply'"
-                    try await expectObstacle("not replaying", at: applying) {
+                    try await expectObstacle("lagging", at: applying) {
                         try await admin.run("COMMENT ON ROLE viewer IS 'changed'")
                     }
                     try await expectObstacle(nil, at: viewer)

@@ -42,12 +42,12 @@ extension StoreDiagnosis {
                     CAST(coalesce(has_table_privilege(to_regclass('fencing_tokens'), 'UPDATE'), true) AS text) AS may_write,
                     CAST(pg_is_in_recovery() AS text) AS standby,
                     (SELECT count(*) FROM pg_stat_replication) AS standbys,
-                    (SELECT count(*) FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum')
-                        AND (current_setting('synchronous_commit') = 'remote_apply' AND replay_lsn < flush_lsn
-                            AND replay_lag > interval '5 seconds') IS NOT TRUE) AS synchronous,
+                    \(sql: Self.synchronousStandbyCount) AS synchronous,
                     (SELECT string_agg(application_name, ',') FROM pg_stat_replication WHERE sync_state IS NULL) AS hidden,
                     CAST(\(sql: Self.isFrozen(forWritersOf: isOurs)) AS text) AS frozen,
-                    (SELECT string_agg(DISTINCT relname, ', ') FROM pg_locks JOIN pg_class c ON c.oid = relation
+                    (SELECT string_agg(DISTINCT relname, ', ') FROM pg_locks
+                        LEFT JOIN pg_index ON indexrelid = relation AND mode = 'AccessExclusiveLock'
+                        JOIN pg_class c ON c.oid = coalesce(indrelid, relation)
                         WHERE database = \(sql: Self.databaseID) AND pg_table_is_visible(c.oid)
                             AND mode IN ('ShareLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock')
                             AND locktype = 'relation' AND \(sql: isOurs)) AS locked,
@@ -106,6 +106,16 @@ extension StoreDiagnosis {
 
     private static let databaseID: SQL = "(SELECT oid FROM pg_database WHERE datname = current_database())"
 
+    /// The synchronous standbys that confirm commits in time; a silent one reports no lag.
+    private static let synchronousStandbyCount: SQL = """
+        (SELECT count(*) FROM pg_stat_replication
+            JOIN LATERAL (VALUES ('remote_write', write_lsn, write_lag), ('on', flush_lsn, flush_lag),
+                ('remote_apply', replay_lsn, replay_lag)) AS stages (stage, confirmed, delay)
+                ON stage = current_setting('synchronous_commit')
+            WHERE sync_state IN ('sync', 'quorum') AND (confirmed < sent_lsn
+                AND (delay > interval '5 seconds' OR now() - reply_time > interval '30 seconds')) IS NOT TRUE)
+        """
+
     /// Whether every role that owns the tables, or was granted writes, starts read-only.
     ///
     /// Reads the catalog, because `ALTER DATABASE` does not affect this session. A URL that overrides the default is taken for the services'.
@@ -119,7 +129,8 @@ extension StoreDiagnosis {
             FROM pg_settings, unnest(coalesce(
                 (SELECT array_agg(DISTINCT r.oid) FROM pg_roles r, pg_class c
                     WHERE rolcanlogin AND \(sql: tables) AND pg_table_is_visible(c.oid)
-                        AND (relowner = r.oid OR NOT rolsuper AND has_table_privilege(r.oid, c.oid, 'UPDATE'))),
+                        AND (relowner = r.oid OR (NOT rolsuper OR rolname = session_user)
+                            AND (pg_has_role(r.oid, relowner, 'MEMBER') OR has_table_privilege(r.oid, c.oid, 'UPDATE')))),
                 '{0}')) AS writer
             WHERE name = 'default_transaction_read_only' AND (setting, source) <> ('off', 'client')) IS TRUE
         """
@@ -208,7 +219,7 @@ extension StoreDiagnosis {
         if facts.missingStandbyCount > 0 {
             return .fail(
                 .failover,
-                "every commit hangs; synchronous standbys missing or not replaying: \(facts.missingStandbyCount)",
+                "every commit hangs; synchronous standbys missing or lagging: \(facts.missingStandbyCount)",
                 "start or resume them, or correct synchronous_standby_names",
                 stopsWork: true
             )
