@@ -40,9 +40,9 @@ def watch(site, seconds, allowed):
     observe(site, lambda _: time.monotonic() > end, allowed)
 
 
-def stage(site, name, begin, end, expected, consequences=""):
-    """Consequences are true alerts that may follow, depending on timing."""
-    allowed = set(f"{expected} {consequences}".split())
+def stage(site, name, begin, end, expected, consequences="", lasting=""):
+    """Consequences are true alerts that may follow, depending on timing; lasting ones outlive the incident."""
+    allowed = set(f"{expected} {consequences} {lasting}".split())
     began = time.monotonic()
     begin()
     observe(site, lambda alerts: alerts >= set(expected.split()), allowed)
@@ -50,7 +50,7 @@ def stage(site, name, begin, end, expected, consequences=""):
     watch(site, 30, allowed)
     alerts = firing(site)
     end()
-    observe(site, lambda alerts: not alerts, allowed)
+    observe(site, lambda alerts: alerts <= set(lasting.split()), allowed)
     print(f"{name}: {expected} after {seconds:.0f} s; {sorted(alerts)}", flush=True)
 
 
@@ -124,18 +124,24 @@ def trial(site):
     stage(site, "a job fails", shell("touch broken"), shell("rm broken"), "JobFailed")
     stage(
         site,
-        "the worker is gone",
-        each(site.stop, "worker"),
-        work,
-        "NoWorker JobNotRunning",
-    )
-    stage(
-        site,
         "the exporter is gone",
         lambda: site.stop("serve", signal.SIGKILL),
         serve,
         "ExporterGone",
     )
+    watch(site, CALM_SECONDS, set())
+    print("all is well again: no alert", flush=True)
+
+    # These make the job miss occurrences, whose incident stays open for an hour.
+    stage(
+        site,
+        "the worker is gone",
+        each(site.stop, "worker"),
+        work,
+        "NoWorker JobNotRunning",
+        lasting="ScheduleIncident",
+    )
+    observe(site, bool, {"ScheduleIncident"})
     stage(
         site,
         "the store hangs",
@@ -143,6 +149,7 @@ def trial(site):
         lambda: signal_postgresql(site, "CONT"),
         "StoreDown",
         "JobFailed",
+        lasting="ScheduleIncident",
     )
     stage(
         site,
@@ -151,9 +158,8 @@ def trial(site):
         each(site.start_redis, 1, 2),
         "NoQuorum",
         "JobFailed",
+        lasting="ScheduleIncident",
     )
-    watch(site, CALM_SECONDS, set())
-    print("all is well again: no alert")
 
 
 with Deployment(sys.argv[1]) as deployment:
