@@ -51,6 +51,12 @@
                     (["CREATE ROLE dba LOGIN SUPERUSER", "ALTER ROLE dba \(sql: writable)"], "writes are refused"),
                     (["ALTER ROLE redlock \(sql: writable)"], nil),
                     (["ALTER ROLE redlock SET default_transaction_read_only = on"], "writes are refused"),
+                    (
+                        [
+                            "CREATE ROLE writers", "GRANT UPDATE ON stock_levels TO writers",
+                            "CREATE ROLE app LOGIN NOINHERIT IN ROLE writers", "ALTER ROLE app \(sql: writable)",
+                        ], nil
+                    ),
                     (["ALTER ROLE redlock \(sql: writable)"], nil),
                 ] {
                     for statement in statements { try await admin.run(statement) }

@@ -112,7 +112,7 @@ extension StoreDiagnosis {
             JOIN LATERAL (VALUES ('remote_write', write_lsn, write_lag), ('on', flush_lsn, flush_lag),
                 ('remote_apply', replay_lsn, replay_lag)) AS stages (stage, confirmed, delay)
                 ON stage = current_setting('synchronous_commit')
-            WHERE sync_state IN ('sync', 'quorum') AND (confirmed < sent_lsn
+            WHERE sync_state IN ('sync', 'quorum') AND (coalesce(confirmed, '0/0') < sent_lsn
                 AND (delay > interval '5 seconds' OR now() - reply_time > interval '30 seconds')) IS NOT TRUE)
         """
 
@@ -130,7 +130,9 @@ extension StoreDiagnosis {
                 (SELECT array_agg(DISTINCT r.oid) FROM pg_roles r, pg_class c
                     WHERE rolcanlogin AND \(sql: tables) AND pg_table_is_visible(c.oid)
                         AND (relowner = r.oid OR (NOT rolsuper OR rolname = session_user)
-                            AND (pg_has_role(r.oid, relowner, 'MEMBER') OR has_table_privilege(r.oid, c.oid, 'UPDATE')))),
+                            AND (has_table_privilege(r.oid, c.oid, 'UPDATE') OR EXISTS (
+                                SELECT FROM aclexplode(coalesce(relacl, acldefault('r', relowner)))
+                                WHERE privilege_type = 'UPDATE' AND pg_has_role(r.oid, grantee, 'MEMBER'))))),
                 '{0}')) AS writer
             WHERE name = 'default_transaction_read_only' AND (setting, source) <> ('off', 'client')) IS TRUE
         """
