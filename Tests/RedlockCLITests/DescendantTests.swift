@@ -84,6 +84,50 @@
             }
         }
 
+        /// The preloaded library prolongs any interval in which `redlock` adopts no orphans.
+        @Test
+        func aProcessOrphanedAfterItsGuardianWasKilledEndsToo() async throws {
+            try await withEnrolledRedis(nodes: 1) { redis in
+                let result = try await Executable.shell(
+                    #"""
+                    folder=$(mktemp -d) && trap 'rm -r "$folder"' EXIT
+                    clang -include unistd.h -include sys/syscall.h -include linux/prctl.h -shared -fPIC -xc - \
+                        -o "$folder/slow.so" <<'END' || exit
+                    int prctl(int option, long a, long b, long c, long d) {
+                        int result = syscall(SYS_prctl, option, a, b, c, d);
+                        if (option == PR_SET_CHILD_SUBREAPER && a == 0) sleep(1);
+                        return result;
+                    }
+                    END
+                    (\#(Self.prelude) LD_PRELOAD=$folder/slow.so "$REDLOCK" run a -c \
+                        'setsid sh -c "sleep 100 & echo \$!; kill -KILL $PPID; sleep 0.2"; true')
+                    """#,
+                    redis: redis.urls
+                )
+                let orphan = try #require(pid_t(result.output.dropLast()), "\(result)")
+                defer { if isRunning(orphan) { kill(orphan, SIGKILL) } }
+                #expect(result.exitCode == 137 && !isRunning(orphan), "\(result)")
+            }
+        }
+
+        /// A process that joins the group stands for an orphan that `redlock` did not adopt.
+        @Test
+        func theWholeGroupEndsWithAKilledGuardian() async throws {
+            try await withEnrolledRedis(nodes: 1) { redis in
+                let result = try await Executable.shell(
+                    """
+                    "$REDLOCK" run a -c 'echo $$ $PPID; exec sleep 100' | {
+                        read -r group guardian
+                        python3 -c "import os, time; os.setpgid(0, $group); os.kill($guardian, 9); time.sleep(30)"
+                    }
+                    echo "${PIPESTATUS[@]}"
+                    """,
+                    redis: redis.urls
+                )
+                #expect(result.output == "137 137\n", "\(result)")
+            }
+        }
+
         @Test
         func aStepMayCleanUpAfterItsShellHasDied() async throws {
             try await withEnrolledRedis(nodes: 1) { redis in

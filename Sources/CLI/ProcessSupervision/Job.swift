@@ -45,12 +45,14 @@ final class Job {
             case 0: return
             case 1:
                 if report.status != -1 { record(Change(status: report.status)) }
-                if report.is_empty != 0 { dismissGuardian() }
+                if report.is_empty != 0 { endGuardian() }
             default:
                 wasGuardianKilled = true
-                dismissGuardian()
-                // The command receives the parent-death signal.
-                if !hasCommandEnded { record(.ended(.killed(by: SIGKILL))) }
+                endGuardian()
+                guard !hasCommandEnded else { return }
+                // Also reaches members that were orphaned while another job's guardian was being dismissed.
+                kill(-processID, SIGKILL)
+                record(.ended(.killed(by: SIGKILL)))
             }
         }
     }
@@ -65,6 +67,10 @@ final class Job {
         guard var guardian, new != deadline else { return }
         deadline = new
         cguardian_set_deadline(&guardian, Self.guardianTime(of: new))
+    }
+
+    private func endGuardian() {
+        if var guardian = guardian.take() { cguardian_end(&guardian) }
     }
 
     /// Leaves the remaining processes to themselves.

@@ -181,11 +181,15 @@ int cguardian_next_signal(const sigset_t *signals) {
 #endif
 }
 
-void cguardian_dismiss(const struct cguardian *guardian) {
-    cguardian_adopt_orphans(false);
+void cguardian_end(const struct cguardian *guardian) {
     // Before the channel is closed, which would make it kill the job.
     kill(guardian->process, SIGKILL);
     while (waitpid(guardian->process, NULL, 0) < 0 && errno == EINTR) {}
-    cguardian_adopt_orphans(true);
     close(guardian->channel);
+}
+
+void cguardian_dismiss(const struct cguardian *guardian) {
+    cguardian_adopt_orphans(false);
+    cguardian_end(guardian);
+    cguardian_adopt_orphans(true);
 }

@@ -43,7 +43,12 @@ int cguardian_receive(const struct cguardian *guardian, struct cguardian_report 
 /// as by systemd or pkill -f, is returned once.
 int cguardian_next_signal(const sigset_t *signals);
 
+/// Ends and reaps a guardian. The supervisor adopts the remaining processes of its job.
+void cguardian_end(const struct cguardian *guardian);
+
 /// Ends and reaps a guardian. The remaining processes of its job continue, and no longer descend from the supervisor.
+///
+/// The supervisor adopts no orphans during this call, so those of a killed guardian would escape too.
 void cguardian_dismiss(const struct cguardian *guardian);
 
 #endif
