@@ -84,25 +84,36 @@
             }
         }
 
-        /// The preloaded library prolongs any interval in which `redlock` adopts no orphans.
-        @Test
-        func aProcessOrphanedAfterItsGuardianWasKilledEndsToo() async throws {
+        /// Preloaded functions prolong any interval in which `redlock` adopts no orphans, and the guardian's startup.
+        @Test(arguments: [
+            """
+            int prctl(int option, long a, long b, long c, long d) {
+                int result = syscall(SYS_prctl, option, a, b, c, d);
+                if (option == PR_SET_CHILD_SUBREAPER && a == 0) sleep(1);
+                return result;
+            }
+            """,
+            """
+            ssize_t write(int file, const void *data, size_t size) {
+                char name[16];
+                syscall(SYS_prctl, PR_GET_NAME, name);
+                if (__builtin_strcmp(name, "lock-guardian") == 0) sleep(1);
+                return syscall(SYS_write, file, data, size);
+            }
+            """,
+        ])
+        func noOrphanSurvivesAKilledGuardian(delay: String) async throws {
             try await withEnrolledRedis(nodes: 1) { redis in
                 let result = try await Executable.shell(
                     #"""
                     folder=$(mktemp -d) && trap 'rm -r "$folder"' EXIT
                     clang -include unistd.h -include sys/syscall.h -include linux/prctl.h -shared -fPIC -xc - \
-                        -o "$folder/slow.so" <<'END' || exit
-                    int prctl(int option, long a, long b, long c, long d) {
-                        int result = syscall(SYS_prctl, option, a, b, c, d);
-                        if (option == PR_SET_CHILD_SUBREAPER && a == 0) sleep(1);
-                        return result;
-                    }
-                    END
+                        -o "$folder/slow.so" <<<"$DELAY" || exit
                     (\#(Self.prelude) LD_PRELOAD=$folder/slow.so "$REDLOCK" run a -c \
                         'setsid sh -c "sleep 100 & echo \$!; kill -KILL $PPID; sleep 0.2"; true')
                     """#,
-                    redis: redis.urls
+                    redis: redis.urls,
+                    environment: ["DELAY": delay]
                 )
                 let orphan = try #require(pid_t(result.output.dropLast()), "\(result)")
                 defer { if isRunning(orphan) { kill(orphan, SIGKILL) } }

@@ -297,7 +297,11 @@ static void run_guardian(struct prepared *prepared, int channel) {
         write_number(prepared->report, errno);
         _exit(127);
     }
-    if (job.command == 0) run_child(prepared);
+    if (job.command == 0) {
+        // The guardian may be killed before it sends the id. Negative, to differ from an errno.
+        write_number(prepared->report, -getpid());
+        run_child(prepared);
+    }
     write_number(channel, job.command);
     job.session = has_own_session ? job.command : getsid(0);
     dup2(channel, STDIN_FILENO);
@@ -351,12 +355,18 @@ int cspawn(const struct cspawn_request *request, pid_t *pid) {
     close(ends[1]);
     // The child sets its group before exec and we wait for exec, so setpgid here as well would add nothing.
     if (child > 0) error = read_number(ends[0]);
+    pid_t command = request->guardian == NULL ? child : 0;
+    if (error < 0) {
+        command = -error;
+        error = read_number(ends[0]);
+    }
     close(ends[0]);
-    pid_t command = child;
     if (request->guardian != NULL) {
         close(channel[1]);
         *request->guardian = (struct cguardian){.process = child, .channel = channel[0]};
-        if (error == 0 && (command = read_number(channel[0])) == 0) error = ECHILD;
+        pid_t guarded = error == 0 ? read_number(channel[0]) : 0;
+        if (command == 0) command = guarded;
+        if (error == 0 && command == 0) error = ECHILD;
         // The guardian then reaps the command, and exits.
         if (error != 0) close(channel[0]);
     }
