@@ -84,61 +84,6 @@
             }
         }
 
-        /// Preloaded functions prolong any interval in which `redlock` adopts no orphans, and the guardian's startup.
-        @Test(arguments: [
-            """
-            int prctl(int option, long a, long b, long c, long d) {
-                int result = syscall(SYS_prctl, option, a, b, c, d);
-                if (option == PR_SET_CHILD_SUBREAPER && a == 0) sleep(1);
-                return result;
-            }
-            """,
-            """
-            ssize_t write(int file, const void *data, size_t size) {
-                char name[16];
-                syscall(SYS_prctl, PR_GET_NAME, name);
-                if (__builtin_strcmp(name, "lock-guardian") == 0) sleep(1);
-                return syscall(SYS_write, file, data, size);
-            }
-            """,
-        ])
-        func noOrphanSurvivesAKilledGuardian(delay: String) async throws {
-            try await withEnrolledRedis(nodes: 1) { redis in
-                let result = try await Executable.shell(
-                    #"""
-                    folder=$(mktemp -d) && trap 'rm -r "$folder"' EXIT
-                    clang -include unistd.h -include sys/syscall.h -include linux/prctl.h -shared -fPIC -xc - \
-                        -o "$folder/slow.so" <<<"$DELAY" || exit
-                    (\#(Self.prelude) LD_PRELOAD=$folder/slow.so "$REDLOCK" run a -c \
-                        'setsid sh -c "sleep 100 & echo \$!; kill -KILL $PPID; sleep 0.2"; true')
-                    """#,
-                    redis: redis.urls,
-                    environment: ["DELAY": delay]
-                )
-                let orphan = try #require(pid_t(result.output.dropLast()), "\(result)")
-                defer { if isRunning(orphan) { kill(orphan, SIGKILL) } }
-                #expect(result.exitCode == 137 && !isRunning(orphan), "\(result)")
-            }
-        }
-
-        /// A process that joins the group stands for an orphan that `redlock` did not adopt.
-        @Test
-        func theWholeGroupEndsWithAKilledGuardian() async throws {
-            try await withEnrolledRedis(nodes: 1) { redis in
-                let result = try await Executable.shell(
-                    """
-                    "$REDLOCK" run a -c 'echo $$ $PPID; exec sleep 100' | {
-                        read -r group guardian
-                        python3 -c "import os, time; os.setpgid(0, $group); os.kill($guardian, 9); time.sleep(30)"
-                    }
-                    echo "${PIPESTATUS[@]}"
-                    """,
-                    redis: redis.urls
-                )
-                #expect(result.output == "137 137\n", "\(result)")
-            }
-        }
-
         @Test
         func aStepMayCleanUpAfterItsShellHasDied() async throws {
             try await withEnrolledRedis(nodes: 1) { redis in

@@ -6,6 +6,9 @@ import Foundation
 
 /// Starts and reaps the children of this process.
 enum ChildProcess {
+    /// The guardians that this process has started and not yet reaped; only for the main thread.
+    nonisolated(unsafe) static var guardians: Set<pid_t> = []
+
     /// False for the first process of a container, or a process that inherited children through exec.
     ///
     /// First read before any command starts.
@@ -87,6 +90,7 @@ enum ChildProcess {
 
     static func reap(_ process: pid_t) {
         waitpid(process, nil, WNOHANG)
+        guardians.remove(process)
     }
 
     static func withCStrings<Value>(

@@ -77,7 +77,10 @@ extension Job {
         guard let root else { return [] }
         guard ctree_refresh() else { return nil }
         var (members, member, cursor): ([cprocess], cprocess, Int) = ([], cprocess(), 0)
-        while ctree_next(root, wasGuardianKilled, &cursor, &member) {
+        while case let branch = ctree_next(root, &cursor, &member), branch != 0 {
+            if wasGuardianKilled, ChildProcess.guardians.contains(branch) { continue }
+            // An adopted orphan counts until it is reaped, because the scan may have missed a child that it forked.
+            if member.is_zombie, !(wasGuardianKilled && member.id == branch) { continue }
             if includes(member, in: scope) { members.append(member) }
         }
         guard case .unreached(let signal) = scope else { return members }

@@ -14,6 +14,9 @@ final class Job {
         case stopped(by: Int32)
     }
 
+    /// The jobs whose orphans this process must still be able to adopt.
+    nonisolated(unsafe) private static var unfinished: Set<ObjectIdentifier> = []
+
     /// The command, which leads a process group.
     let processID: pid_t
     let session: pid_t
@@ -30,6 +33,8 @@ final class Job {
     init(command: pid_t, session: pid_t, guardian: cguardian, deadline: ContinuousClock.Instant, ownsOrphans: Bool) {
         (processID, self.session, self.guardian) = (command, session, guardian)
         (self.deadline, self.ownsOrphans) = (deadline, ownsOrphans)
+        Self.unfinished.insert(ObjectIdentifier(self))
+        ChildProcess.guardians.insert(guardian.process)
     }
 
     /// The latest change of the command since the last call.
@@ -49,10 +54,8 @@ final class Job {
             default:
                 wasGuardianKilled = true
                 endGuardian()
-                guard !hasCommandEnded else { return }
-                // Also reaches members that were orphaned while another job's guardian was being dismissed.
-                kill(-processID, SIGKILL)
-                record(.ended(.killed(by: SIGKILL)))
+                // The command receives the parent-death signal.
+                if !hasCommandEnded { record(.ended(.killed(by: SIGKILL))) }
             }
         }
     }
@@ -69,13 +72,17 @@ final class Job {
         cguardian_set_deadline(&guardian, Self.guardianTime(of: new))
     }
 
-    private func endGuardian() {
-        if var guardian = guardian.take() { cguardian_end(&guardian) }
+    private func endGuardian(with end: (UnsafePointer<cguardian>) -> Void = { cguardian_end($0) }) {
+        guard var guardian = guardian.take() else { return }
+        end(&guardian)
+        ChildProcess.guardians.remove(guardian.process)
     }
 
     /// Leaves the remaining processes to themselves.
     func dismissGuardian() {
-        if var guardian = guardian.take() { cguardian_dismiss(&guardian) }
+        Self.unfinished.remove(ObjectIdentifier(self))
+        if !Self.unfinished.isEmpty, var retiring = guardian, cguardian_retire(&retiring) { guardian = nil }
+        endGuardian { cguardian_dismiss($0) }
     }
 
     /// A time by the clock of the guardian.

@@ -29,6 +29,11 @@ struct StartFailure {
             )
         case EAGAIN, ENOMEM, EMFILE, ENFILE:
             return CommandFailure(systemError: error, "\(program) cannot be started")
+        case ECHILD:
+            return CommandFailure(
+                exitCode: ExitStatus.notExecutable,
+                "\(program) was not started: the guardian process was killed"
+            )
         default:
             return CommandFailure(
                 exitCode: ExitStatus.notExecutable,

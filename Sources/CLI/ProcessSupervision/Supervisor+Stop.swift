@@ -38,7 +38,8 @@ extension Supervisor {
             typedSignal.map { GroupSignal($0, sentAt: .now - .seconds(1)) } ?? lastEndingSignal
         // PIPE is the usual end in a pipeline, and services reload on HUP.
         let wasInterrupted: Bool =
-            ![nil, SIGPIPE].contains(end.signal) || groupSignal.map { $0.number != SIGHUP || end != .exited(0) } == true
+            child.wasGuardianKilled || ![nil, SIGPIPE].contains(end.signal)
+            || groupSignal.map { $0.number != SIGHUP || end != .exited(0) } == true
         if stopReason != nil {
             // A shell dies at once; its steps keep their time to clean up, unless another holder may already run.
             if grant?.isHeld() != true, child.hasProcesses(in: .all) { kill(child) }

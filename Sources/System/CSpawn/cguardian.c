@@ -22,6 +22,8 @@
 #define MILLISECOND INT64_C(1000000)
 /// Timeouts do not advance while the machine is suspended, so a sleep must not be long.
 #define LONGEST_SLEEP (100 * MILLISECOND)
+/// Sent instead of a deadline: the job is over, and its remaining processes continue.
+#define RETIRED INT64_MIN
 
 int64_t cguardian_now(void) {
     struct timespec now;
@@ -92,11 +94,21 @@ static void reap_and_report(void) {
     if (getppid() == job.supervisor) kill(job.supervisor, SIGCHLD);
 }
 
+/// Signals stay blocked: they are no longer relayed, and the supervisor must not adopt these processes.
+static void reap_until_empty(void) {
+#if defined(__linux__)
+    prctl(PR_SET_NAME, "lock-reaper", 0, 0, 0);
+#endif
+    while (wait(NULL) > 0 || errno == EINTR) {}
+    _exit(0);
+}
+
 static void receive_deadlines(void) {
     while (!is_supervisor_dead) {
         ssize_t count = recv(STDIN_FILENO, &job.deadline, sizeof job.deadline, MSG_DONTWAIT);
         if (count < 0 && errno == EAGAIN) return;
         is_supervisor_dead = count != (ssize_t)sizeof job.deadline;
+        if (!is_supervisor_dead && job.deadline == RETIRED) reap_until_empty();
     }
     job.deadline = 0;
 }
@@ -106,7 +118,7 @@ static void kill_job(bool is_first_round) {
     if (!is_command_reaped) kill(-job.command, SIGKILL);
     if (!ctree_scan(is_first_round ? job.session : 0) || !job.adopts_orphans) kill(-job.command, SIGKILL);
     struct cprocess process;
-    for (size_t cursor = 0; ctree_next(getpid(), false, &cursor, &process);) ctree_signal(&process, SIGKILL);
+    for (size_t cursor = 0; ctree_next(getpid(), &cursor, &process) != 0;) ctree_signal(&process, SIGKILL);
 }
 
 /// Returns early for a signal or a new deadline.
@@ -192,4 +204,12 @@ void cguardian_dismiss(const struct cguardian *guardian) {
     cguardian_adopt_orphans(false);
     cguardian_end(guardian);
     cguardian_adopt_orphans(true);
+}
+
+bool cguardian_retire(const struct cguardian *guardian) {
+    int64_t message = RETIRED;
+    if (send(guardian->channel, &message, sizeof message, MSG_DONTWAIT | MSG_NOSIGNAL) < 0) return false;
+    kill(guardian->process, SIGCONT);
+    close(guardian->channel);
+    return true;
 }

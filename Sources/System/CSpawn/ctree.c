@@ -91,11 +91,12 @@ static const struct cprocess *parent_of(const struct cprocess *child) {
     return NULL;
 }
 
-static bool descends_from(pid_t root, bool skips_jobs, const struct cprocess *process) {
+/// The child of `root` that is the process or its ancestor; 0 if there is none.
+static pid_t branch_of(pid_t root, const struct cprocess *process) {
     for (size_t depth = 0; process != NULL && depth < table.count; depth++, process = parent_of(process)) {
-        if (process->parent == root) return !skips_jobs || strcmp(process->name, CGUARDIAN_NAME) != 0;
+        if (process->parent == root) return process->id;
     }
-    return false;
+    return 0;
 }
 
 bool ctree_is_in_nested_job(pid_t root, const struct cprocess *process) {
@@ -107,30 +108,35 @@ bool ctree_is_in_nested_job(pid_t root, const struct cprocess *process) {
 }
 
 static bool read_again(const struct cprocess *known, struct cprocess *current) {
-    return cprocess_read(known->id, current) && current->start == known->start && !current->is_zombie;
+    return cprocess_read(known->id, current) && current->start == known->start;
 }
 
-bool ctree_next(pid_t root, bool skips_jobs, size_t *cursor, struct cprocess *descendant) {
+pid_t ctree_next(pid_t root, size_t *cursor, struct cprocess *descendant) {
     while (*cursor < table.count) {
         const struct cprocess *entry = &table.entries[(*cursor)++];
-        if (descends_from(root, skips_jobs, entry) && read_again(entry, descendant)) return true;
+        pid_t branch = branch_of(root, entry);
+        if (branch != 0 && read_again(entry, descendant)) return branch;
     }
-    return false;
+    return 0;
+}
+
+static bool is_running(const struct cprocess *known) {
+    struct cprocess current;
+    return read_again(known, &current) && !current.is_zombie;
 }
 
 int ctree_signal(const struct cprocess *process, int signal) {
-    struct cprocess current;
 #if defined(SYS_pidfd_open)
     // The descriptor pins the process, so the check holds until the signal is sent. It needs Linux 5.3.
     int handle = (int)syscall(SYS_pidfd_open, process->id, 0u);
     if (handle >= 0) {
         int error = ESRCH;
-        if (read_again(process, &current)) error = syscall(SYS_pidfd_send_signal, handle, signal, NULL, 0u) ? errno : 0;
+        if (is_running(process)) error = syscall(SYS_pidfd_send_signal, handle, signal, NULL, 0u) ? errno : 0;
         close(handle);
         // A seccomp filter may allow only one of the two calls.
         if (error == 0 || error == ESRCH) return error;
     }
 #endif
-    if (!read_again(process, &current)) return ESRCH;
+    if (!is_running(process)) return ESRCH;
     return kill(process->id, signal) == 0 ? 0 : errno;
 }

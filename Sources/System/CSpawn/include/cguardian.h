@@ -48,7 +48,11 @@ void cguardian_end(const struct cguardian *guardian);
 
 /// Ends and reaps a guardian. The remaining processes of its job continue, and no longer descend from the supervisor.
 ///
-/// The supervisor adopts no orphans during this call, so those of a killed guardian would escape too.
+/// The supervisor adopts no orphans during this call, so it must have no other job.
 void cguardian_dismiss(const struct cguardian *guardian);
+
+/// Lets the remaining processes of a job continue below their guardian, which exits after them; the supervisor must reap it.
+/// Returns false, and changes nothing, if the guardian cannot receive the message.
+bool cguardian_retire(const struct cguardian *guardian);
 
 #endif

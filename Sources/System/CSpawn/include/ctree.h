@@ -13,9 +13,9 @@ bool ctree_scan(pid_t session);
 /// Reads the whole table unless the last scan is recent, so that stopping many jobs at once takes linear time.
 bool ctree_refresh(void);
 
-/// Iterates over the descendants of `root` in the last scan that still run; `cursor` starts at 0.
-/// With `skips_jobs`, omits the guardians that `root` has started, and their descendants.
-bool ctree_next(pid_t root, bool skips_jobs, size_t *cursor, struct cprocess *descendant);
+/// Iterates over the descendants of `root` in the last scan that still exist, zombies included; `cursor` starts at 0.
+/// Returns the child of `root` that is the descendant or its ancestor, or 0 at the end.
+pid_t ctree_next(pid_t root, size_t *cursor, struct cprocess *descendant);
 
 /// Whether a descendant of `root` is, or descends from, another guardian below `root`.
 bool ctree_is_in_nested_job(pid_t root, const struct cprocess *process);
