@@ -11,19 +11,16 @@
     struct DescendantTests {
         /// A process that ignores TERM, and prints its id.
         private static let step = #"sh -c 'trap "" TERM; echo $$; exec sleep 100'"#
-        /// Without the descriptor by which `Process` detects the exit.
-        private static let prelude = #"eval exec $(seq -f "%g>&-" 3 255);"#
         /// Prints the ids of the guardian, an orphaned daemon and a step in its own group.
-        private static let script = "\(prelude) echo $PPID; (setsid \(step) &); timeout 1h \(step); true"
+        private static let script = "\(closeDescriptors) echo $PPID; (setsid \(step) &); timeout 1h \(step); true"
 
         enum Ending: CaseIterable {
             case loss, maximumHold, forwardedSignal, supervisorKilled, supervisorSuspended, guardianKilled
         }
 
         private func processes(_ count: Int, of running: Executable.Running) async throws -> [pid_t] {
-            func printed() -> [pid_t] { running.output.split(whereSeparator: \.isWhitespace).compactMap { pid_t($0) } }
-            try await eventually("\(count) process ids") { printed().count >= count }
-            return printed()
+            try await eventually("\(count) process ids") { processIDs(in: running.output).count >= count }
+            return processIDs(in: running.output)
         }
 
         @Test(arguments: Ending.allCases)
@@ -58,7 +55,7 @@
         @Test(arguments: [false, true])
         func aNormalExitLeavesDaemonsAndNamesOrKillsTheRest(killsBackground: Bool) async throws {
             try await withEnrolledRedis(nodes: 1) { redis in
-                let script = "\(Self.prelude) head -1 <(setsid \(Self.step)); head -1 <(timeout 1h \(Self.step))"
+                let script = "\(closeDescriptors) head -1 <(setsid \(Self.step)); head -1 <(timeout 1h \(Self.step))"
                 let running = try Executable.Running(
                     ["run"] + (killsBackground ? ["--kill-background"] : []) + ["a", "--", "bash", "-c", script],
                     redis: redis.urls
@@ -70,14 +67,41 @@
             }
         }
 
+        /// The daemon leaves an unreaped child in the command's group.
+        @Test(arguments: [("", "true", 0), ("--kill-background", "true", 0), ("", "kill -KILL $PPID; sleep 9", 137)])
+        func aZombieIsNotARemainingProcess(option: String, ending: String, exitCode: Int) async throws {
+            let daemon = """
+                import os, time
+                os.fork() or os._exit(0)
+                os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOWAIT)
+                os.setsid()
+                print(os.getpid(), flush=True)
+                time.sleep(100)
+                """
+            try await withEnrolledRedis(nodes: 1) { redis in
+                // With an inherited child, a killed guardian's daemons survive.
+                let result = try await Executable.shell(
+                    #"(\#(closeDescriptors) exec sleep 100) & echo $!; exec $REDLOCK run \#(option) a -- bash -c "$JOB""#,
+                    redis: redis.urls,
+                    environment: [
+                        "JOB": #"\#(closeDescriptors) head -1 <(python3 -c "$DAEMON"); \#(ending)"#, "DAEMON": daemon,
+                    ]
+                )
+                let ids = processIDs(in: result.output)
+                defer { for id in ids where isRunning(id) { kill(id, SIGKILL) } }
+                #expect(result.exitCode == exitCode && ids.map(isRunning) == [true, true], "\(result)")
+                #expect(!result.errors.contains("background processes"), "\(result)")
+            }
+        }
+
         @Test(arguments: ["kill -KILL $PPID", "kill -TERM $PPID"])
         func aChildThatRedlockInheritedIsNotTheJobs(_ ending: String) async throws {
             try await withEnrolledRedis(nodes: 1) { redis in
                 let result = try await Executable.shell(
-                    "(\(Self.prelude) exec sleep 100) & echo $!; exec $REDLOCK run a -c 'sleep 100 & echo $!; sleep 0.2; \(ending); wait'",
+                    "(\(closeDescriptors) exec sleep 100) & echo $!; exec $REDLOCK run a -c 'sleep 100 & echo $!; sleep 0.2; \(ending); wait'",
                     redis: redis.urls
                 )
-                let ids = result.output.split(separator: "\n").compactMap { pid_t($0) }
+                let ids = processIDs(in: result.output)
                 defer { for id in ids where isRunning(id) { kill(id, SIGKILL) } }
                 #expect(ids.map(isRunning) == [true, false], "\(result)")
                 #expect(result.exitCode == (ending.contains("KILL") ? 137 : 143), "\(result)")

@@ -192,3 +192,10 @@ func isRunning(_ processID: pid_t) -> Bool {
     }
     return status.split(separator: ")").last?.split(separator: " ").first != "Z"
 }
+
+/// Bash code that closes the descriptor by which `Process` detects the exit, so that no survivor keeps it open.
+let closeDescriptors = #"eval exec $(seq -f "%g>&-" 3 255);"#
+
+func processIDs(in output: String) -> [pid_t] {
+    output.split(whereSeparator: \.isWhitespace).compactMap { pid_t($0) }
+}

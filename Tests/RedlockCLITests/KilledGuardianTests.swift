@@ -9,8 +9,6 @@
     /// A job ends with its guardian, whenever that is killed.
     @Suite(.timeLimit(.minutes(2)))
     struct KilledGuardianTests {
-        /// Closes the descriptor by which `Process` detects the exit.
-        private static let prelude = #"eval exec $(seq -f "%g>&-" 3 255);"#
         /// Prints the id of a process that is orphaned shortly after the guardian's death.
         private static let victim = #"setsid sh -c "sleep 100 & echo \$!; kill -KILL $PPID; sleep 0.2"; true"#
 
@@ -43,46 +41,35 @@
             return ["LD_PRELOAD": library]
         }
 
-        private func ids(in output: String) -> [pid_t] {
-            output.split(whereSeparator: \.isWhitespace).compactMap { pid_t($0) }
+        /// Runs a Bash script that kills its guardian, and checks that the process whose id it prints has ended.
+        private func expectNoSurvivor(of script: String, arguments: [String] = [], delay: String) async throws {
+            try await withFolder { folder in
+                try await withEnrolledRedis(nodes: 1) { redis in
+                    let result = try await Executable.run(
+                        ["run", "a", "--", "bash", "-c", closeDescriptors + script] + arguments,
+                        redis: redis.urls,
+                        environment: try await preloading(delay, in: folder)
+                    )
+                    let process = try #require(processIDs(in: result.output).first, "\(result)")
+                    defer { if isRunning(process) { kill(process, SIGKILL) } }
+                    #expect(result.exitCode == 137 && !isRunning(process), "\(result)")
+                }
+            }
         }
 
         @Test(arguments: [false, true])
         func noOrphanSurvives(duringStartup: Bool) async throws {
-            try await withFolder { folder in
-                try await withEnrolledRedis(nodes: 1) { redis in
-                    let result = try await Executable.run(
-                        ["run", "a", "--", "bash", "-c", Self.prelude + Self.victim],
-                        redis: redis.urls,
-                        environment: try await preloading(
-                            duringStartup ? Self.slowStartup : Self.slowAdoption,
-                            in: folder
-                        )
-                    )
-                    let orphan = try #require(ids(in: result.output).first, "\(result)")
-                    defer { if isRunning(orphan) { kill(orphan, SIGKILL) } }
-                    #expect(result.exitCode == 137 && !isRunning(orphan), "\(result)")
-                }
-            }
+            try await expectNoSurvivor(of: Self.victim, delay: duringStartup ? Self.slowStartup : Self.slowAdoption)
         }
 
         /// The inner guardian is delayed, so the outer `redlock` has to end the inner job.
         @Test
         func aNestedJobEndsAfterItsRedlockHasDied() async throws {
-            try await withFolder { folder in
-                try await withEnrolledRedis(nodes: 1) { redis in
-                    let inner = "echo $$; kill -KILL $INNER $OUTER; exec sleep 100"
-                    let script = #"\#(Self.prelude) export OUTER=$PPID INNER=$$; exec "$0" run b -c "$1""#
-                    let result = try await Executable.run(
-                        ["run", "a", "--", "bash", "-c", script, Executable.path, inner],
-                        redis: redis.urls,
-                        environment: try await preloading(Self.slowStartup, in: folder)
-                    )
-                    let job = try #require(ids(in: result.output).first, "\(result)")
-                    defer { if isRunning(job) { kill(job, SIGKILL) } }
-                    #expect(result.exitCode == 137 && !isRunning(job), "\(result)")
-                }
-            }
+            try await expectNoSurvivor(
+                of: #"export OUTER=$PPID INNER=$$; exec "$0" run b -c "$1""#,
+                arguments: [Executable.path, "echo $$; kill -KILL $INNER $OUTER; exec sleep 100"],
+                delay: Self.slowStartup
+            )
         }
 
         /// Each generation inherits a file lock, which is free only when none is left.
@@ -92,7 +79,7 @@
                 try await withEnrolledRedis(nodes: 1) { redis in
                     let result = try await Executable.shell(
                         #"""
-                        cd "$FOLDER"; \#(Self.prelude)
+                        cd "$FOLDER"; \#(closeDescriptors)
                         echo '[ -e respawn ] && { setsid sh respawn & }' >respawn
                         "$REDLOCK" run a -c 'exec 3>alive; flock 3; for i in 1 2 3 4; do sh respawn; done; sleep 0.1; kill -KILL $PPID'
                         flock --nonblock alive rm respawn
@@ -119,7 +106,7 @@
                         var crontab = ""
                         for (name, script) in scripts {
                             let file = folder.appending(path: name)
-                            try Data("cd \(folder.path); \(Self.prelude) \(script)".utf8).write(to: file)
+                            try Data("cd \(folder.path); \(closeDescriptors) \(script)".utf8).write(to: file)
                             crontab += scheduledTask(name, "exec bash \(file.path)")
                         }
                         try Data(crontab.utf8).write(to: folder.appending(path: "crontab"))
@@ -137,7 +124,7 @@
                         for name in scripts.keys { _ = try await schedule("trigger", name) }
                         try await eventually("the failure") { try await schedule("runs", "victim").contains("failed") }
                         let processes = try ["orphan.id", "daemon.id"].flatMap {
-                            ids(in: try String(contentsOf: folder.appending(path: $0), encoding: .utf8))
+                            processIDs(in: try String(contentsOf: folder.appending(path: $0), encoding: .utf8))
                         }
                         defer { for id in processes where isRunning(id) { kill(id, SIGKILL) } }
                         #expect(processes.map(isRunning) == [false, true])

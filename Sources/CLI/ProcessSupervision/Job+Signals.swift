@@ -52,8 +52,16 @@ extension Job {
         guard guardian != nil || wasGuardianKilled else { return false }
         if scope == .all, guardian != nil { return true }
         // A scan misses the child of a process that exits during it, and a cached scan misses new processes.
-        return kill(-processID, 0) == 0 || errno != ESRCH || processes(in: scope)?.isEmpty == false
-            || ctree_scan(0) && processes(in: scope)?.isEmpty == false
+        if kill(-processID, 0) == 0 || errno != ESRCH, !hasLingeringZombie { return true }
+        return processes(in: scope)?.isEmpty == false || ctree_scan(0) && processes(in: scope)?.isEmpty == false
+    }
+
+    /// Whether the command's group contains a zombie whose parent has left the group, and may never reap it.
+    private var hasLingeringZombie: Bool {
+        descendants()?.contains { member, branch in
+            member.is_zombie && member.group == processID && member.id != branch
+                && ![processID, -1].contains(getpgid(member.parent))
+        } == true
     }
 
     /// Names the first few processes, as in "rsync[4711], ssh[4712]"; nil if none is visible.
@@ -72,17 +80,24 @@ extension Job {
 
     private var root: pid_t? { wasGuardianKilled ? getpid() : guardian?.process }
 
-    /// Nil if the process table cannot be read.
-    private func processes(in scope: Scope) -> [cprocess]? {
+    /// Each process below the root, with the child of the root that it belongs to; nil without a process table.
+    private func descendants() -> [(member: cprocess, branch: pid_t)]? {
         guard let root else { return [] }
         guard ctree_refresh() else { return nil }
-        var (members, member, cursor): ([cprocess], cprocess, Int) = ([], cprocess(), 0)
+        var (found, member, cursor): ([(cprocess, pid_t)], cprocess, Int) = ([], cprocess(), 0)
         while case let branch = ctree_next(root, &cursor, &member), branch != 0 {
-            if wasGuardianKilled, ChildProcess.guardians.contains(branch) { continue }
-            // An adopted orphan counts until it is reaped, because the scan may have missed a child that it forked.
-            if member.is_zombie, !(wasGuardianKilled && member.id == branch) { continue }
-            if includes(member, in: scope) { members.append(member) }
+            if !(wasGuardianKilled && ChildProcess.guardians.contains(branch)) { found.append((member, branch)) }
         }
+        return found
+    }
+
+    /// Nil if the process table cannot be read.
+    private func processes(in scope: Scope) -> [cprocess]? {
+        guard let descendants = descendants() else { return nil }
+        let members: [cprocess] = descendants.filter { member, branch in
+            // An adopted orphan counts until it is reaped, because the scan may have missed a child that it forked.
+            (!member.is_zombie || wasGuardianKilled && member.id == branch) && includes(member, in: scope)
+        }.map(\.member)
         guard case .unreached(let signal) = scope else { return members }
         return signal.missed(among: members, group: processID)
     }
