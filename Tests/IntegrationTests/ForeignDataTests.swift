@@ -2,6 +2,7 @@
 
 import LocalRedis
 import Redlock
+import RedlockTesting
 import TestSupport
 import Testing
 
@@ -66,11 +67,7 @@ struct ForeignDataTests {
                 { try await client.tryAcquire("odd", mode: .shared) != nil },
                 { try await client.tryAcquire(["even", "odd"]) != nil },
             ] as [@Sendable () async throws -> Bool] {
-                // What is in the way is looked up for 40 ms, which may be too short on a busy machine.
-                var error: RedlockError?
-                for _ in 0..<10 where error?.code != .notALock {
-                    error = await #expect(throws: RedlockError.self) { try await attempt() }
-                }
+                let error = await #expect(throws: RedlockError.self) { try await attempt() }
                 #expect(error?.code == .notALock, "\(String(describing: error))")
             }
             // The control: what is held is refused without an error.
@@ -78,6 +75,23 @@ struct ForeignDataTests {
                 let other = try await RedlockClient.connected(to: redis)
                 #expect(try await other.tryAcquire("held") == nil)
                 await other.shutdown()
+            }
+        }
+    }
+
+    @Test(arguments: ["redlock:lock:odd", "redlock:readers:odd"])
+    func foreignDataIsReportedByASlowServer(key: String) async throws {
+        try await withLocalRedis(nodes: 1) { redis in
+            try await withFaultProxy(target: .init(port: redis[0].port)) { proxy in
+                let nodes = ["redis://127.0.0.1:\(proxy.port)"]
+                try await RedlockClient.enrolNewSet(nodes: nodes)
+                let client = try RedlockClient(nodes: nodes, configuration: .init(nodeTimeout: .seconds(1)))
+                try await client.waitUntilAllNodesAnswer()
+                _ = try await redis[0].send("LPUSH", key, "x")
+                await proxy.set(.delay(.milliseconds(200)), direction: .toClient)
+                let error = await #expect(throws: RedlockError.self) { try await client.tryAcquire("odd") }
+                #expect(error?.code == .notALock, "\(String(describing: error))")
+                await client.shutdown()
             }
         }
     }

@@ -111,10 +111,7 @@ extension LockClient {
         try await engine.waitUntilConnected()
         return await withCheckedContinuation { continuation in
             engine.submit { engine in
-                // Every node ends by its own deadline; this one is only a net below them.
-                let slowReply: Int64 =
-                    engine.context.configuration.awaitsNeededReplies ? PendingRound.longestWaitNanoseconds : 0
-                engine.nodes.read(lock, within: engine.context.nodeTimeoutNanoseconds * 2 + slowReply) { status in
+                engine.nodes.read(lock, within: engine.context.readTimeoutNanoseconds) { status in
                     continuation.resume(returning: status)
                 }
             }

@@ -61,6 +61,11 @@ final class EngineContext: @unchecked Sendable {
     /// The part of the node timeout that is due to distance.
     var latencyAllowanceNanoseconds: Int64 { nodeTimeoutNanoseconds - configuration.nodeTimeout.nanoseconds }
 
+    /// The backstop for a read whose result is needed; each node normally replies or fails by its own deadline.
+    var readTimeoutNanoseconds: Int64 {
+        nodeTimeoutNanoseconds * 2 + (configuration.awaitsNeededReplies ? PendingRound.longestWaitNanoseconds : 0)
+    }
+
     func adaptTimeout(of node: Int, nanoseconds: Int64) {
         adaptedTimeouts[node] = nanoseconds
         nodeTimeoutNanoseconds = adaptedTimeouts.values.reduce(nanoseconds, max)

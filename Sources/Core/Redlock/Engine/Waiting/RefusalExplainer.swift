@@ -34,10 +34,12 @@ struct RefusalExplainer {
         guard operation.looksUpHolder || obstacle.findings.isHeldForEver, nodes.context.throttle.hasRoom else {
             return completion(.timedOut(lock.resource, waitedMilliseconds: waited, holder: nil))
         }
+        // For a key without an expiry, the read decides between `timedOut` and `notALock`.
+        let timeout: Int64 = obstacle.findings.isHeldForEver ? nodes.context.readTimeoutNanoseconds : lookupNanoseconds
         if let count = lock.slotCount {
-            explainHeldSlots(of: lock.firstName, count: count, waitedMilliseconds: waited, completion)
+            explainHeldSlots(of: lock.firstName, count: count, waitedMilliseconds: waited, within: timeout, completion)
         } else {
-            explainHolder(of: obstacle.heldLock, waitedMilliseconds: waited, completion)
+            explainHolder(of: obstacle.heldLock, waitedMilliseconds: waited, within: timeout, completion)
         }
     }
 
@@ -70,8 +72,7 @@ struct RefusalExplainer {
         let parts: [LockKind] =
             lock.slotCount.map { count in (0..<count).map { LockKind.slot($0, of: lock.firstName) } }
             ?? (0..<lock.nameCount).map(lock.part)
-        // The code of the error depends on these reads, so they have all the time that a node may take.
-        nodes.read(parts, within: nodes.context.nodeTimeoutNanoseconds) { statuses in
+        nodes.read(parts, within: nodes.context.readTimeoutNanoseconds) { statuses in
             if lock.slotCount == nil, let error = statuses.compactMap(notALock).first { return completion(error) }
             guard let problem = statuses.compactMap(\.counterProblem).first else { return completion(error) }
             completion(
@@ -85,8 +86,13 @@ struct RefusalExplainer {
         }
     }
 
-    private func explainHolder(of lock: LockKind, waitedMilliseconds: Int64, _ completion: @escaping Completion) {
-        nodes.read(lock, within: lookupNanoseconds) { status in
+    private func explainHolder(
+        of lock: LockKind,
+        waitedMilliseconds: Int64,
+        within timeout: Int64,
+        _ completion: @escaping Completion
+    ) {
+        nodes.read(lock, within: timeout) { status in
             // Holders of shares do not keep others from sharing; a waiter that wants the lock alone does.
             let error = RedlockError.timedOut(
                 lock.resource,
@@ -102,9 +108,10 @@ struct RefusalExplainer {
         of name: ResourceName,
         count: Int,
         waitedMilliseconds: Int64,
+        within timeout: Int64,
         _ completion: @escaping Completion
     ) {
-        nodes.readSlots(of: name, count: count, within: lookupNanoseconds) { statuses in
+        nodes.readSlots(of: name, count: count, within: timeout) { statuses in
             let holders = statuses.compactMap(\.holder)
             if holders.isEmpty, let error = statuses.compactMap(notALock).first { return completion(error) }
             completion(.timedOut(name.text, slotCount: count, waitedMilliseconds: waitedMilliseconds, holders))
