@@ -71,7 +71,7 @@ struct ClientConformanceTests {
     func aHolderExcludesOthersAndTokensIncrease(backend: Backend) async throws {
         try await backend.run { site in
             let first = try await site.one.acquire("a", options: LockOptions(recordedGrants: 2), renewal: .automatic)
-            let error = await #expect(throws: RedlockError.self) { try await site.two.acquire("a", wait: .never) }
+            let error = try await refusal { _ = try await site.two.acquire("a", wait: .never) }
             #expect(error?.code == .timedOut && error?.holder?.label == "one")
             #expect(try await site.two.tryAcquire(["a", "b"]) == nil)
             #expect(try await site.two.locks().map(\.resource) == ["a"])

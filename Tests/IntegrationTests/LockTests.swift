@@ -78,9 +78,10 @@ struct LockTests {
     func timesOutAndNamesTheHolder(_ layout: Layout) async throws {
         try await layout.withClient { client, _ in
             let lease = try await client.acquire("report", options: LockOptions(label: "the night job"))
-            let began = ContinuousClock.now
-            let error = await #expect(throws: RedlockError.self) {
-                try await client.acquire("report", options: LockOptions(wait: .atMost(.milliseconds(300))))
+            var began = ContinuousClock.now
+            let error = try await refusal {
+                began = .now
+                _ = try await client.acquire("report", options: LockOptions(wait: .atMost(.milliseconds(300))))
             }
             let waited = ContinuousClock.now - began
             #expect(error?.code == .timedOut)

@@ -43,8 +43,8 @@ struct SlotTests {
             let one = try await client.acquireSlot(of: "gpu", limit: 2, options: options("one"))
             let two = try await client.acquireSlot(of: "gpu", limit: 2, options: options("two"))
             let other = try await RedlockClient.connected(to: redis)
-            let error = await #expect(throws: RedlockError.self) {
-                try await other.acquireSlot(of: "gpu", limit: 2, options: options("three"))
+            let error = try await refusal(namingHolders: 2) {
+                _ = try await other.acquireSlot(of: "gpu", limit: 2, options: options("three"))
             }
             #expect(error?.code == .timedOut)
             #expect(error?.holder?.label == "one" && error?.otherHolders.map(\.label) == ["two"])
@@ -198,7 +198,7 @@ struct SlotTests {
                 { _ = try await other.acquireSlot(of: "gpu", limit: 3) },
                 { _ = try await other.tryAcquireSlot(of: "gpu", limit: 1) },
             ] as [@Sendable () async throws -> Void] {
-                let error = await #expect(throws: RedlockError.self) { try await call() }
+                let error = try await refusal(of: call)
                 #expect(error?.code == .slotCountRefused)
                 #expect(error?.message.contains("2 slots") == true)
                 #expect(error?.holder?.label != nil && error?.message.contains("held by") == true)

@@ -55,6 +55,16 @@ struct Executable {
         return try await running.result(within: limit)
     }
 
+    /// Repeats a refused command until its last error line names the holders, which a busy server may report too late.
+    static func run(_ arguments: [String], redis: [String], naming holders: [String]) async throws -> Result {
+        var result: Result?
+        try await eventually("an error that names \(holders)") {
+            result = try await run(arguments, redis: redis)
+            return result?.exitCode == 0 || holders.allSatisfy { result?.errorLines.last?.contains($0) == true }
+        }
+        return try #require(result)
+    }
+
     /// Runs a line of bash in which `$REDLOCK` is the command.
     static func shell(
         _ line: String,

@@ -99,8 +99,15 @@ struct HolderDetailsTests {
     @Test
     func whoWaitsIsToldSinceWhen() async throws {
         try await withEnrolledRedis(nodes: 1) { redis in
-            _ = try await Executable.run(["acquire", "--label", "me", "--note", "n", "a"], redis: redis.urls)
-            let waiting = try await Executable.run(["run", "--json", "-w", "1", "a", "--", "true"], redis: redis.urls)
+            _ = try await Executable.run(
+                ["acquire", "--ttl", "30s", "--label", "me", "--note", "n", "a"],
+                redis: redis.urls
+            )
+            let waiting = try await Executable.run(
+                ["run", "--json", "-w", "1", "a", "--", "true"],
+                redis: redis.urls,
+                naming: ["held by me"]
+            )
             for kind in ["waiting", "error"] {
                 let event = try #require(waiting.event(kind), "\(waiting.errors)")
                 #expect(event["holder"] as? String == "me" && event["holderNote"] as? String == "n")

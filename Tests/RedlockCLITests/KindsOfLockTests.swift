@@ -77,7 +77,7 @@ struct KindsOfLockTests {
             }
             for wait in ["0", "0.5"] {
                 let arguments = ["run", "-w", wait, "a0", "b", "--", "true"]
-                let other = try await Executable.run(arguments, redis: redis.urls)
+                let other = try await Executable.run(arguments, redis: redis.urls, naming: ["held by"])
                 #expect(other.exitCode == 1)
                 #expect(other.errors.contains("\"b\" is held by"), "the held lock is named: \(other.errors)")
             }
@@ -100,10 +100,13 @@ struct KindsOfLockTests {
             }
             for holder in holders { try await holder.waitFor("slot=") }
             #expect(Set(holders.map(\.output)) == ["slot=0\n", "slot=1\n"])
-            let full = try await Executable.run(["run", "-n", "--slots", "2", "gpu", "--", "true"], redis: redis.urls)
+            let full = try await Executable.run(
+                ["run", "-n", "--slots", "2", "gpu", "--", "true"],
+                redis: redis.urls,
+                naming: holders.map { ":\($0.processID)" }
+            )
             #expect(full.exitCode == 1)
             #expect(full.errors.contains("all 2 slots of \"gpu\" are held by "), "\(full.errors)")
-            for holder in holders { #expect(full.errors.contains(":\(holder.processID)"), "\(full.errors)") }
             let more = try await Executable.run(["run", "-n", "--slots", "3", "gpu", "--", "true"], redis: redis.urls)
             #expect(more.exitCode == 64)
             #expect(more.errors.contains("has 2 slots"), "\(more.errors)")
@@ -153,7 +156,8 @@ struct KindsOfLockTests {
             #expect(notice.contains("one") && notice.contains("; by ") && notice.contains("two"), "\(notice)")
             let timedOut = try await Executable.run(
                 ["run", "--json", "--wait", "1", "--slots", "2", "gpu", "--", "true"],
-                redis: redis.urls
+                redis: redis.urls,
+                naming: [#""one""#, #""two""#]
             )
             for (event, json) in [("waiting", try await waiter("--json")), ("error", timedOut)] {
                 let fields = try #require(json.event(event), "\(json.errors)")

@@ -76,7 +76,11 @@ struct RunTests {
                 environment: environment
             )
             try await holder.waitFor("started")
-            let refused = try await Executable.run(["run", "-n", "busy", "--", "echo", "ran"], redis: redis.urls)
+            let refused = try await Executable.run(
+                ["run", "-n", "busy", "--", "echo", "ran"],
+                redis: redis.urls,
+                naming: ["holder"]
+            )
             #expect(refused.exitCode == 1)
             #expect(refused.output.isEmpty)
             #expect(refused.errorLines.count == 1 && refused.errors.contains("holder"), "\(refused.errors)")

@@ -216,11 +216,11 @@ struct ScriptCommandTests {
                 (["acquire", "--ttl", "0", "a"], "usage", 64),
             ]
             for (arguments, code, exitCode) in table {
-                let result = try await Executable.run(
-                    [arguments[0], "--json"] + arguments.dropFirst(),
-                    redis: redis.urls,
-                    input: "0123:another client"
-                )
+                let command = [arguments[0], "--json"] + arguments.dropFirst()
+                let result =
+                    code == "timedOut"
+                    ? try await Executable.run(command, redis: redis.urls, naming: ["held by me"])
+                    : try await Executable.run(command, redis: redis.urls, input: "0123:another client")
                 let error = try #require(result.event("error"), "\(arguments): \(result.errors)")
                 #expect(error["code"] as? String == code && error["resource"] as? String == "a", "\(result.errors)")
                 #expect(error["exitCode"] as? Int == exitCode && Int(result.exitCode) == exitCode)
