@@ -13,6 +13,15 @@
         private static let step = #"sh -c 'trap "" TERM; echo $$; exec sleep 100'"#
         /// Prints the ids of the guardian, an orphaned daemon and a step in its own group.
         private static let script = "\(closeDescriptors) echo $PPID; (setsid \(step) &); timeout 1h \(step); true"
+        /// A daemon that leaves an unreaped child in the command's group, and prints its id.
+        private static let zombieParent = """
+            import os, time
+            os.fork() or os._exit(0)
+            os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOWAIT)
+            os.setsid()
+            print(os.getpid(), flush=True)
+            time.sleep(100)
+            """
 
         enum Ending: CaseIterable {
             case loss, maximumHold, forwardedSignal, supervisorKilled, supervisorSuspended, guardianKilled
@@ -67,30 +76,46 @@
             }
         }
 
-        /// The daemon leaves an unreaped child in the command's group.
         @Test(arguments: [("", "true", 0), ("--kill-background", "true", 0), ("", "kill -KILL $PPID; sleep 9", 137)])
         func aZombieIsNotARemainingProcess(option: String, ending: String, exitCode: Int) async throws {
-            let daemon = """
-                import os, time
-                os.fork() or os._exit(0)
-                os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOWAIT)
-                os.setsid()
-                print(os.getpid(), flush=True)
-                time.sleep(100)
-                """
             try await withEnrolledRedis(nodes: 1) { redis in
                 // With an inherited child, a killed guardian's daemons survive.
                 let result = try await Executable.shell(
                     #"(\#(closeDescriptors) exec sleep 100) & echo $!; exec $REDLOCK run \#(option) a -- bash -c "$JOB""#,
                     redis: redis.urls,
                     environment: [
-                        "JOB": #"\#(closeDescriptors) head -1 <(python3 -c "$DAEMON"); \#(ending)"#, "DAEMON": daemon,
+                        "JOB": #"\#(closeDescriptors) head -1 <(python3 -c "$DAEMON"); \#(ending)"#,
+                        "DAEMON": Self.zombieParent,
                     ]
                 )
                 let ids = processIDs(in: result.output)
                 defer { for id in ids where isRunning(id) { kill(id, SIGKILL) } }
                 #expect(result.exitCode == exitCode && ids.map(isRunning) == [true, true], "\(result)")
                 #expect(!result.errors.contains("background processes"), "\(result)")
+            }
+        }
+
+        /// Each generation inherits a file lock, which is free only when none is left.
+        @Test
+        func aZombieDoesNotHideAProcessThatKeepsRespawning() async throws {
+            try await withFolder { folder in
+                try await withEnrolledRedis(nodes: 1) { redis in
+                    let result = try await Executable.shell(
+                        #"""
+                        cd "$FOLDER"; \#(closeDescriptors) touch respawn
+                        for round in 1 2 3 4 5; do
+                            "$REDLOCK" run --kill-background a -- bash -c '
+                                head -1 <(python3 -c "$DAEMON"); exec 3>alive; flock 3
+                                hop() { [ -e respawn ] && { hop & }; }; hop'
+                            flock --nonblock alive true || { rm respawn; exit 1; }
+                        done
+                        """#,
+                        redis: redis.urls,
+                        environment: ["FOLDER": folder.path, "DAEMON": Self.zombieParent]
+                    )
+                    for id in processIDs(in: result.output) where isRunning(id) { kill(id, SIGKILL) }
+                    #expect(result.exitCode == 0 && processIDs(in: result.output).count == 5, "\(result)")
+                }
             }
         }
 

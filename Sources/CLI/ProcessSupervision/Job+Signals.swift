@@ -33,8 +33,9 @@ extension Job {
         var results: [Int32] = []
         // A signal to a group cannot miss a fork, but the group's id is ours only while it has a member.
         if [.group, .session, .all].contains(scope),
-            !hasCommandEnded || members?.contains(where: { $0.group == processID }) != false
+            !hasCommandEnded || members?.contains(where: { $0.group == processID }) != false || hasLingeringZombie
         {
+            if number == SIGKILL { wasGroupKilled = true }
             results.append(kill(-processID, number) == 0 ? 0 : errno)
             members?.removeAll { $0.group == processID }
         }
@@ -52,12 +53,13 @@ extension Job {
         guard guardian != nil || wasGuardianKilled else { return false }
         if scope == .all, guardian != nil { return true }
         // A scan misses the child of a process that exits during it, and a cached scan misses new processes.
-        if kill(-processID, 0) == 0 || errno != ESRCH, !hasLingeringZombie { return true }
+        // The group is therefore trusted over the scans, unless it was killed and a zombie keeps it in existence.
+        if kill(-processID, 0) == 0 || errno != ESRCH, !(wasGroupKilled && hasLingeringZombie) { return true }
         return processes(in: scope)?.isEmpty == false || ctree_scan(0) && processes(in: scope)?.isEmpty == false
     }
 
     /// Whether the command's group contains a zombie whose parent has left the group, and may never reap it.
-    private var hasLingeringZombie: Bool {
+    var hasLingeringZombie: Bool {
         descendants()?.contains { member, branch in
             member.is_zombie && member.group == processID && member.id != branch
                 && ![processID, -1].contains(getpgid(member.parent))

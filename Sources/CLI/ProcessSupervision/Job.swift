@@ -28,6 +28,8 @@ final class Job {
     private(set) var deadline: ContinuousClock.Instant
     private(set) var hasCommandEnded: Bool = false
     private(set) var wasGuardianKilled: Bool = false
+    /// Whether KILL was sent to the command's group, after which no member can fork.
+    var wasGroupKilled: Bool = false
     private var pendingChange: Change?
 
     init(command: pid_t, session: pid_t, guardian: cguardian, deadline: ContinuousClock.Instant, ownsOrphans: Bool) {

@@ -51,6 +51,7 @@ extension Supervisor {
         } else {
             if child.hasProcesses(in: .session) {
                 let names: String = child.describeProcesses(in: .session).map { " (\($0))" } ?? ""
+                if names.isEmpty, child.hasLingeringZombie { return commandIsOver() }
                 warnOfSurvivors(
                     "background processes of the command continue without the lock\(names); --kill-background stops them"
                 )
