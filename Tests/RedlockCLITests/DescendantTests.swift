@@ -95,26 +95,32 @@
             }
         }
 
-        /// Each generation inherits a file lock, which is free only when none is left.
-        @Test
-        func aZombieDoesNotHideAProcessThatKeepsRespawning() async throws {
+        /// Each generation inherits a file lock, which is free only when none is left; the last creates `survived`.
+        @Test(arguments: [
+            ("--kill-background", #"head -1 <(exec python3 -c "$DAEMON" 3>&-); chain"#),
+            ("--kill-background", "timeout 1m bash -c chain; (setsid sleep 1 3>&- &)"),
+            ("-k 100ms", "chain; kill -KILL $$"),
+            ("", "timeout 1m bash -c chain; kill -KILL $PPID"),
+            ("", "timeout 1m bash -c chain; kill -KILL $SUPERVISOR"),
+        ])
+        func aProcessThatKeepsForkingAndExitingIsKilled(options: String, job: String) async throws {
             try await withFolder { folder in
                 try await withEnrolledRedis(nodes: 1) { redis in
                     let result = try await Executable.shell(
                         #"""
-                        cd "$FOLDER"; \#(closeDescriptors) touch respawn
-                        for round in 1 2 3 4 5; do
-                            "$REDLOCK" run --kill-background a -- bash -c '
-                                head -1 <(python3 -c "$DAEMON"); exec 3>alive; flock 3
-                                hop() { [ -e respawn ] && { hop & }; }; hop'
-                            flock --nonblock alive true || { rm respawn; exit 1; }
+                        cd "$FOLDER"; \#(closeDescriptors)
+                        chain() { touch started; trap '' TERM; perl -MPOSIX -e 'fork and _exit 0 for 1..15000; open F, ">survived"'; }
+                        export -f chain
+                        for round in 1 2 3; do
+                            (SUPERVISOR=$BASHPID exec "$REDLOCK" run \#(options) $round -- bash -c "exec 3>alive; flock 3; $JOB")
+                            flock alive test ! -e survived && rm started || exit 1
                         done
                         """#,
                         redis: redis.urls,
-                        environment: ["FOLDER": folder.path, "DAEMON": Self.zombieParent]
+                        environment: ["FOLDER": folder.path, "DAEMON": Self.zombieParent, "JOB": job]
                     )
                     for id in processIDs(in: result.output) where isRunning(id) { kill(id, SIGKILL) }
-                    #expect(result.exitCode == 0 && processIDs(in: result.output).count == 5, "\(result)")
+                    #expect(result.exitCode == 0, "\(result)")
                 }
             }
         }

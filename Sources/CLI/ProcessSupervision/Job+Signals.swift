@@ -29,6 +29,7 @@ extension Job {
     func signal(_ number: Int32, to scope: Scope) -> Delivery {
         receiveReports()
         guard guardian != nil || wasGuardianKilled else { return .noProcess }
+        if number == SIGKILL, [.session, .all].contains(scope) { killGroups(onlyInSession: scope == .session) }
         var members: [cprocess]? = scope == .group && !hasCommandEnded ? [] : processes(in: scope)
         var results: [Int32] = []
         // A signal to a group cannot miss a fork, but the group's id is ours only while it has a member.
@@ -42,6 +43,8 @@ extension Job {
         for var member in members ?? [] {
             // A nested redlock forwards the signal to its own job.
             if ![SIGKILL, SIGCONT].contains(number), let root, ctree_is_in_nested_job(root, &member) { continue }
+            // A zombie here is an orphan that this process has adopted.
+            if number == SIGKILL, member.is_zombie { ctree_kill_group_of(member.id, 0) }
             results.append(ctree_signal(&member, number))
         }
         if results.contains(0) { return .delivered }
@@ -51,7 +54,7 @@ extension Job {
     func hasProcesses(in scope: Scope) -> Bool {
         receiveReports()
         guard guardian != nil || wasGuardianKilled else { return false }
-        if scope == .all, guardian != nil { return true }
+        if scope == .all ? guardian != nil : awaitsEmptySession { return true }
         // A scan misses the child of a process that exits during it, and a cached scan misses new processes.
         // The group is therefore trusted over the scans, unless it was killed and a zombie keeps it in existence.
         if kill(-processID, 0) == 0 || errno != ESRCH, !(wasGroupKilled && hasLingeringZombie) { return true }

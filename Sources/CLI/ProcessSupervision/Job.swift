@@ -30,6 +30,10 @@ final class Job {
     private(set) var wasGuardianKilled: Bool = false
     /// Whether KILL was sent to the command's group, after which no member can fork.
     var wasGroupKilled: Bool = false
+    /// Whether the guardian kills the groups in the command's session, and has yet to report that none is left.
+    var awaitsEmptySession: Bool { isSessionKilled && !isSessionEmpty && guardian != nil }
+    private var isSessionKilled: Bool = false
+    private var isSessionEmpty: Bool = false
     private var pendingChange: Change?
 
     init(command: pid_t, session: pid_t, guardian: cguardian, deadline: ContinuousClock.Instant, ownsOrphans: Bool) {
@@ -52,6 +56,7 @@ final class Job {
             case 0: return
             case 1:
                 if report.status != -1 { record(Change(status: report.status)) }
+                if report.is_session_empty != 0 { isSessionEmpty = true }
                 if report.is_empty != 0 { endGuardian() }
             default:
                 wasGuardianKilled = true
@@ -72,6 +77,13 @@ final class Job {
         guard var guardian, new != deadline else { return }
         deadline = new
         cguardian_set_deadline(&guardian, Self.guardianTime(of: new))
+    }
+
+    /// Has the guardian kill the processes that fork and exit too fast for a scan.
+    func killGroups(onlyInSession: Bool) {
+        guard var guardian else { return }
+        if onlyInSession { isSessionKilled = true }
+        cguardian_kill_groups(&guardian, onlyInSession)
     }
 
     private func endGuardian(with end: (UnsafePointer<cguardian>) -> Void = { cguardian_end($0) }) {

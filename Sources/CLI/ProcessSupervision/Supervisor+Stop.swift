@@ -48,6 +48,7 @@ extension Supervisor {
             terminate(child, signalling: groupSignal.map { .unreached(by: $0) } ?? .all, killAt: .now + grace)
         } else if plan.endsGroup {
             termination = Termination(of: .session, killAt: .now)
+            kill(child)
         } else {
             if child.hasProcesses(in: .session) {
                 let names: String = child.describeProcesses(in: .session).map { " (\($0))" } ?? ""

@@ -24,6 +24,9 @@
 #define LONGEST_SLEEP (100 * MILLISECOND)
 /// Sent instead of a deadline: the job is over, and its remaining processes continue.
 #define RETIRED INT64_MIN
+/// Sent instead of a deadline by `cguardian_kill_groups`.
+#define KILL_ALL_GROUPS (INT64_MIN + 1)
+#define KILL_SESSION_GROUPS (INT64_MIN + 2)
 
 int64_t cguardian_now(void) {
     struct timespec now;
@@ -47,7 +50,9 @@ bool cguardian_adopt_orphans(bool adopts) {
 // MARK: In the guardian. Only async-signal-safe functions: the process that forked had other threads.
 
 static struct cguardian_job job;
-static bool is_command_reaped, is_empty, is_supervisor_dead;
+static pid_t supervisor_group;
+static bool is_command_reaped, is_empty, is_session_empty, is_supervisor_dead;
+static bool kills_all_groups, kills_session_groups;
 
 /// A signal to the command's parent is meant for the supervisor.
 static void relay(int number, siginfo_t *information, void *context) {
@@ -73,18 +78,36 @@ static sigset_t install_handlers(void) {
     return mask;
 }
 
+/// Like waitpid. A process that forks and exits too fast for a scan still leaves a zombie here, which names its group.
+static pid_t reap_child(int *status) {
+    siginfo_t information = {0};
+    if (kills_all_groups || kills_session_groups) waitid(P_ALL, 0, &information, WEXITED | WNOHANG | WNOWAIT);
+    pid_t child = information.si_pid;
+    if (child == 0) return waitpid(-1, status, WNOHANG | WUNTRACED);
+    if (kills_all_groups || getsid(child) == job.session) ctree_kill_group_of(child, supervisor_group);
+    return waitpid(child, status, WNOHANG);
+}
+
+/// Exact, unlike the supervisor's scan: no child is reaped meanwhile, so each stays visible.
+static bool has_child_in_session(void) {
+    struct cprocess process;
+    return ctree_scan(job.session) && ctree_next(getpid(), &(size_t){0}, &process) != 0;
+}
+
 static void reap_and_report(void) {
     if (is_empty) return;
     struct cguardian_report report = {.status = -1};
     int status;
     pid_t child;
-    while ((child = waitpid(-1, &status, WNOHANG | WUNTRACED)) > 0) {
+    while ((child = reap_child(&status)) > 0) {
         if (child != job.command || is_command_reaped) continue;
         report.status = status;
         is_command_reaped = !WIFSTOPPED(status);
     }
     report.is_empty = is_empty = child < 0 && (job.adopts_orphans || (kill(-job.command, 0) != 0 && errno == ESRCH));
-    if (report.status == -1 && !is_empty) return;
+    report.is_session_empty = kills_session_groups && !is_session_empty && !has_child_in_session();
+    is_session_empty |= report.is_session_empty;
+    if (report.status == -1 && !is_empty && !report.is_session_empty) return;
     // Reports of stops must never block, or fill the channel: a suspended supervisor does not read it.
     fd_set writable;
     FD_ZERO(&writable);
@@ -103,18 +126,23 @@ static void reap_until_empty(void) {
     _exit(0);
 }
 
-static void receive_deadlines(void) {
+static void receive_messages(void) {
     while (!is_supervisor_dead) {
-        ssize_t count = recv(STDIN_FILENO, &job.deadline, sizeof job.deadline, MSG_DONTWAIT);
+        int64_t message;
+        ssize_t count = recv(STDIN_FILENO, &message, sizeof message, MSG_DONTWAIT);
         if (count < 0 && errno == EAGAIN) return;
-        is_supervisor_dead = count != (ssize_t)sizeof job.deadline;
-        if (!is_supervisor_dead && job.deadline == RETIRED) reap_until_empty();
+        if (count != (ssize_t)sizeof message) is_supervisor_dead = true;
+        else if (message == RETIRED) reap_until_empty();
+        else if (message == KILL_ALL_GROUPS) kills_all_groups = true;
+        else if (message == KILL_SESSION_GROUPS) kills_session_groups = true;
+        else job.deadline = message;
     }
     job.deadline = 0;
 }
 
 /// The first round reads only the job's session: all guardians of a worker may be here at the same time.
 static void kill_job(bool is_first_round) {
+    kills_all_groups = true;
     if (!is_command_reaped) kill(-job.command, SIGKILL);
     if (!ctree_scan(is_first_round ? job.session : 0) || !job.adopts_orphans) kill(-job.command, SIGKILL);
     struct cprocess process;
@@ -133,12 +161,13 @@ static void sleep_until(int64_t time, const sigset_t *mask) {
 
 void cguardian_run(struct cguardian_job given) {
     job = given;
+    supervisor_group = getpgid(job.supervisor);
     sigset_t mask = install_handlers();
     int64_t next_round = 0, backoff = 4 * MILLISECOND;
     for (;;) {
         // The clock is read first: a later deadline may have arrived while this process could not run.
         int64_t now = cguardian_now();
-        receive_deadlines();
+        receive_messages();
         reap_and_report();
         if (is_empty && is_supervisor_dead) _exit(0);
         int64_t due = is_empty ? INT64_MAX : job.deadline > next_round ? job.deadline : next_round;
@@ -155,9 +184,18 @@ void cguardian_run(struct cguardian_job given) {
 
 // MARK: In the supervisor
 
-void cguardian_set_deadline(const struct cguardian *guardian, int64_t nanoseconds) {
-    send(guardian->channel, &nanoseconds, sizeof nanoseconds, MSG_DONTWAIT | MSG_NOSIGNAL);
+static bool send_message(const struct cguardian *guardian, int64_t message) {
+    bool is_sent = send(guardian->channel, &message, sizeof message, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0;
     kill(guardian->process, SIGCONT);
+    return is_sent;
+}
+
+void cguardian_set_deadline(const struct cguardian *guardian, int64_t nanoseconds) {
+    send_message(guardian, nanoseconds);
+}
+
+void cguardian_kill_groups(const struct cguardian *guardian, bool only_session) {
+    send_message(guardian, only_session ? KILL_SESSION_GROUPS : KILL_ALL_GROUPS);
 }
 
 int cguardian_receive(const struct cguardian *guardian, struct cguardian_report *report) {
@@ -207,9 +245,7 @@ void cguardian_dismiss(const struct cguardian *guardian) {
 }
 
 bool cguardian_retire(const struct cguardian *guardian) {
-    int64_t message = RETIRED;
-    if (send(guardian->channel, &message, sizeof message, MSG_DONTWAIT | MSG_NOSIGNAL) < 0) return false;
-    kill(guardian->process, SIGCONT);
+    if (!send_message(guardian, RETIRED)) return false;
     close(guardian->channel);
     return true;
 }

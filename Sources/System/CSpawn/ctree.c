@@ -140,3 +140,11 @@ int ctree_signal(const struct cprocess *process, int signal) {
     if (!is_running(process)) return ESRCH;
     return kill(process->id, signal) == 0 ? 0 : errno;
 }
+
+void ctree_kill_group_of(pid_t child, pid_t spared_group) {
+    pid_t group = getpgid(child);
+    if (group <= 1 || group == getpgrp() || group == spared_group) return;
+    struct cprocess leader, caller;
+    if (cprocess_read(group, &leader) && cprocess_read(getpid(), &caller) && leader.start < caller.start) return;
+    kill(-group, SIGKILL);
+}

@@ -26,6 +26,8 @@ struct cguardian_report {
     int status;
     /// Non-zero if no process of the job is left.
     int is_empty;
+    /// Non-zero once, after `cguardian_kill_groups`, the guardian has no child in the command's session.
+    int is_session_empty;
 };
 
 /// The time on the clock of the deadlines, in nanoseconds. This clock goes on while the machine sleeps.
@@ -33,6 +35,10 @@ int64_t cguardian_now(void);
 
 /// Sets when the job is killed, by the clock of `cguardian_now`, and resumes a guardian that was suspended. Never blocks.
 void cguardian_set_deadline(const struct cguardian *guardian, int64_t nanoseconds);
+
+/// From now on, the guardian kills the process group of each child that exits, or only of those in the command's session.
+/// Never blocks.
+void cguardian_kill_groups(const struct cguardian *guardian, bool only_session);
 
 /// Returns 1 with the next report, 0 if there is none, or -1 if the guardian has died. Never blocks.
 ///
