@@ -50,7 +50,6 @@ bool cguardian_adopt_orphans(bool adopts) {
 // MARK: In the guardian. Only async-signal-safe functions: the process that forked had other threads.
 
 static struct cguardian_job job;
-static pid_t supervisor_group;
 static bool is_command_reaped, is_empty, is_session_empty, is_supervisor_dead;
 static bool kills_all_groups, kills_session_groups;
 
@@ -84,7 +83,7 @@ static pid_t reap_child(int *status) {
     if (kills_all_groups || kills_session_groups) waitid(P_ALL, 0, &information, WEXITED | WNOHANG | WNOWAIT);
     pid_t child = information.si_pid;
     if (child == 0) return waitpid(-1, status, WNOHANG | WUNTRACED);
-    if (kills_all_groups || getsid(child) == job.session) ctree_kill_group_of(child, supervisor_group);
+    if (kills_all_groups || getsid(child) == job.session) ctree_kill_group_of(child);
     return waitpid(child, status, WNOHANG);
 }
 
@@ -161,7 +160,6 @@ static void sleep_until(int64_t time, const sigset_t *mask) {
 
 void cguardian_run(struct cguardian_job given) {
     job = given;
-    supervisor_group = getpgid(job.supervisor);
     sigset_t mask = install_handlers();
     int64_t next_round = 0, backoff = 4 * MILLISECOND;
     for (;;) {

@@ -141,10 +141,21 @@ int ctree_signal(const struct cprocess *process, int signal) {
     return kill(process->id, signal) == 0 ? 0 : errno;
 }
 
-void ctree_kill_group_of(pid_t child, pid_t spared_group) {
+static bool has_only_descendants(pid_t group) {
+    if (!ctree_scan(getsid(0))) return false;
+    for (size_t index = 0; index < table.count; index++) {
+        if (table.entries[index].group == group && branch_of(getpid(), &table.entries[index]) == 0) return false;
+    }
+    return true;
+}
+
+void ctree_kill_group_of(pid_t child) {
+    // Saves a scan for each member of a large group.
+    static pid_t last_killed;
     pid_t group = getpgid(child);
-    if (group <= 1 || group == getpgrp() || group == spared_group) return;
-    struct cprocess leader, caller;
-    if (cprocess_read(group, &leader) && cprocess_read(getpid(), &caller) && leader.start < caller.start) return;
+    if (group <= 1) return;
+    // Only in the caller's session, as on a terminal, can a child have joined the group of an unrelated process.
+    if (getsid(child) == getsid(0) && group != last_killed && !has_only_descendants(group)) return;
+    last_killed = group;
     kill(-group, SIGKILL);
 }

@@ -24,7 +24,7 @@ bool ctree_is_in_nested_job(pid_t root, const struct cprocess *process);
 int ctree_signal(const struct cprocess *process, int signal);
 
 /// Kills the process group of an unreaped child, which keeps the group's id from being reused. Unlike a scan, this cannot miss
-/// a process that keeps forking. Spares the caller's group, `spared_group`, and a group whose leader is older than the caller.
-void ctree_kill_group_of(pid_t child, pid_t spared_group);
+/// a process that keeps forking. Spares a group with a member that does not descend from the caller. May replace the last scan.
+void ctree_kill_group_of(pid_t child);
 
 #endif
