@@ -69,6 +69,17 @@ struct TerminalTests {
         ])
     }
 
+    /// The other job's group has lost its leader. That job reports TERM unless it was killed before.
+    @Test
+    func joiningTheGroupOfAnotherJobDoesNotKillIt() async throws {
+        let joiner = #"perl -e '$child = fork or sleep 100; setpgrp $child, $ARGV[0] or die' $group"#
+        try await Self.play([
+            ["true | sleep 100 & other=$!; group=$(jobs -p %%); echo up $((1+1))\n", "up 2"],
+            [Self.run("--kill-background -- \(joiner); echo code $?\n"), "code 0"],
+            ["kill $other; wait $other; echo code $?\n", "code 143"],
+        ])
+    }
+
     @Test
     func aTrappedInterruptEndsTheWholeJob() async throws {
         let script =
