@@ -142,7 +142,7 @@ int ctree_signal(const struct cprocess *process, int signal) {
 }
 
 static bool has_only_descendants(pid_t group) {
-    if (!ctree_scan(getsid(0))) return false;
+    if (!ctree_refresh()) return false;
     for (size_t index = 0; index < table.count; index++) {
         if (table.entries[index].group == group && branch_of(getpid(), &table.entries[index]) == 0) return false;
     }
@@ -150,12 +150,9 @@ static bool has_only_descendants(pid_t group) {
 }
 
 void ctree_kill_group_of(pid_t child) {
-    // Saves a scan for each member of a large group.
-    static pid_t last_killed;
     pid_t group = getpgid(child);
     if (group <= 1) return;
-    // Only in the caller's session, as on a terminal, can a child have joined the group of an unrelated process.
-    if (getsid(child) == getsid(0) && group != last_killed && !has_only_descendants(group)) return;
-    last_killed = group;
+    // Only in the caller's own session can a child have joined the group of an unrelated process.
+    if (getsid(child) == getsid(0) && !has_only_descendants(group)) return;
     kill(-group, SIGKILL);
 }
