@@ -141,7 +141,8 @@ static void receive_messages(void) {
 
 /// The first round reads only the job's session: all guardians of a worker may be here at the same time.
 static void kill_job(bool is_first_round) {
-    kills_all_groups = true;
+    // Killing groups slows reaping, which must not delay the first round that covers all sessions.
+    if (!is_first_round) kills_all_groups = true;
     if (!is_command_reaped) kill(-job.command, SIGKILL);
     if (!ctree_scan(is_first_round ? job.session : 0) || !job.adopts_orphans) kill(-job.command, SIGKILL);
     struct cprocess process;
