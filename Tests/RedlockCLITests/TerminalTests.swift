@@ -69,7 +69,7 @@ struct TerminalTests {
         ])
     }
 
-    /// The other job's group has lost its leader. That job reports TERM unless it was killed before.
+    /// The other job, whose group has lost its leader, reports TERM unless it was killed before.
     @Test
     func joiningTheGroupOfAnotherJobDoesNotKillIt() async throws {
         let joiner = #"perl -e '$child = fork or sleep 100; setpgrp $child, $ARGV[0] or die' $group"#
