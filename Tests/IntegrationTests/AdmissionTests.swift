@@ -115,11 +115,14 @@ struct AdmissionTests {
             let holder = try Client(nodes: redis.urls, configuration: configuration, logger: .tracing)
             let rival = try Client(nodes: redis.urls, configuration: configuration, logger: .tracing)
             await (try await rival.acquire("warm", options: LockOptions(ttl: .seconds(1)))).release()
+            try await holder.waitUntilAllNodesAnswer()
             let lease = try await holder.acquire(
                 "emptied",
                 options: LockOptions(ttl: .milliseconds(1500)),
                 renewal: .automatic
             )
+            // The grant needs only a quorum, and the last node must not set its key after it was emptied.
+            try await holder.waitUntilAllNodesAnswer()
             let began = ContinuousClock.now
             for node in nodes { _ = try await redis[node].send("FLUSHALL") }
             async let lost = {
