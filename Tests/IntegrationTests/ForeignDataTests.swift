@@ -80,6 +80,21 @@ struct ForeignDataTests {
     }
 
     @Test(arguments: ["redlock:lock:odd", "redlock:readers:odd"])
+    func foreignDataBesideAFrozenNodeIsAnOutage(key: String) async throws {
+        try await Layout.three.withClient(configuration: .init(nodeTimeout: .seconds(1))) { client, redis in
+            _ = try await redis[0].send("LPUSH", key, "x")
+            // The control: a key that expires may be a holder's.
+            _ = try await redis[0].send("SET", "held".lockKey, "x", "PX", "100000")
+            try await redis[1].pause()
+            let error = await #expect(throws: RedlockError.self) { try await client.tryAcquire("odd") }
+            #expect(error?.code == .quorumUnavailable, "\(String(describing: error))")
+            #expect(error?.nodes.first?.outcome == "has foreign data in its key")
+            #expect(try await client.tryAcquire("held") == nil)
+            try await redis[1].resume()
+        }
+    }
+
+    @Test(arguments: ["redlock:lock:odd", "redlock:readers:odd"])
     func foreignDataIsReportedByASlowServer(key: String) async throws {
         try await withLocalRedis(nodes: 1) { redis in
             try await withFaultProxy(target: .init(port: redis[0].port)) { proxy in

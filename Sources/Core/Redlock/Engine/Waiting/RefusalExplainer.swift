@@ -34,12 +34,19 @@ struct RefusalExplainer {
         guard operation.looksUpHolder || obstacle.findings.isHeldForEver, nodes.context.throttle.hasRoom else {
             return completion(.timedOut(lock.resource, waitedMilliseconds: waited, holder: nil))
         }
-        // For a key without an expiry, the read decides between `timedOut` and `notALock`.
-        let timeout: Int64 = obstacle.findings.isHeldForEver ? nodes.context.readTimeoutNanoseconds : lookupNanoseconds
-        if let count = lock.slotCount {
-            explainHeldSlots(of: lock.firstName, count: count, waitedMilliseconds: waited, within: timeout, completion)
-        } else {
-            explainHolder(of: obstacle.heldLock, waitedMilliseconds: waited, within: timeout, completion)
+        // For a key without an expiry, the read decides which error it is.
+        let hasNoExpiry: Bool = obstacle.findings.isHeldForEver
+        let timeout: Int64 = hasNoExpiry ? nodes.context.readTimeoutNanoseconds : lookupNanoseconds
+        let fault: (LockStatus) -> RedlockError? = { notALock($0) ?? (hasNoExpiry ? noQuorum($0) : nil) }
+        guard let count = lock.slotCount else {
+            return nodes.read(obstacle.heldLock, within: timeout) { status in
+                completion(fault(status) ?? held(obstacle.heldLock, status, waitedMilliseconds: waited))
+            }
+        }
+        nodes.readSlots(of: lock.firstName, count: count, within: timeout) { statuses in
+            let holders: [LockStatus.Holder] = statuses.compactMap(\.holder)
+            if holders.isEmpty, let error = statuses.compactMap(fault).first { return completion(error) }
+            completion(.timedOut(lock.firstName.text, slotCount: count, waitedMilliseconds: waited, holders))
         }
     }
 
@@ -59,9 +66,7 @@ struct RefusalExplainer {
         var message =
             obstacle.reason == .tooSlow
             ? "the nodes granted \"\(lock.resource)\" too slowly: less than half the TTL was left"
-            : quorum.nodeCount == 1
-                ? "the server cannot grant \"\(lock.resource)\""
-                : "no quorum for \"\(lock.resource)\": \(quorum.votesNeeded) of \(quorum.members.count) nodes are needed"
+            : noQuorumMessage(for: lock.resource)
         if obstacle.reason == nil, quorum.isReached(by: voting) {
             message += "; the wait ended before enough responses arrived"
         }
@@ -86,36 +91,35 @@ struct RefusalExplainer {
         }
     }
 
-    private func explainHolder(
-        of lock: LockKind,
-        waitedMilliseconds: Int64,
-        within timeout: Int64,
-        _ completion: @escaping Completion
-    ) {
-        nodes.read(lock, within: timeout) { status in
-            // Holders of shares do not keep others from sharing; a waiter that wants the lock alone does.
-            let error = RedlockError.timedOut(
-                lock.resource,
-                waitedMilliseconds: waitedMilliseconds,
-                holder: status.holder ?? (lock.isShared ? nil : status.sharers.first),
-                isKeptForOther: lock.isShared && status.holder == nil && !status.sharers.isEmpty
-            )
-            completion(notALock(status) ?? error)
-        }
+    private func noQuorumMessage(for resource: String) -> String {
+        quorum.nodeCount == 1
+            ? "the server cannot grant \"\(resource)\""
+            : "no quorum for \"\(resource)\": \(quorum.votesNeeded) of \(quorum.members.count) nodes are needed"
     }
 
-    private func explainHeldSlots(
-        of name: ResourceName,
-        count: Int,
-        waitedMilliseconds: Int64,
-        within timeout: Int64,
-        _ completion: @escaping Completion
-    ) {
-        nodes.readSlots(of: name, count: count, within: timeout) { statuses in
-            let holders = statuses.compactMap(\.holder)
-            if holders.isEmpty, let error = statuses.compactMap(notALock).first { return completion(error) }
-            completion(.timedOut(name.text, slotCount: count, waitedMilliseconds: waitedMilliseconds, holders))
+    private func held(_ lock: LockKind, _ status: LockStatus, waitedMilliseconds: Int64) -> RedlockError {
+        // Holders of shares do not keep others from sharing; a waiter that wants the lock alone does.
+        .timedOut(
+            lock.resource,
+            waitedMilliseconds: waitedMilliseconds,
+            holder: status.holder ?? (lock.isShared ? nil : status.sharers.first),
+            isKeptForOther: lock.isShared && status.holder == nil && !status.sharers.isEmpty
+        )
+    }
+
+    /// The error if no node shows a holder, and foreign data and unavailable nodes together prevent a quorum.
+    private func noQuorum(_ status: LockStatus) -> RedlockError? {
+        var unusable: NodeSet = []
+        for (index, node) in status.nodes.enumerated() {
+            switch node.state {
+            case .held, .shared: return nil
+            case .notALock, .unavailable: unusable.insert(index)
+            case .free: break
+            }
         }
+        guard quorum.isBlocked(by: unusable) else { return nil }
+        let message: String = noQuorumMessage(for: status.title)
+        return RedlockError(.quorumUnavailable, resource: status.resource, message, nodes: status.reports)
     }
 
     /// The error about a name in place of whose lock lies something else; nil if a quorum could do without these nodes.
