@@ -81,9 +81,18 @@ enum ChildProcess {
     }
 
     /// A child of this process that has ended and was not waited for, whichever started it; nil if there is none.
-    static func firstEnded() -> pid_t? {
+    static func firstEnded() -> pid_t? { firstChanged(WEXITED | WNOWAIT) }
+
+    /// Resumes the guardians that were suspended, which can neither report a job's end nor enforce its deadline.
+    static func resumeGuardians() {
+        while let stopped = firstChanged(WSTOPPED) {
+            if guardians.contains(stopped) { kill(stopped, SIGCONT) }
+        }
+    }
+
+    private static func firstChanged(_ options: Int32) -> pid_t? {
         var information = siginfo_t()
-        guard waitid(P_ALL, 0, &information, WEXITED | WNOHANG | WNOWAIT) == 0 else { return nil }
+        guard waitid(P_ALL, 0, &information, options | WNOHANG) == 0 else { return nil }
         let process = cspawn_process(&information)
         return process > 0 ? process : nil
     }

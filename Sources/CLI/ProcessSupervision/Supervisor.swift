@@ -280,10 +280,11 @@ package final class Supervisor {
         reporter.report(.warning("\(signal) was not forwarded to the command, which continues: \(error)"))
     }
 
-    /// Passes each guardian that has died to its job.
+    /// Resumes suspended guardians, and passes each guardian that has died to its job.
     ///
     /// Reaps the others: orphans, if this is the first process of a container, and those of a shell that became this process.
     static func reapChildren(jobOfGuardian: (pid_t) -> Job?) {
+        ChildProcess.resumeGuardians()
         while let ended = ChildProcess.firstEnded() {
             if let job = jobOfGuardian(ended) { job.receiveReports() } else { ChildProcess.reap(ended) }
         }
