@@ -76,6 +76,50 @@
             }
         }
 
+        /// The session's leader is outside the namespace, so its id is 0.
+        @Test(.enabled(if: isAllowedToUnshare, "needs the right to create namespaces"))
+        func aDaemonDoesNotKeepTheLockInAPIDNamespace() async throws {
+            try await withEnrolledRedis(nodes: 1) { redis in
+                let result = try await Executable.shell(
+                    #"unshare -pf --kill-child --mount-proc bash -c 'id=$($REDLOCK run --kill-background a -- bash -c "$JOB") && kill -0 $id'"#,
+                    redis: redis.urls,
+                    environment: ["JOB": "\(closeDescriptors) head -1 <(setsid \(Self.step))"]
+                )
+                #expect(result.exitCode == 0 && result.errors.isEmpty, "\(result)")
+            }
+        }
+
+        @Test
+        func aCommandThatJoinsAnotherGroupReceivesForwardedSignals() async throws {
+            try await withEnrolledRedis(nodes: 1) { redis in
+                let script = """
+                    import os, time
+                    other = os.fork() or time.sleep(100) or os._exit(0)
+                    os.setpgid(other, other)
+                    os.setpgid(0, other)
+                    print(other, flush=True)
+                    time.sleep(100)
+                    """
+                let running = try Executable.Running(["run", "a", "--", "python3", "-c", script], redis: redis.urls)
+                let other = try await processes(1, of: running)[0]
+                running.send(SIGTERM)
+                let result = try await running.result()
+                #expect(result.exitCode == 143 && !isRunning(other), "\(result)")
+            }
+        }
+
+        /// A renewal also resumes the guardian, but the first is due after the test's time limit.
+        @Test
+        func aSuspendedGuardianDoesNotDelayTheRelease() async throws {
+            try await withLocalRedis(nodes: 1) { redis in
+                let result = try await Executable.shell(
+                    "$REDLOCK init --max-ttl 10m && exec $REDLOCK run --max-ttl 10m --ttl 10m a -c 'sleep 0.2; kill -STOP $PPID'",
+                    redis: redis.urls
+                )
+                #expect(result.exitCode == 0, "\(result)")
+            }
+        }
+
         @Test(arguments: [("", "true", 0), ("--kill-background", "true", 0), ("", "kill -KILL $PPID; sleep 9", 137)])
         func aZombieIsNotARemainingProcess(option: String, ending: String, exitCode: Int) async throws {
             try await withEnrolledRedis(nodes: 1) { redis in

@@ -169,7 +169,7 @@ struct InheritanceTests {
     }
 }
 
-private let isAllowedToUnshare: Bool = {
+let isAllowedToUnshare: Bool = {
     let process = Process()
     process.executableURL = URL(fileURLWithPath: "/usr/bin/unshare")
     process.arguments = ["-pf", "--mount-proc", "true"]

@@ -8,7 +8,7 @@ import RedisTransport
 /// Finds and signals the processes of a job.
 extension Job {
     enum Scope: Equatable {
-        /// The command's process group, which a terminal would signal.
+        /// The command's process group, which a terminal would signal, and the command even if it has left that group.
         case group
         /// The processes that a signal to the group has missed.
         case unreached(by: GroupSignal)
@@ -30,7 +30,7 @@ extension Job {
         receiveReports()
         guard guardian != nil || wasGuardianKilled else { return .noProcess }
         if number == SIGKILL, [.session, .all].contains(scope) { killGroups(onlyInSession: scope == .session) }
-        var members: [cprocess]? = scope == .group && !hasCommandEnded ? [] : processes(in: scope)
+        var members: [cprocess]? = scope == .group && !hasCommandEnded ? command : processes(in: scope)
         var results: [Int32] = []
         // A signal to a group cannot miss a fork, but the group's id is ours only while it has a member.
         if [.group, .session, .all].contains(scope),
@@ -58,7 +58,7 @@ extension Job {
         // A scan misses the child of a process that exits during it, and a cached scan misses new processes.
         // The group is therefore trusted over the scans, unless it was killed and a zombie keeps it in existence.
         if kill(-processID, 0) == 0 || errno != ESRCH, !(wasGroupKilled && hasLingeringZombie) { return true }
-        return processes(in: scope)?.isEmpty == false || ctree_scan(0) && processes(in: scope)?.isEmpty == false
+        return confirmedProcesses(in: scope)?.isEmpty == false
     }
 
     /// Whether the command's group contains a zombie whose parent has left the group, and may never reap it.
@@ -71,8 +71,7 @@ extension Job {
 
     /// Names the first few processes, as in "rsync[4711], ssh[4712]"; nil if none is visible.
     func describeProcesses(in scope: Scope) -> String? {
-        if processes(in: scope)?.isEmpty == true { ctree_scan(0) }
-        guard let members = processes(in: scope), !members.isEmpty else { return nil }
+        guard let members = confirmedProcesses(in: scope), !members.isEmpty else { return nil }
         let names: [String] = members.prefix(8).map { member in
             let name: String = withUnsafeBytes(of: member.name) {
                 String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self)
@@ -84,6 +83,12 @@ extension Job {
     }
 
     private var root: pid_t? { wasGuardianKilled ? getpid() : guardian?.process }
+
+    /// The command, unless its guardian has reaped it; needs no scan.
+    private var command: [cprocess] {
+        var process = cprocess()
+        return cprocess_read(processID, &process) && process.parent == root ? [process] : []
+    }
 
     /// Each process below the root, with the child of the root that it belongs to; nil without a process table.
     private func descendants() -> [(member: cprocess, branch: pid_t)]? {
@@ -105,6 +110,12 @@ extension Job {
         }.map(\.member)
         guard case .unreached(let signal) = scope else { return members }
         return signal.missed(among: members, group: processID)
+    }
+
+    /// Repeats an empty result with a new scan, because the cached one misses new processes.
+    private func confirmedProcesses(in scope: Scope) -> [cprocess]? {
+        let members: [cprocess]? = processes(in: scope)
+        return members?.isEmpty == true && ctree_scan(CTREE_ALL_SESSIONS) ? processes(in: scope) : members
     }
 
     private func includes(_ member: cprocess, in scope: Scope) -> Bool {

@@ -144,9 +144,9 @@ static void kill_job(bool is_first_round) {
     // Killing groups slows reaping, which must not delay the first round that covers all sessions.
     if (!is_first_round) kills_all_groups = true;
     if (!is_command_reaped) kill(-job.command, SIGKILL);
-    if (!ctree_scan(is_first_round ? job.session : 0) || !job.adopts_orphans) kill(-job.command, SIGKILL);
-    struct cprocess process;
-    for (size_t cursor = 0; ctree_next(getpid(), &cursor, &process) != 0;) ctree_signal(&process, SIGKILL);
+    bool is_scanned = ctree_scan(is_first_round ? job.session : CTREE_ALL_SESSIONS);
+    if (!is_scanned || !job.adopts_orphans) kill(-job.command, SIGKILL);
+    ctree_kill_descendants();
 }
 
 /// Returns early for a signal or a new deadline.

@@ -58,14 +58,14 @@ bool ctree_scan(pid_t session) {
             const struct dirent64 *entry = (const struct dirent64 *)(buffer + offset);
             offset += entry->d_reclen;
             pid_t id = (pid_t)cspawn_parse_decimal(entry->d_name);
-            if (id == 0 || (session != 0 && getsid(id) != session)) continue;
+            if (id == 0 || (session != CTREE_ALL_SESSIONS && getsid(id) != session)) continue;
             if (reserve_entry() && cprocess_read(id, &table.entries[table.count])) table.count++;
         }
     }
     close(folder);
     // Scans take at most a quarter of the time; the cap is for one during which this process was stopped.
     int64_t now = cguardian_now(), rest = 3 * (now - start), cap = 200000000;
-    if (session == 0) table.expiry = now + (rest < cap ? rest : cap);
+    if (session == CTREE_ALL_SESSIONS) table.expiry = now + (rest < cap ? rest : cap);
     return true;
 }
 
@@ -78,7 +78,7 @@ bool ctree_scan(pid_t session) {
 
 #endif
 
-bool ctree_refresh(void) { return cguardian_now() < table.expiry || ctree_scan(0); }
+bool ctree_refresh(void) { return cguardian_now() < table.expiry || ctree_scan(CTREE_ALL_SESSIONS); }
 
 static const struct cprocess *parent_of(const struct cprocess *child) {
     for (size_t low = 0, high = table.count; low < high;) {
@@ -139,6 +139,14 @@ int ctree_signal(const struct cprocess *process, int signal) {
 #endif
     if (!is_running(process)) return ESRCH;
     return kill(process->id, signal) == 0 ? 0 : errno;
+}
+
+void ctree_kill_descendants(void) {
+    pid_t root = getpid();
+    for (size_t index = 0; index < table.count; index++) {
+        const struct cprocess *entry = &table.entries[index];
+        if (!entry->is_zombie && branch_of(root, entry) != 0) ctree_signal(entry, SIGKILL);
+    }
 }
 
 static bool has_only_descendants(pid_t group) {

@@ -6,7 +6,10 @@
 
 // Finds and signals the descendants of a process. Async-signal-safe, for guardians; only one thread may use it.
 
-/// Reads the process table; with a `session` other than 0, only that part, which is faster.
+/// Not 0, which is the id of a session whose leader is outside this PID namespace.
+#define CTREE_ALL_SESSIONS (-1)
+
+/// Reads the process table, or only the part in one session, which is faster.
 /// Returns false without a usable /proc.
 bool ctree_scan(pid_t session);
 
@@ -22,6 +25,9 @@ bool ctree_is_in_nested_job(pid_t root, const struct cprocess *process);
 
 /// Signals a process, unless its id has been reused. Returns 0 or an errno.
 int ctree_signal(const struct cprocess *process, int signal);
+
+/// Kills the caller's descendants in the last scan. Zombies cost no system call.
+void ctree_kill_descendants(void);
 
 /// Kills the process group of an unreaped child, which keeps the group's id from being reused. Unlike a scan, this cannot miss
 /// a process that keeps forking. Spares a group with a member that does not descend from the caller. May replace the last scan.
