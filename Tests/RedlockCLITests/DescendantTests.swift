@@ -109,11 +109,14 @@
         }
 
         /// A renewal also resumes the guardian, but the first is due after the test's time limit.
-        @Test
-        func aSuspendedGuardianDoesNotDelayTheRelease() async throws {
+        @Test(arguments: ["kill -STOP $PPID", "sleep 0.1; kill -STOP $PPID"])
+        func aSuspendedGuardianDoesNotDelayTheRelease(job: String) async throws {
             try await withLocalRedis(nodes: 1) { redis in
                 let result = try await Executable.shell(
-                    "$REDLOCK init --max-ttl 10m && exec $REDLOCK run --max-ttl 10m --ttl 10m a -c 'sleep 0.2; kill -STOP $PPID'",
+                    """
+                    $REDLOCK init --max-ttl 10m || exit
+                    for round in 1 2 3 4 5 6 7 8; do $REDLOCK run --max-ttl 10m --ttl 10m a -c '\(job)' || exit; done
+                    """,
                     redis: redis.urls
                 )
                 #expect(result.exitCode == 0, "\(result)")

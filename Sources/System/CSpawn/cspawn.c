@@ -10,6 +10,7 @@
 #include <fcntl.h>
 #include <grp.h>
 #include <limits.h>
+#include <poll.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stddef.h>
@@ -310,7 +311,12 @@ static void run_guardian(struct prepared *prepared, int channel) {
 }
 
 /// Waits for a number; 0 if the channel closes without one.
-static int read_number(int descriptor) {
+/// Resumes the child, and the command if its id is known: if either was suspended, it would block the caller indefinitely.
+static int read_number(int descriptor, pid_t child, pid_t command) {
+    while (poll(&(struct pollfd){.fd = descriptor, .events = POLLIN}, 1, 100) <= 0) {
+        kill(child, SIGCONT);
+        if (command > 0) kill(command, SIGCONT);
+    }
     int number = 0;
     ssize_t count;
     do {
@@ -354,24 +360,25 @@ int cspawn(const struct cspawn_request *request, pid_t *pid) {
 
     close(ends[1]);
     // The child sets its group before exec and we wait for exec, so setpgid here as well would add nothing.
-    if (child > 0) error = read_number(ends[0]);
+    if (child > 0) error = read_number(ends[0], child, 0);
     pid_t command = request->guardian == NULL ? child : 0;
     if (error < 0) {
         command = -error;
-        error = read_number(ends[0]);
+        error = read_number(ends[0], child, command);
     }
     close(ends[0]);
     if (request->guardian != NULL) {
         close(channel[1]);
         *request->guardian = (struct cguardian){.process = child, .channel = channel[0]};
-        pid_t guarded = error == 0 ? read_number(channel[0]) : 0;
+        pid_t guarded = error == 0 ? read_number(channel[0], child, 0) : 0;
         if (command == 0) command = guarded;
         if (error == 0 && command == 0) error = ECHILD;
         // The guardian then reaps the command, and exits.
         if (error != 0) close(channel[0]);
     }
     if (error != 0 && child > 0) {
-        while (waitpid(child, NULL, 0) < 0 && errno == EINTR) {}
+        int status;
+        while (waitpid(child, &status, WUNTRACED) < 0 ? errno == EINTR : WIFSTOPPED(status)) kill(child, SIGCONT);
     }
     dispose(&prepared);
     if (error == 0) *pid = command;
