@@ -160,7 +160,13 @@ static bool has_only_descendants(pid_t group) {
 void ctree_kill_group_of(pid_t child) {
     pid_t group = getpgid(child);
     if (group <= 1) return;
+    // Both the check and the kill visit every member, so repeating them for each zombie would take quadratic time.
+    enum { RECENT_COUNT = 256 };
+    static struct { pid_t group; int64_t expiry; } recent[RECENT_COUNT];
+    size_t slot = (size_t)group % RECENT_COUNT;
+    if (recent[slot].group == group && cguardian_now() < recent[slot].expiry) return;
     // Only in the caller's own session can a child have joined the group of an unrelated process.
-    if (getsid(child) == getsid(0) && !has_only_descendants(group)) return;
-    kill(-group, SIGKILL);
+    if (getsid(child) != getsid(0) || has_only_descendants(group)) kill(-group, SIGKILL);
+    recent[slot].group = group;
+    recent[slot].expiry = cguardian_now() + 10000000;
 }
