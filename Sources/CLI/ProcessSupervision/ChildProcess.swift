@@ -23,7 +23,7 @@ enum ChildProcess {
     ///   - descriptors: open files of this process that it gets besides.
     ///   - terminal: the terminal whose foreground group the child becomes.
     ///   - deadline: when the guardian kills the job unless the deadline is extended.
-    /// - Throws: `CommandFailure` with the exit code a shell would give.
+    /// - Throws: `CommandFailure` if no process can be created; the job reports a failed exec.
     static func start(
         arguments: [[UInt8]],
         environment: [[UInt8]],

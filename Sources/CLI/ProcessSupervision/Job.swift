@@ -12,6 +12,8 @@ final class Job {
     enum Change: Equatable {
         case ended(ChildEnd)
         case stopped(by: Int32)
+        /// The program never ran; with the errno.
+        case failedToStart(Int32)
     }
 
     /// The jobs whose orphans this process must still be able to adopt.
@@ -55,7 +57,7 @@ final class Job {
             switch cguardian_receive(&guardian, &report) {
             case 0: return
             case 1:
-                if report.status != -1 { record(Change(status: report.status)) }
+                if report.status != -1 { record(Change(report)) }
                 if report.is_session_empty != 0 { isSessionEmpty = true }
                 if report.is_empty != 0 { endGuardian() }
             default:
@@ -69,7 +71,10 @@ final class Job {
 
     private func record(_ change: Change) {
         pendingChange = change
-        if case .ended = change { hasCommandEnded = true }
+        switch change {
+        case .ended, .failedToStart: hasCommandEnded = true
+        case .stopped: break
+        }
     }
 
     /// Moves the time at which the guardian kills the job.
@@ -108,8 +113,11 @@ final class Job {
 }
 
 extension Job.Change {
-    fileprivate init(status: Int32) {
-        if cspawn_stopped(status) {
+    fileprivate init(_ report: cguardian_report) {
+        let status: Int32 = report.status
+        if report.start_error != 0 {
+            self = .failedToStart(report.start_error)
+        } else if cspawn_stopped(status) {
             self = .stopped(by: cspawn_stop_signal(status))
         } else if cspawn_signaled(status) {
             self = .ended(.killed(by: cspawn_termination_signal(status)))

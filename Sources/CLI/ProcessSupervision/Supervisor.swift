@@ -207,10 +207,15 @@ package final class Supervisor {
                 guardedUntil: endOfHold(grant) - plan.deadlines.safety
             )
         } catch {
-            startFailure = CommandFailure(error)
-            grant.waiveMinimumHold()
-            grant.commandEnded.open()
+            failStart(with: CommandFailure(error))
         }
+    }
+
+    private func failStart(with failure: CommandFailure) {
+        startFailure = failure
+        grant?.waiveMinimumHold()
+        commandIsOver()
+        child = nil
     }
 
     func childChanged() {
@@ -224,6 +229,10 @@ package final class Supervisor {
                 } else {
                     jobControl.childStopped(child, by: signal)
                 }
+            case .failedToStart(let error):
+                jobControl.childEnded(child, killed: false)
+                let cause = StartFailure(error, program: plan.arguments[0], environment: plan.environment)
+                return failStart(with: cause.failure)
             case .ended(let end):
                 noticeKillByGuardian(end)
                 childEnd = end

@@ -101,6 +101,7 @@ static void reap_and_report(void) {
     while ((child = reap_child(&status)) > 0) {
         if (child != job.command || is_command_reaped) continue;
         report.status = status;
+        report.start_error = WIFEXITED(status) ? *job.start_error : 0;
         is_command_reaped = !WIFSTOPPED(status);
     }
     report.is_empty = is_empty = child < 0 && (job.adopts_orphans || (kill(-job.command, 0) != 0 && errno == ESRCH));

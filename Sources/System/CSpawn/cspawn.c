@@ -16,6 +16,7 @@
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -39,6 +40,7 @@ struct prepared {
     int descriptor_limit;  // for systems without close_range
     pid_t parent;
     int report;            // write end of the error channel, close-on-exec
+    int *start_error;      // memory that the child shares with its guardian; NULL without one
 };
 
 static const char *path_of(char *const *environment) {
@@ -262,8 +264,11 @@ static void run_child(const struct prepared *prepared) {
         die_with_parent(prepared);
         error = place_standard_descriptors(request);
     }
+    bool is_reported = error == 0 && prepared->start_error != NULL;
     if (error == 0) {
         close_other_descriptors(prepared);
+        // The supervisor waits no longer, because the next steps can block on a file system. Negative, to differ from an errno.
+        if (is_reported) write_number(prepared->report, -getpid());
         if (request->working_directory != NULL && chdir(request->working_directory) != 0) error = errno;
     }
     if (error == 0) {
@@ -273,7 +278,7 @@ static void run_child(const struct prepared *prepared) {
         set_signals(request->inheritance);
         error = execute(prepared);
     }
-    write_number(prepared->report, error);
+    if (is_reported) *prepared->start_error = error; else write_number(prepared->report, error);
     _exit(127);
 }
 
@@ -288,21 +293,15 @@ static void run_guardian(struct prepared *prepared, int channel) {
 #endif
     job.adopts_orphans = cguardian_adopt_orphans(true);
     prepared->parent = getpid();
-#if defined(__linux__)
-    // A second copy of the supervisor's page tables would double the cost of a start. Another user must not share this memory.
-    job.command = prepared->request->groups == NULL ? vfork() : fork();
-#else
-    job.command = fork();
-#endif
+    prepared->start_error = mmap(NULL, sizeof(int), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    job.start_error = prepared->start_error;
+    // Not vfork, which is faster: a guardian that waits for a slow exec cannot enforce its deadline.
+    job.command = prepared->start_error == MAP_FAILED ? -1 : fork();
     if (job.command < 0) {
         write_number(prepared->report, errno);
         _exit(127);
     }
-    if (job.command == 0) {
-        // The guardian may be killed before it sends the id. Negative, to differ from an errno.
-        write_number(prepared->report, -getpid());
-        run_child(prepared);
-    }
+    if (job.command == 0) run_child(prepared);
     write_number(channel, job.command);
     job.session = has_own_session ? job.command : getsid(0);
     dup2(channel, STDIN_FILENO);
@@ -359,19 +358,18 @@ int cspawn(const struct cspawn_request *request, pid_t *pid) {
     pthread_sigmask(SIG_SETMASK, &previous, NULL);
 
     close(ends[1]);
-    // The child sets its group before exec and we wait for exec, so setpgid here as well would add nothing.
-    if (child > 0) error = read_number(ends[0], child, 0);
-    pid_t command = request->guardian == NULL ? child : 0;
-    if (error < 0) {
-        command = -error;
-        error = read_number(ends[0], child, command);
-    }
+    if (request->guardian != NULL) close(channel[1]);
+    pid_t command = child > 0 && request->guardian != NULL ? read_number(channel[0], child, 0) : child;
+    // The child sets its group before it reports, so setpgid here as well would add nothing.
+    if (child > 0) error = read_number(ends[0], child, command);
     close(ends[0]);
+    if (error < 0) {
+        // The guardian may have been killed before it sent the id.
+        command = -error;
+        error = 0;
+    }
     if (request->guardian != NULL) {
-        close(channel[1]);
         *request->guardian = (struct cguardian){.process = child, .channel = channel[0]};
-        pid_t guarded = error == 0 ? read_number(channel[0], child, 0) : 0;
-        if (command == 0) command = guarded;
         if (error == 0 && command == 0) error = ECHILD;
         // The guardian then reaps the command, and exits.
         if (error != 0) close(channel[0]);

@@ -34,6 +34,8 @@ struct cguardian_job {
     pid_t supervisor, command, session;
     int64_t deadline;
     bool adopts_orphans;
+    /// Shared with the command until exec: the errno that prevented its start, or 0.
+    const volatile int *start_error;
 };
 
 /// The main loop of a guardian. All signals must be blocked, and standard input must be the channel to the supervisor.

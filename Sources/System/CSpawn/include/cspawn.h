@@ -62,6 +62,8 @@ enum {
 /// Starts a program. Returns 0 once the program itself runs (exec succeeded), with its process id in `pid`; the caller
 /// must wait for it, or dismiss its guardian. Otherwise returns the errno of the step that failed, and no child is left.
 ///
+/// With a guardian, it returns before chdir and exec, which can block; their errors arrive in `cguardian_report`.
+///
 /// After a failed lookup or exec: ENOENT where a shell says 127 (nothing of that name), any other error where it says
 /// 126 (found, but EACCES, a directory, ...).
 /// A file without a `#!` line is run by /bin/sh, as execvp does.
