@@ -6,7 +6,7 @@
     import TestSupport
     import Testing
 
-    /// A command whose exec blocks, as on a stalled file system.
+    /// The steps of a start that depend on a file system, which may stall or disappear.
     @Suite(.timeLimit(.minutes(2)))
     struct SlowStartTests {
         /// Holds a file lease on a copy of echo, which blocks exec until this script closes the file.
@@ -43,5 +43,32 @@
                 }
             }
         }
+
+        #if SQLite
+            @Test
+            func aWorkingDirectoryThatDisappearedIsNamed() async throws {
+                try await withFolder { folder in
+                    try await withEnrolledRedis(nodes: 1) { redis in
+                        let (home, crontab) = (folder.appending(path: "home"), folder.appending(path: "crontab"))
+                        try FileManager.default.createDirectory(at: home, withIntermediateDirectories: false)
+                        try Data("HOME=\(home.path)\n\(scheduledTask("job", "true"))".utf8).write(to: crontab)
+                        let environment = Executable.environment(
+                            redis.urls,
+                            ["REDLOCK_LEDGER": "sqlite:\(folder.path)/ledger"]
+                        )
+                        func schedule(_ words: String...) throws -> Executable.Running {
+                            try Executable.Running(["schedule"] + words, environment: environment)
+                        }
+                        let worker = try schedule("run", crontab.path)
+                        try await worker.waitFor("ready for")
+                        try FileManager.default.removeItem(at: home)
+                        _ = try await schedule("trigger", "job").result()
+                        try await worker.waitFor("cannot be started in \(home.path)")
+                        worker.send(SIGTERM)
+                        #expect(try await worker.result().exitCode == 0)
+                    }
+                }
+            }
+        #endif
     }
 #endif

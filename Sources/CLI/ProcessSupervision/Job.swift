@@ -12,8 +12,8 @@ final class Job {
     enum Change: Equatable {
         case ended(ChildEnd)
         case stopped(by: Int32)
-        /// The program never ran; with the errno.
-        case failedToStart(Int32)
+        /// The program never ran.
+        case failedToStart(errno: Int32, isDirectoryError: Bool)
     }
 
     /// The jobs whose orphans this process must still be able to adopt.
@@ -116,7 +116,7 @@ extension Job.Change {
     fileprivate init(_ report: cguardian_report) {
         let status: Int32 = report.status
         if report.start_error != 0 {
-            self = .failedToStart(report.start_error)
+            self = .failedToStart(errno: abs(report.start_error), isDirectoryError: report.start_error < 0)
         } else if cspawn_stopped(status) {
             self = .stopped(by: cspawn_stop_signal(status))
         } else if cspawn_signaled(status) {

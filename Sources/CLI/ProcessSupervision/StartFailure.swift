@@ -42,6 +42,14 @@ struct StartFailure {
         }
     }
 
+    /// The failure if the error came from the change to the working directory.
+    func failure(entering directory: String?) -> CommandFailure {
+        CommandFailure(
+            exitCode: ExitStatus.notExecutable,
+            "\(program) cannot be started in \(directory ?? "its directory"): \(SystemError.text(of: error))"
+        )
+    }
+
     /// The file that the system tried to execute; nil if there is none of that name.
     private var fileThatWasFound: String? {
         let candidates =

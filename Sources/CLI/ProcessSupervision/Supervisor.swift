@@ -229,10 +229,10 @@ package final class Supervisor {
                 } else {
                     jobControl.childStopped(child, by: signal)
                 }
-            case .failedToStart(let error):
+            case .failedToStart(let error, let isDirectoryError):
                 jobControl.childEnded(child, killed: false)
                 let cause = StartFailure(error, program: plan.arguments[0], environment: plan.environment)
-                return failStart(with: cause.failure)
+                return failStart(with: isDirectoryError ? cause.failure(entering: plan.place.folder) : cause.failure)
             case .ended(let end):
                 noticeKillByGuardian(end)
                 childEnd = end

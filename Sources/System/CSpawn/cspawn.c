@@ -269,7 +269,7 @@ static void run_child(const struct prepared *prepared) {
         close_other_descriptors(prepared);
         // The supervisor waits no longer, because the next steps can block on a file system. Negative, to differ from an errno.
         if (is_reported) write_number(prepared->report, -getpid());
-        if (request->working_directory != NULL && chdir(request->working_directory) != 0) error = errno;
+        if (request->working_directory != NULL && chdir(request->working_directory) != 0) error = is_reported ? -errno : errno;
     }
     if (error == 0) {
         if (prepared->listener != NULL) cspawn_append_decimal(prepared->listener, getpid());

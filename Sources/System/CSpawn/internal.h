@@ -34,7 +34,7 @@ struct cguardian_job {
     pid_t supervisor, command, session;
     int64_t deadline;
     bool adopts_orphans;
-    /// Shared with the command until exec: the errno that prevented its start, or 0.
+    /// Shared with the command until exec: becomes the `start_error` of the report.
     const volatile int *start_error;
 };
 

@@ -24,7 +24,7 @@ struct cguardian {
 struct cguardian_report {
     /// The command's status as waitpid returns it, or -1 if that has not changed.
     int status;
-    /// With the status of an exit: the errno of a failed chdir or exec, or 0 if the program ran.
+    /// With the status of an exit: the errno of a failed exec, the negated errno of a failed chdir, or 0 if the program ran.
     int start_error;
     /// Non-zero if no process of the job is left.
     int is_empty;
