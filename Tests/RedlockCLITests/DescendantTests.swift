@@ -60,6 +60,47 @@
             }
         }
 
+        /// A thread has its own list of children, and this one is longer than a read.
+        @Test
+        func theGuardianFindsADaemonBehindZombies() async throws {
+            try await withEnrolledRedis(nodes: 1) { redis in
+                let script = """
+                    import os, threading, time
+                    def start():
+                        for _ in range(1500): os.posix_spawn("/bin/true", ["true"], {})
+                        print(os.posix_spawn("/bin/sleep", ["sleep", "1000"], {}, setsid=True), flush=True)
+                        time.sleep(1000)
+                    threading.Thread(target=start).start()
+                    """
+                let running = try Executable.Running(["run", "a", "--", "python3", "-c", script], redis: redis.urls)
+                let daemon = try await processes(1, of: running)[0]
+                running.send(SIGKILL)
+                try await eventually("the guardian's kill") { !isRunning(daemon) }
+            }
+        }
+
+        /// The guardian is resumed first, so `redlock` never sees the job alive after the expiry.
+        @Test(arguments: [false, true])
+        func aKillAfterTheExpiryIsReported(isLate: Bool) async throws {
+            try await withEnrolledRedis(nodes: 1) { redis in
+                let running = try Executable.Running(
+                    ["run", isLate ? "--ttl" : "--max-hold", "3s", "a", "-c", "echo $PPID; echo $$; exec sleep 100"],
+                    redis: redis.urls
+                )
+                let ids = try await processes(2, of: running)
+                running.send(SIGSTOP)
+                if isLate {
+                    kill(ids[0], SIGSTOP)
+                    try await eventually("the expiry") { try await redis[0].send("EXISTS", "redlock:lock:a") == "0" }
+                    kill(ids[0], SIGCONT)
+                }
+                try await eventually("the guardian's kill") { kill(ids[1], 0) != 0 }
+                running.send(SIGCONT)
+                let result = try await running.result()
+                #expect(result.exitCode == 75 && result.errors.contains("not before the lock") == isLate, "\(result)")
+            }
+        }
+
         /// Also the control: the same processes survive unless they are stopped.
         @Test(arguments: [false, true])
         func aNormalExitLeavesDaemonsAndNamesOrKillsTheRest(killsBackground: Bool) async throws {

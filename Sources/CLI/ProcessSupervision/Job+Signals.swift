@@ -44,7 +44,7 @@ extension Job {
             // A nested redlock forwards the signal to its own job.
             if ![SIGKILL, SIGCONT].contains(number), let root, ctree_is_in_nested_job(root, &member) { continue }
             // A zombie here is an orphan that this process has adopted.
-            if number == SIGKILL, member.is_zombie { ctree_kill_group_of(member.id) }
+            if number == SIGKILL, member.is_zombie { ctree_kill_group_of(member.id, processID) }
             results.append(ctree_signal(&member, number))
         }
         if results.contains(0) { return .delivered }

@@ -30,6 +30,8 @@ final class Job {
     private(set) var deadline: ContinuousClock.Instant
     private(set) var hasCommandEnded: Bool = false
     private(set) var wasGuardianKilled: Bool = false
+    /// When the guardian last killed a process, by its clock; 0 if never.
+    private var lastKill: Int64 = 0
     /// Whether KILL was sent to the command's group, after which no member can fork.
     var wasGroupKilled: Bool = false
     /// Whether the guardian kills the groups in the command's session, and has yet to report that none is left.
@@ -59,6 +61,7 @@ final class Job {
             case 1:
                 if report.status != -1 { record(Change(report)) }
                 if report.is_session_empty != 0 { isSessionEmpty = true }
+                lastKill = report.last_kill
                 if report.is_empty != 0 { endGuardian() }
             default:
                 wasGuardianKilled = true
@@ -75,6 +78,11 @@ final class Job {
         case .ended, .failedToStart: hasCommandEnded = true
         case .stopped: break
         }
+    }
+
+    /// Whether the guardian still had a process to kill after the instant, which this process may have been unable to see.
+    func wasKilled(after instant: ContinuousClock.Instant) -> Bool {
+        lastKill != 0 && lastKill > Self.guardianTime(of: instant)
     }
 
     /// Moves the time at which the guardian kills the job.
@@ -115,8 +123,11 @@ final class Job {
 extension Job.Change {
     fileprivate init(_ report: cguardian_report) {
         let status: Int32 = report.status
-        if report.start_error != 0 {
-            self = .failedToStart(errno: abs(report.start_error), isDirectoryError: report.start_error < 0)
+        if report.start_error.number != 0 {
+            self = .failedToStart(
+                errno: report.start_error.number,
+                isDirectoryError: report.start_error.is_about_directory
+            )
         } else if cspawn_stopped(status) {
             self = .stopped(by: cspawn_stop_signal(status))
         } else if cspawn_signaled(status) {

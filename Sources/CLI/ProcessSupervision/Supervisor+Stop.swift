@@ -103,7 +103,10 @@ extension Supervisor {
         guard let child = awaitedChild, let grant else { return }
         let now = ContinuousClock.now
         // A killed process keeps its devices until it has exited.
-        if let termination, childEnd != nil, !child.hasProcesses(in: termination.scope) { return commandIsOver() }
+        if let termination, childEnd != nil, !child.hasProcesses(in: termination.scope) {
+            if child.wasKilled(after: grant.validUntil()) { isOverrun = true }
+            return commandIsOver()
+        }
         if reachesMaximumHold(now) {
             stopCommand(because: .maximumHold)
         } else if now >= grant.validUntil() - plan.deadlines.margin / 2 {

@@ -52,6 +52,7 @@ bool cguardian_adopt_orphans(bool adopts) {
 static struct cguardian_job job;
 static bool is_command_reaped, is_empty, is_session_empty, is_supervisor_dead;
 static bool kills_all_groups, kills_session_groups;
+static int64_t last_kill;
 
 /// A signal to the command's parent is meant for the supervisor.
 static void relay(int number, siginfo_t *information, void *context) {
@@ -83,7 +84,7 @@ static pid_t reap_child(int *status) {
     if (kills_all_groups || kills_session_groups) waitid(P_ALL, 0, &information, WEXITED | WNOHANG | WNOWAIT);
     pid_t child = information.si_pid;
     if (child == 0) return waitpid(-1, status, WNOHANG | WUNTRACED);
-    if (kills_all_groups || getsid(child) == job.session) ctree_kill_group_of(child);
+    if (kills_all_groups || getsid(child) == job.session) ctree_kill_group_of(child, job.command);
     return waitpid(child, status, WNOHANG);
 }
 
@@ -95,13 +96,13 @@ static bool has_child_in_session(void) {
 
 static void reap_and_report(void) {
     if (is_empty) return;
-    struct cguardian_report report = {.status = -1};
+    struct cguardian_report report = {.status = -1, .last_kill = last_kill};
     int status;
     pid_t child;
     while ((child = reap_child(&status)) > 0) {
         if (child != job.command || is_command_reaped) continue;
         report.status = status;
-        report.start_error = WIFEXITED(status) ? *job.start_error : 0;
+        if (WIFEXITED(status)) report.start_error = *job.start_error;
         is_command_reaped = !WIFSTOPPED(status);
     }
     report.is_empty = is_empty = child < 0 && (job.adopts_orphans || (kill(-job.command, 0) != 0 && errno == ESRCH));
@@ -140,14 +141,17 @@ static void receive_messages(void) {
     job.deadline = 0;
 }
 
-/// The first round reads only the job's session: all guardians of a worker may be here at the same time.
 static void kill_job(bool is_first_round) {
-    // Killing groups slows reaping, which must not delay the first round that covers all sessions.
+    // Killing groups slows reaping, which must not delay the first scan that covers all sessions.
     if (!is_first_round) kills_all_groups = true;
     if (!is_command_reaped) kill(-job.command, SIGKILL);
+    if (is_first_round) last_kill = cguardian_now();
+    if (job.adopts_orphans && cwalk_kill_descendants(is_command_reaped ? -1 : job.command, &last_kill)) return;
+    // The first scan reads only the job's session: all guardians of a worker may be here at the same time.
     bool is_scanned = ctree_scan(is_first_round ? job.session : CTREE_ALL_SESSIONS);
     if (!is_scanned || !job.adopts_orphans) kill(-job.command, SIGKILL);
     ctree_kill_descendants();
+    last_kill = cguardian_now();
 }
 
 /// Returns early for a signal or a new deadline.
@@ -168,7 +172,8 @@ void cguardian_run(struct cguardian_job given) {
         // The clock is read first: a later deadline may have arrived while this process could not run.
         int64_t now = cguardian_now();
         receive_messages();
-        reap_and_report();
+        // Reaping can take long, and must not delay the first round.
+        if (next_round != 0 || now < job.deadline || is_empty) reap_and_report();
         if (is_empty && is_supervisor_dead) _exit(0);
         int64_t due = is_empty ? INT64_MAX : job.deadline > next_round ? job.deadline : next_round;
         if (now < due) {

@@ -12,10 +12,16 @@
 #include <string.h>
 #include <unistd.h>
 
+#if defined(__GLIBC__)
+#include <malloc.h>
+#endif
+
 #if defined(__APPLE__)
 #include <sys/sysctl.h>
 #else
+#include <dirent.h>
 #include <fcntl.h>
+#include <sys/syscall.h>
 #endif
 
 #if defined(__APPLE__)
@@ -67,6 +73,28 @@ bool cprocess_read(pid_t id, struct cprocess *process) {
     return true;
 }
 
+bool cprocess_is_own_namespace(void) {
+    char id[16] = "";
+    return readlink("/proc/self", id, sizeof id - 1) > 0 && (pid_t)cspawn_parse_decimal(id) == getpid();
+}
+
+bool cprocess_list(const char *path, void (*visit)(pid_t id, void *context), void *context) {
+    int folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (folder < 0) return false;
+    _Alignas(struct dirent64) char buffer[8192];
+    long length;
+    while ((length = syscall(SYS_getdents64, folder, buffer, sizeof buffer)) > 0) {
+        for (long offset = 0; offset < length;) {
+            const struct dirent64 *entry = (const struct dirent64 *)(buffer + offset);
+            offset += entry->d_reclen;
+            pid_t id = (pid_t)cspawn_parse_decimal(entry->d_name);
+            if (id != 0) visit(id, context);
+        }
+    }
+    close(folder);
+    return true;
+}
+
 #endif
 
 pid_t cprocess_parent(pid_t id) {
@@ -110,6 +138,12 @@ int cprocess_try_threads(int count) {
     for (int place = 0; place < started; place++) pthread_join(threads[place], NULL);
     free(threads);
     return error;
+}
+
+void cprocess_limit_arenas(void) {
+#if defined(__GLIBC__)
+    mallopt(M_ARENA_MAX, 1);
+#endif
 }
 
 static char **own_arguments;

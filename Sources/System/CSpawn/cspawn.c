@@ -40,7 +40,7 @@ struct prepared {
     int descriptor_limit;  // for systems without close_range
     pid_t parent;
     int report;            // write end of the error channel, close-on-exec
-    int *start_error;      // memory that the child shares with its guardian; NULL without one
+    struct cguardian_start_error *start_error; // memory that the child shares with its guardian; NULL without one
 };
 
 static const char *path_of(char *const *environment) {
@@ -269,7 +269,8 @@ static void run_child(const struct prepared *prepared) {
         close_other_descriptors(prepared);
         // The supervisor waits no longer, because the next steps can block on a file system. Negative, to differ from an errno.
         if (is_reported) write_number(prepared->report, -getpid());
-        if (request->working_directory != NULL && chdir(request->working_directory) != 0) error = is_reported ? -errno : errno;
+        if (request->working_directory != NULL && chdir(request->working_directory) != 0) error = errno;
+        if (is_reported) prepared->start_error->is_about_directory = error != 0;
     }
     if (error == 0) {
         if (prepared->listener != NULL) cspawn_append_decimal(prepared->listener, getpid());
@@ -278,7 +279,7 @@ static void run_child(const struct prepared *prepared) {
         set_signals(request->inheritance);
         error = execute(prepared);
     }
-    if (is_reported) *prepared->start_error = error; else write_number(prepared->report, error);
+    if (is_reported) prepared->start_error->number = error; else write_number(prepared->report, error);
     _exit(127);
 }
 
@@ -293,7 +294,7 @@ static void run_guardian(struct prepared *prepared, int channel) {
 #endif
     job.adopts_orphans = cguardian_adopt_orphans(true);
     prepared->parent = getpid();
-    prepared->start_error = mmap(NULL, sizeof(int), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    prepared->start_error = mmap(NULL, sizeof *job.start_error, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     job.start_error = prepared->start_error;
     // Not vfork, which is faster: a guardian that waits for a slow exec cannot enforce its deadline.
     job.command = prepared->start_error == MAP_FAILED ? -1 : fork();

@@ -7,9 +7,7 @@
 #include "cguardian.h"
 #include "internal.h"
 
-#include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <signal.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
@@ -39,30 +37,17 @@ static bool reserve_entry(void) {
     return true;
 }
 
-/// The ids in the /proc of another PID namespace would name unrelated processes.
-static bool is_own_namespace(void) {
-    char id[16] = "";
-    return readlink("/proc/self", id, sizeof id - 1) > 0 && (pid_t)cspawn_parse_decimal(id) == getpid();
+static void add_entry(pid_t id, void *context) {
+    pid_t session = *(const pid_t *)context;
+    if (session != CTREE_ALL_SESSIONS && getsid(id) != session) return;
+    if (reserve_entry() && cprocess_read(id, &table.entries[table.count])) table.count++;
 }
 
 bool ctree_scan(pid_t session) {
     table.count = 0;
     table.expiry = 0;
     int64_t start = cguardian_now();
-    int folder = is_own_namespace() ? open("/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
-    if (folder < 0) return false;
-    _Alignas(struct dirent64) char buffer[8192];
-    long length;
-    while ((length = syscall(SYS_getdents64, folder, buffer, sizeof buffer)) > 0) {
-        for (long offset = 0; offset < length;) {
-            const struct dirent64 *entry = (const struct dirent64 *)(buffer + offset);
-            offset += entry->d_reclen;
-            pid_t id = (pid_t)cspawn_parse_decimal(entry->d_name);
-            if (id == 0 || (session != CTREE_ALL_SESSIONS && getsid(id) != session)) continue;
-            if (reserve_entry() && cprocess_read(id, &table.entries[table.count])) table.count++;
-        }
-    }
-    close(folder);
+    if (!cprocess_is_own_namespace() || !cprocess_list("/proc", add_entry, &session)) return false;
     // Scans take at most a quarter of the time; the cap is for one during which this process was stopped.
     int64_t now = cguardian_now(), rest = 3 * (now - start), cap = 200000000;
     if (session == CTREE_ALL_SESSIONS) table.expiry = now + (rest < cap ? rest : cap);
@@ -157,7 +142,7 @@ static bool has_only_descendants(pid_t group) {
     return true;
 }
 
-void ctree_kill_group_of(pid_t child) {
+void ctree_kill_group_of(pid_t child, pid_t command_group) {
     pid_t group = getpgid(child);
     if (group <= 1) return;
     // Both the check and the kill visit every member, so repeating them for each zombie would take quadratic time.
@@ -166,7 +151,7 @@ void ctree_kill_group_of(pid_t child) {
     size_t slot = (size_t)group % RECENT_COUNT;
     if (recent[slot].group == group && cguardian_now() < recent[slot].expiry) return;
     // Only in the caller's own session can a child have joined the group of an unrelated process.
-    if (getsid(child) != getsid(0) || has_only_descendants(group)) kill(-group, SIGKILL);
+    if (group == command_group || getsid(child) != getsid(0) || has_only_descendants(group)) kill(-group, SIGKILL);
     recent[slot].group = group;
     recent[slot].expiry = cguardian_now() + 10000000;
 }

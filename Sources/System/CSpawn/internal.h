@@ -2,6 +2,8 @@
 #ifndef CSPAWN_INTERNAL_H
 #define CSPAWN_INTERNAL_H
 
+#include "cguardian.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
@@ -27,6 +29,17 @@ static inline uint64_t cspawn_parse_decimal(const char *text) {
     return number;
 }
 
+/// The ids in the /proc of another PID namespace would name unrelated processes.
+bool cprocess_is_own_namespace(void);
+
+/// Visits the process or thread ids in a directory of /proc. Returns false if it cannot be opened.
+bool cprocess_list(const char *path, void (*visit)(pid_t id, void *context), void *context);
+
+/// Kills the descendants of a subreaper, except the members of a group that has just been killed, or -1 for none.
+/// Unlike a scan, it reads nothing about unrelated processes. Returns false if the kernel does not list children.
+/// Sets `last_kill` to the time whenever it kills a running process.
+bool cwalk_kill_descendants(pid_t killed_group, int64_t *last_kill);
+
 /// Makes orphaned descendants children of this process, or stops doing so. Returns false if the system cannot.
 bool cguardian_adopt_orphans(bool adopts);
 
@@ -35,7 +48,7 @@ struct cguardian_job {
     int64_t deadline;
     bool adopts_orphans;
     /// Shared with the command until exec: becomes the `start_error` of the report.
-    const volatile int *start_error;
+    const volatile struct cguardian_start_error *start_error;
 };
 
 /// The main loop of a guardian. All signals must be blocked, and standard input must be the channel to the supervisor.

@@ -20,16 +20,26 @@ struct cguardian {
     int channel;
 };
 
+/// Why a command's program never ran.
+struct cguardian_start_error {
+    /// An errno, or 0 if the program ran.
+    int number;
+    /// Whether chdir failed, as opposed to exec.
+    bool is_about_directory;
+};
+
 /// A change of the job. The guardian sends SIGCHLD to the supervisor after each report.
 struct cguardian_report {
     /// The command's status as waitpid returns it, or -1 if that has not changed.
     int status;
-    /// With the status of an exit: the errno of a failed exec, the negated errno of a failed chdir, or 0 if the program ran.
-    int start_error;
+    /// Set only with the status of an exit.
+    struct cguardian_start_error start_error;
     /// Non-zero if no process of the job is left.
     int is_empty;
     /// Non-zero once, after `cguardian_kill_groups`, the guardian has no child in the command's session.
     int is_session_empty;
+    /// When the guardian last killed a process of the job, by the clock of `cguardian_now`; 0 if never.
+    int64_t last_kill;
 };
 
 /// The time on the clock of the deadlines, in nanoseconds. This clock goes on while the machine sleeps.

@@ -31,6 +31,9 @@ bool cprocess_is_named(pid_t process, const char *name);
 /// Starts so many threads at the same time and ends them again. Returns 0, or the errno for which one could not be started.
 int cprocess_try_threads(int count);
 
+/// Stops glibc's allocator from creating more arenas; does nothing with another C library.
+void cprocess_limit_arenas(void);
+
 /// The null-terminated argument vector that the loader passed to this process; null where it passes none.
 char **cprocess_arguments(void);
 

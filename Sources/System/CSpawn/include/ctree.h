@@ -30,8 +30,8 @@ int ctree_signal(const struct cprocess *process, int signal);
 void ctree_kill_descendants(void);
 
 /// Kills the process group of an unreaped child, which keeps the group's id from being reused. Unlike a scan, this cannot miss
-/// a process that keeps forking. Spares a group with a member that does not descend from the caller. May replace the last scan.
-/// Skips a group that it handled in the last 10 ms.
-void ctree_kill_group_of(pid_t child);
+/// a process that keeps forking. Spares a group, other than the command's, with a member that does not descend from the caller.
+/// May replace the last scan. Skips a group that it handled in the last 10 ms.
+void ctree_kill_group_of(pid_t child, pid_t command_group);
 
 #endif
