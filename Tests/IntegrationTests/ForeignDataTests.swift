@@ -94,6 +94,23 @@ struct ForeignDataTests {
         }
     }
 
+    @Test
+    func expiringForeignDataBesideAFrozenNodeIsAnOutage() async throws {
+        try await Layout.three.withClient(configuration: .init(nodeTimeout: .seconds(1))) { client, redis in
+            _ = try await redis[0].send("LPUSH", "odd".lockKey, "x")
+            _ = try await redis[0].send("PEXPIRE", "odd".lockKey, "1000000")
+            _ = try await redis[0].send("SET", "held".lockKey, "x", "PX", "1000000")
+            try await redis[1].pause()
+            func code(_ name: String) async -> RedlockError.Code? {
+                await #expect(throws: RedlockError.self) { try await client.acquire(name, options: .once) }?.code
+            }
+            // A busy machine can miss the short lookup.
+            try await eventually("the outage") { await code("odd") == .quorumUnavailable }
+            #expect(await code("held") == .timedOut)
+            try await redis[1].resume()
+        }
+    }
+
     @Test(arguments: ["redlock:lock:odd", "redlock:readers:odd"])
     func foreignDataIsReportedByASlowServer(key: String) async throws {
         try await withLocalRedis(nodes: 1) { redis in

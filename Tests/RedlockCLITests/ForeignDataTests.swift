@@ -75,6 +75,18 @@ struct ForeignDataTests {
         }
     }
 
+    @Test
+    func aForeignSlotIsNamedBesideAHeldOne() async throws {
+        try await withEnrolledRedis(nodes: 3) { redis in
+            try await Self.run("redis.call('HSET', 'redlock:slot:000:s', 'a', 'b')", on: redis)
+            let result = try await Executable.shell(
+                "$REDLOCK run --slots 2 s -- $REDLOCK run -n --slots 2 s -- true",
+                redis: redis.urls
+            )
+            #expect(result.exitCode == 1 && result.errors.contains("foreign data occupies slot 0"), "\(result)")
+        }
+    }
+
     @Test("Shares that never end are no lock, and can be removed")
     func sharesWithoutAnEnd() async throws {
         try await withEnrolledRedis(nodes: 3) { redis in

@@ -32,15 +32,21 @@ extension RedlockError {
         return RedlockError(.timedOut, resource: resource, message, holder: holder)
     }
 
-    /// All slots are held; their holders, as far as could be learnt.
+    /// All slots are held, or have foreign data; their holders, as far as could be learnt.
     static func timedOut(
         _ resource: String,
         slotCount: Int,
+        foreign: [Int],
         waitedMilliseconds: Int64,
         _ holders: [LockStatus.Holder]
     ) -> RedlockError {
         let slots = slotCount == 1 ? "the one slot" : "all \(slotCount) slots"
-        let state = "\(slots) of \"\(resource)\" \(slotCount == 1 ? "is" : "are") held\(names(of: holders))"
+        let occupied: String = foreign.map { "slot \($0)" }.joined(separator: ", ")
+        let state =
+            foreign.isEmpty
+            ? "\(slots) of \"\(resource)\" \(slotCount == 1 ? "is" : "are") held\(names(of: holders))"
+            : "no slot of \"\(resource)\" is free: foreign data occupies \(occupied), and the rest is held"
+                + names(of: holders)
         return RedlockError(
             .timedOut,
             resource: resource,

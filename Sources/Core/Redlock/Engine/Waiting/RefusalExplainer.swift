@@ -35,9 +35,9 @@ struct RefusalExplainer {
             return completion(.timedOut(lock.resource, waitedMilliseconds: waited, holder: nil))
         }
         // For a key without an expiry, the read decides which error it is.
-        let hasNoExpiry: Bool = obstacle.findings.isHeldForEver
-        let timeout: Int64 = hasNoExpiry ? nodes.context.readTimeoutNanoseconds : lookupNanoseconds
-        let fault: (LockStatus) -> RedlockError? = { notALock($0) ?? (hasNoExpiry ? noQuorum($0) : nil) }
+        let timeout: Int64 = obstacle.findings.isHeldForEver ? nodes.context.readTimeoutNanoseconds : lookupNanoseconds
+        let failed: NodeSet = NodeSet(obstacle.findings.problems.keys)
+        let fault: (LockStatus) -> RedlockError? = { notALock($0) ?? noQuorum($0, failedInAttempt: failed) }
         guard let count = lock.slotCount else {
             return nodes.read(obstacle.heldLock, within: timeout) { status in
                 completion(fault(status) ?? held(obstacle.heldLock, status, waitedMilliseconds: waited))
@@ -46,7 +46,10 @@ struct RefusalExplainer {
         nodes.readSlots(of: lock.firstName, count: count, within: timeout) { statuses in
             let holders: [LockStatus.Holder] = statuses.compactMap(\.holder)
             if holders.isEmpty, let error = statuses.compactMap(fault).first { return completion(error) }
-            completion(.timedOut(lock.firstName.text, slotCount: count, waitedMilliseconds: waited, holders))
+            let foreign: [Int] = statuses.filter { fault($0) != nil }.compactMap(\.slot)
+            completion(
+                .timedOut(lock.firstName.text, slotCount: count, foreign: foreign, waitedMilliseconds: waited, holders)
+            )
         }
     }
 
@@ -107,17 +110,20 @@ struct RefusalExplainer {
         )
     }
 
-    /// The error if no node shows a holder, and foreign data and unavailable nodes together prevent a quorum.
-    private func noQuorum(_ status: LockStatus) -> RedlockError? {
+    /// The error if no node shows a holder, and foreign data and failed nodes together prevent a quorum.
+    ///
+    /// A node that only missed the short lookup has not failed.
+    private func noQuorum(_ status: LockStatus, failedInAttempt: NodeSet) -> RedlockError? {
         var unusable: NodeSet = []
         for (index, node) in status.nodes.enumerated() {
             switch node.state {
             case .held, .shared: return nil
-            case .notALock, .unavailable: unusable.insert(index)
+            case .notALock: unusable.insert(index)
+            case .unavailable: if failedInAttempt.contains(index) { unusable.insert(index) }
             case .free: break
             }
         }
-        guard quorum.isBlocked(by: unusable) else { return nil }
+        guard status.notALockCount > 0, quorum.isBlocked(by: unusable) else { return nil }
         let message: String = noQuorumMessage(for: status.title)
         return RedlockError(.quorumUnavailable, resource: status.resource, message, nodes: status.reports)
     }
