@@ -145,8 +145,8 @@ struct PagePartsTests {
         }
         var strip = TaskStrip()
         func read(_ entries: [AccountEntry], after seconds: Double) -> Double {
-            let start = strip.startOfNextReading(at: noon + seconds)
-            strip.take(entries, since: start, at: noon + seconds)
+            let start = strip.beginReading(at: noon + seconds)
+            for entry in entries { strip.count(entry) }
             return (noon.timeIntervalSince(start) / 3_600).rounded()
         }
         #expect(

@@ -170,8 +170,10 @@ private struct Route: LedgerStorage {
     }
     func schedulers() async throws -> Set<String> { try await storage.schedulers() }
     func workers(of scheduler: String) async throws -> LedgerWorkers { try await storage.workers(of: scheduler) }
-    func account(of task: TaskKey, since start: UnixTime?, limit: Int) async throws -> [AccountEntry] {
-        try await storage.account(of: task, since: start, limit: limit)
+    func account(of task: TaskKey, since start: UnixTime?, through end: UnixTime?, limit: Int) async throws
+        -> [AccountEntry]
+    {
+        try await storage.account(of: task, since: start, through: end, limit: limit)
     }
     func forget(_ task: TaskKey) async throws -> Bool { try await storage.forget(task) }
     func purge(_ scheduler: String, endedBefore time: UnixTime) async throws -> Int {

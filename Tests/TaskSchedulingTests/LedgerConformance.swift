@@ -245,6 +245,17 @@ struct LedgerConformance: Sendable {
         }
         let newest = try await account(since: Self.minute(5), limit: 2)
         try expect(newest == Array(all.prefix(2)), "these are not the newest two entries since minute 5: \(newest)")
+        // Two entries have the same time, so some pages end between them.
+        for pageSize in 1...7 {
+            var seen: [AccountEntry] = []
+            try await ScheduleLedger(secondLedger).scanAccount(
+                of: task.task,
+                in: task.scheduler,
+                since: Self.minute(3),
+                pageSize: pageSize
+            ) { seen.append($0) }
+            try expect(seen == Array(all.prefix(5)), "pages of \(pageSize) have other entries: \(seen)")
+        }
         let ofUnknown = try await ledger.account(of: key("accoun"), since: nil, limit: 10)
         try expect(ofUnknown.isEmpty, "a task that is not known has an account: \(ofUnknown)")
     }

@@ -150,10 +150,13 @@ struct MistakenLedger: LedgerStorage {
         return mistake == .tellsNoOtherWorkers ? LedgerWorkers(now: workers.now, reports: []) : workers
     }
 
-    func account(of task: TaskKey, since start: UnixTime?, limit: Int) async throws -> [AccountEntry] {
+    func account(of task: TaskKey, since start: UnixTime?, through end: UnixTime?, limit: Int) async throws
+        -> [AccountEntry]
+    {
         let account = try await ledger.account(
             of: TaskKey(scheduler: scheduler(task.scheduler), task: task.task),
             since: mistake == .tellsOfAllTimes ? nil : start,
+            through: end,
             limit: mistake == .tellsAll ? .max : limit
         )
         return mistake == .tellsTheOldestFirst ? account.reversed() : account

@@ -267,8 +267,10 @@ final class LedgerLink: LedgerStorage {
 
     func workers(of scheduler: String) async throws -> LedgerWorkers { try await ledger.workers(of: scheduler) }
 
-    func account(of task: TaskKey, since start: UnixTime?, limit: Int) async throws -> [AccountEntry] {
-        try await ledger.account(of: task, since: start, limit: limit)
+    func account(of task: TaskKey, since start: UnixTime?, through end: UnixTime?, limit: Int) async throws
+        -> [AccountEntry]
+    {
+        try await ledger.account(of: task, since: start, through: end, limit: limit)
     }
 
     func forget(_ task: TaskKey) async throws -> Bool { try await ledger.forget(task) }

@@ -21,6 +21,11 @@ package enum ProcessLimits {
         _ = setrlimit(coreDump, &none)
     }
 
+    /// Makes threads share their heap. Otherwise each keeps the memory of the largest task that it has ever run.
+    package static func shareHeapBetweenThreads() {
+        cprocess_limit_arenas()
+    }
+
     /// Tries whether the threads that are needed can be started: the event loop's, one for signals, and those of the pool
     /// of tasks, one for each processor and some more.
     ///

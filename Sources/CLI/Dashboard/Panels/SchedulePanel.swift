@@ -24,14 +24,8 @@ struct SchedulePanel: Panel {
             var strips: [String: TaskStrip] = [:]
             for task in tasks {
                 var strip = formerPanel?.strips[task.name] ?? TaskStrip()
-                let start = strip.startOfNextReading(at: now)
-                let entries = try await ledger.account(
-                    of: task.name,
-                    in: scheduler,
-                    since: start,
-                    limit: TaskStrip.mostEntries
-                )
-                strip.take(entries, since: start, at: now)
+                let start: UnixTime = UnixTime(strip.beginReading(at: now))
+                try await ledger.scanAccount(of: task.name, in: scheduler, since: start) { strip.count($0) }
                 strips[task.name] = strip
             }
             let list = ScheduleListText(

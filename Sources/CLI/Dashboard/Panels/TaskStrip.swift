@@ -31,7 +31,6 @@ struct TaskStrip: Sendable {
         }
     }
 
-    static let mostEntries = 200_000
     private static let cellSeconds: TimeInterval = 1_800
     private static let cellCount = 48
     private static let secondsBetweenWholeReadings: TimeInterval = 600
@@ -39,13 +38,15 @@ struct TaskStrip: Sendable {
     /// By the number of the half hour since 1970.
     private var cells: [Int: Cell] = [:]
     private var newest = 0
+    private var oldest: Int { newest - Self.cellCount + 1 }
+    private var firstCleared: Int = 0
     private var lastWholeReading = Date.distantPast
 
     private static func number(of date: Date) -> Int { Int((date.timeIntervalSince1970 / cellSeconds).rounded(.down)) }
     private static func start(of number: Int) -> Date { Date(timeIntervalSince1970: Double(number) * cellSeconds) }
 
     /// From when on the account is to be read.
-    func startOfNextReading(at now: Date) -> Date {
+    private func startOfNextReading(at now: Date) -> Date {
         let present = Self.number(of: now)
         guard now.timeIntervalSince(lastWholeReading) < Self.secondsBetweenWholeReadings else {
             return Self.start(of: present - Self.cellCount + 1)
@@ -54,31 +55,31 @@ struct TaskStrip: Sendable {
         return Self.start(of: min(unsettled, Self.number(of: now - 300)))
     }
 
-    /// Replaces the cells from the start on.
-    mutating func take(_ entries: [AccountEntry], since start: Date, at now: Date) {
-        newest = Self.number(of: now)
-        let (first, oldest) = (Self.number(of: start), newest - Self.cellCount + 1)
-        if first <= oldest { lastWholeReading = now }
-        cells = cells.filter { $0.key >= oldest && $0.key < first }
-        for entry in entries {
-            switch entry {
-            case .run(let run):
-                let number = Self.number(of: run.occurrence.scheduledFor)
-                if number >= first { cells[number, default: Cell()].count(run.state) }
-            case .omission(let omission):
-                let (from, to) = (
-                    Self.number(of: omission.first.scheduledFor), Self.number(of: omission.last.scheduledFor)
-                )
-                for number in stride(from: max(from, oldest), through: min(to, newest), by: 1) {
-                    cells[number, default: Cell()].hasOmissions = true
-                }
+    /// Clears the cells that are to be read again, and returns the time from which `count` must receive every entry.
+    mutating func beginReading(at now: Date) -> Date {
+        let start: Date = startOfNextReading(at: now)
+        (firstCleared, newest) = (Self.number(of: start), Self.number(of: now))
+        if firstCleared <= oldest { lastWholeReading = now }
+        cells = cells.filter { $0.key >= oldest && $0.key < firstCleared }
+        return start
+    }
+
+    mutating func count(_ entry: AccountEntry) {
+        switch entry {
+        case .run(let run):
+            let number = Self.number(of: run.occurrence.scheduledFor)
+            if number >= firstCleared { cells[number, default: Cell()].count(run.state) }
+        case .omission(let omission):
+            let (from, to) = (Self.number(of: omission.first.scheduledFor), Self.number(of: omission.last.scheduledFor))
+            for number in stride(from: max(from, oldest), through: min(to, newest), by: 1) {
+                cells[number, default: Cell()].hasOmissions = true
             }
         }
     }
 
     /// The oldest first.
     var halfHours: [(start: Date, cell: Cell)] {
-        (newest - Self.cellCount + 1...newest).map { (Self.start(of: $0), cells[$0] ?? Cell()) }
+        (oldest...newest).map { (Self.start(of: $0), cells[$0] ?? Cell()) }
     }
 
     var json: JSONLine {

@@ -45,8 +45,10 @@ package protocol LedgerStorage: Sendable {
     ///
     /// - Parameters:
     ///   - start: only entries about occurrences of that time and later; nil for all.
+    ///   - end: only entries whose last occurrence is at that time or earlier; nil for all.
     ///   - limit: how many at most.
-    func account(of task: TaskKey, since start: UnixTime?, limit: Int) async throws -> [AccountEntry]
+    func account(of task: TaskKey, since start: UnixTime?, through end: UnixTime?, limit: Int) async throws
+        -> [AccountEntry]
 
     /// Deletes the record of a task and its account. A worker that still has the task adds it again, as a new one.
     ///
@@ -63,6 +65,12 @@ package protocol LedgerStorage: Sendable {
     ///
     /// Claims and ends of runs may show or not.
     func changes(of scheduler: String) -> AsyncStream<Void>
+}
+
+extension LedgerStorage {
+    func account(of task: TaskKey, since start: UnixTime?, limit: Int) async throws -> [AccountEntry] {
+        try await account(of: task, since: start, through: nil, limit: limit)
+    }
 }
 
 /// A task in a ledger, which several schedulers may share.

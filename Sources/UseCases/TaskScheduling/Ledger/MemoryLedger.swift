@@ -117,10 +117,12 @@ package final class MemoryLedger: LedgerStorage {
         }
     }
 
-    package func account(of task: TaskKey, since start: UnixTime?, limit: Int) async throws -> [AccountEntry] {
+    package func account(of task: TaskKey, since start: UnixTime?, through end: UnixTime?, limit: Int) async throws
+        -> [AccountEntry]
+    {
         state.withLock { state in
             let open = state.records[task]?.open.map { AccountEntry.run($0) } ?? []
-            return (open + (state.accounts[task]?.entries ?? [])).newest(limit, since: start)
+            return (open + (state.accounts[task]?.entries ?? [])).newest(limit, since: start, through: end)
         }
     }
 

@@ -5,18 +5,23 @@ import Hiredis
 import Redlock
 
 extension RedisLedger {
-    func account(of task: TaskKey, since start: UnixTime?, limit: Int) async throws -> [AccountEntry] {
+    func account(of task: TaskKey, since start: UnixTime?, through end: UnixTime?, limit: Int) async throws
+        -> [AccountEntry]
+    {
         let keys = RedisLedgerKeys(scheduler: task.scheduler)
         let reply = try await run(
             scripts.account,
             keys: [keys.tasks, keys.entries(of: task.task), keys.times(of: task.task)],
-            [task.task, start.map { "\($0.milliseconds)" } ?? "-inf", "\(limit)"],
+            [
+                task.task, start.map { "\($0.milliseconds)" } ?? "-inf", "\(limit)",
+                end.map { "\($0.milliseconds)" } ?? "+inf",
+            ],
             isRead: true
         )
         let parts = try reply.parts(count: 2)
         let record = try parts[0].text.map { try TaskRecord(ledgerText: $0, task: task.task) }
         let ended = try parts[1].texts.map { try AccountEntry(ledgerText: $0, task: task.task) }
-        return ((record?.open ?? []).map { .run($0) } + ended).newest(limit, since: start)
+        return ((record?.open ?? []).map { .run($0) } + ended).newest(limit, since: start, through: end)
     }
 
     func purge(_ scheduler: String, endedBefore time: UnixTime) async throws -> Int {

@@ -68,9 +68,9 @@ struct RedisLedgerScripts: Sendable {
 
     /// Answers the record of a task and the newest entries of its account.
     ///
-    /// KEYS: tasks, entries, times. ARGV: task, the earliest time, how many entries.
+    /// KEYS: tasks, entries, times. ARGV: task, the earliest time, how many entries, the latest time.
     let account = """
-        local entries = redis.call('ZREVRANGEBYSCORE', KEYS[3], '+inf', ARGV[2], 'LIMIT', 0, ARGV[3])
+        local entries = redis.call('ZREVRANGEBYSCORE', KEYS[3], ARGV[4], ARGV[2], 'LIMIT', 0, ARGV[3])
         for place, name in ipairs(entries) do entries[place] = redis.call('HGET', KEYS[2], name) end
         return {redis.call('HGET', KEYS[1], ARGV[1]), entries}
         """

@@ -4,8 +4,10 @@ import FencedStorage
 import Redlock
 
 extension SQLLedger {
-    func account(of task: TaskKey, since start: UnixTime?, limit: Int) async throws -> [AccountEntry] {
-        let start = start ?? UnixTime(milliseconds: .min)
+    func account(of task: TaskKey, since start: UnixTime?, through end: UnixTime?, limit: Int) async throws
+        -> [AccountEntry]
+    {
+        let (start, end) = (start ?? UnixTime(milliseconds: .min), end ?? UnixTime(milliseconds: .max))
         return try await database.read { transaction in
             if transaction.dialect == .postgreSQL {
                 // All queries see one moment: what ends meanwhile is told as what runs, and not as both or neither.
@@ -17,14 +19,14 @@ extension SQLLedger {
             let runs = try transaction.rows(
                 """
                 SELECT \(sql: Self.runColumns) FROM schedule_runs
-                WHERE \(sql: task.condition) AND scheduled_ms >= \(start)
+                WHERE \(sql: task.condition) AND scheduled_ms BETWEEN \(start) AND \(end)
                 ORDER BY scheduled_ms DESC, occurrence DESC, attempt DESC LIMIT \(limit)
                 """
             )
             let omissions = try transaction.rows(
                 """
                 SELECT \(sql: Self.omissionColumns) FROM schedule_omissions
-                WHERE \(sql: task.condition) AND last_ms >= \(start)
+                WHERE \(sql: task.condition) AND last_ms BETWEEN \(start) AND \(end)
                 ORDER BY last_ms DESC, last_occurrence DESC LIMIT \(limit)
                 """
             )
@@ -32,7 +34,7 @@ extension SQLLedger {
                 (record?.open ?? []).map { .run($0) }
                 + (try runs.map { .run(try RunRecord($0)) })
                 + (try omissions.map { .omission(try Omission($0)) })
-            return entries.newest(limit, since: start)
+            return entries.newest(limit, since: start, through: end)
         }
     }
 

@@ -144,8 +144,9 @@ extension [AccountEntry] {
     /// - Parameters:
     ///   - limit: how many at most.
     ///   - start: only entries about that time and later; nil for all.
-    package func newest(_ limit: Int, since start: UnixTime?) -> [AccountEntry] {
-        let entries = start.map { start in filter { $0.time >= start } } ?? self
+    ///   - end: only entries about that time and earlier; nil for all.
+    package func newest(_ limit: Int, since start: UnixTime?, through end: UnixTime? = nil) -> [AccountEntry] {
+        let entries = filter { $0.time >= start ?? $0.time && $0.time <= end ?? $0.time }
         return Array(entries.sorted(by: AccountEntry.isNewer).prefix(limit))
     }
 }

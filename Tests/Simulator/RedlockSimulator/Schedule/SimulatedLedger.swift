@@ -77,8 +77,12 @@ struct LedgerRoute: LedgerStorage {
         try await ledger.carryOut(for: self) { try await ledger.memory.workers(of: scheduler) }
     }
 
-    func account(of task: TaskKey, since start: UnixTime?, limit: Int) async throws -> [AccountEntry] {
-        try await ledger.carryOut(for: self) { try await ledger.memory.account(of: task, since: start, limit: limit) }
+    func account(of task: TaskKey, since start: UnixTime?, through end: UnixTime?, limit: Int) async throws
+        -> [AccountEntry]
+    {
+        try await ledger.carryOut(for: self) {
+            try await ledger.memory.account(of: task, since: start, through: end, limit: limit)
+        }
     }
 
     func forget(_ task: TaskKey) async throws -> Bool {

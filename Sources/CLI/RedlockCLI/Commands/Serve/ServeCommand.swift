@@ -4,6 +4,7 @@ import ArgumentParser
 import CommandSupport
 import Dashboard
 import Foundation
+import ProcessSupervision
 import Redlock
 
 /// `redlock serve`: who holds what, and what is wrong, on one page.
@@ -58,6 +59,7 @@ struct ServeCommand: ParsableCommand {
 
     func run() throws {
         #if Hummingbird
+            ProcessLimits.shareHeapBetweenThreads()
             let options = connection.partialSettings.or(profile.partialSettings)
             let (path, urls, site, interval) = (connection.config, stores.urls, site.value, every ?? .seconds(2))
             let (reporter, printsJSON) = (output.reporter(resource: nil), output.json)

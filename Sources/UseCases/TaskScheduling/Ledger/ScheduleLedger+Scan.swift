@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Redlock
+
+extension ScheduleLedger {
+    /// Visits each entry of a task's account once, newest first, with one page in memory at a time.
+    ///
+    /// - Throws: `StorageError`.
+    package func scanAccount(
+        of task: String,
+        in scheduler: String,
+        since start: UnixTime,
+        pageSize: Int = 250,
+        _ visit: (AccountEntry) -> Void
+    ) async throws {
+        let key: TaskKey = TaskKey(scheduler: scheduler, task: task)
+        var (end, limit): (UnixTime?, Int) = (nil, pageSize)
+        while true {
+            let page: [AccountEntry] = try await storage.account(of: key, since: start, through: end, limit: limit)
+            guard page.count == limit, let oldest = page.last?.time else { return page.forEach(visit) }
+            // The page may end among entries of the same time, so the next one starts with all of them.
+            let complete: ArraySlice<AccountEntry> = page.prefix { $0.time > oldest }
+            complete.forEach(visit)
+            (end, limit) = (oldest, complete.isEmpty ? limit * 2 : pageSize)
+        }
+    }
+}
