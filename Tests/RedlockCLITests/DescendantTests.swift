@@ -79,25 +79,26 @@
             }
         }
 
-        /// The guardian is resumed first, so `redlock` never sees the job alive after the expiry.
-        @Test(arguments: [false, true])
-        func aKillAfterTheExpiryIsReported(isLate: Bool) async throws {
+        /// The guardian acts first, so `redlock` never sees the job alive after the expiry. The control is on time.
+        @Test(arguments: [SIGCONT, SIGKILL, nil])
+        func aKillAfterTheExpiryIsReported(lateSignal: Int32?) async throws {
             try await withEnrolledRedis(nodes: 1) { redis in
+                let limit = lateSignal == nil ? "--max-hold" : "--ttl"
                 let running = try Executable.Running(
-                    ["run", isLate ? "--ttl" : "--max-hold", "3s", "a", "-c", "echo $PPID; echo $$; exec sleep 100"],
+                    ["run", "--json", limit, "3s", "a", "-c", "echo $PPID; echo $$; exec sleep 100"],
                     redis: redis.urls
                 )
                 let ids = try await processes(2, of: running)
                 running.send(SIGSTOP)
-                if isLate {
+                if let lateSignal {
                     kill(ids[0], SIGSTOP)
                     try await eventually("the expiry") { try await redis[0].send("EXISTS", "redlock:lock:a") == "0" }
-                    kill(ids[0], SIGCONT)
+                    kill(ids[0], lateSignal)
                 }
-                try await eventually("the guardian's kill") { kill(ids[1], 0) != 0 }
+                try await eventually("the command's end") { !isRunning(ids[1]) }
                 running.send(SIGCONT)
                 let result = try await running.result()
-                #expect(result.exitCode == 75 && result.errors.contains("not before the lock") == isLate, "\(result)")
+                #expect(result.exitCode == 75 && (result.event("overrun") == nil) == (lateSignal == nil), "\(result)")
             }
         }
 

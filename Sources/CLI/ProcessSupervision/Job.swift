@@ -65,6 +65,8 @@ final class Job {
                 if report.is_empty != 0 { endGuardian() }
             default:
                 wasGuardianKilled = true
+                // The command may have run until now.
+                if !hasCommandEnded { lastKill = cguardian_now() }
                 endGuardian()
                 // The command receives the parent-death signal.
                 if !hasCommandEnded { record(.ended(.killed(by: SIGKILL))) }

@@ -104,7 +104,7 @@ extension Supervisor {
         let now = ContinuousClock.now
         // A killed process keeps its devices until it has exited.
         if let termination, childEnd != nil, !child.hasProcesses(in: termination.scope) {
-            if child.wasKilled(after: grant.validUntil()) { isOverrun = true }
+            if child.wasKilled(after: grant.validUntil()) { reportOverrun() }
             return commandIsOver()
         }
         if reachesMaximumHold(now) {
@@ -124,10 +124,12 @@ extension Supervisor {
             }
             kill(child)
         }
-        if !isOverrun, now >= grant.validUntil(), child.hasProcesses(in: termination.scope) {
-            isOverrun = true
-            reporter.report(.overrun)
-        }
+        if !isOverrun, now >= grant.validUntil(), child.hasProcesses(in: termination.scope) { reportOverrun() }
+    }
+
+    private func reportOverrun() {
+        if !isOverrun { reporter.report(.overrun) }
+        isOverrun = true
     }
 
     func timeUntilNextStep(of termination: Termination, _ grant: Grant, _ now: ContinuousClock.Instant) -> Duration {

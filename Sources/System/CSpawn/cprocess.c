@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <pthread.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -52,7 +53,8 @@ bool cprocess_read(pid_t id, struct cprocess *process) {
     if (name == NULL || end == NULL || end < name) return false;
 
     // Numbered as in proc_pid_stat(5).
-    enum { STATE = 3, PARENT, GROUP, SESSION, THREADS = 20, START = 22, IGNORED = 33 };
+    enum { STATE = 3, PARENT, GROUP, SESSION, FLAGS = 9, THREADS = 20, START = 22, PENDING = 31, IGNORED = 33 };
+    enum { PF_SIGNALED = 0x400 };
     uint64_t fields[IGNORED + 1];
     const char *space = end;
     for (int field = STATE; field <= IGNORED; field++) {
@@ -67,6 +69,7 @@ bool cprocess_read(pid_t id, struct cprocess *process) {
         .start = fields[START],
         .ignored_signals = (uint32_t)fields[IGNORED],
         .is_zombie = (end[2] == 'Z' || end[2] == 'X') && fields[THREADS] <= 1,
+        .is_dying = (fields[FLAGS] & PF_SIGNALED) != 0 || (fields[PENDING] & 1 << (SIGKILL - 1)) != 0,
     };
     size_t length = (size_t)(end - name - 1);
     memcpy(process->name, name + 1, length < sizeof process->name ? length : sizeof process->name - 1);

@@ -4,12 +4,16 @@
 #endif
 
 // Kills the caller's descendants by following the kernel's lists of children. Async-signal-safe, for guardians.
+//
+// All are suspended before any is killed. A suspended process can neither fork nor reap, whereas an exit would move its
+// children during the walk, and compete with the walk for the processor.
 
 #include "ctree.h"
 #include "internal.h"
 
 #if defined(__linux__)
 
+#include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
@@ -19,20 +23,24 @@
 
 /// The kernel's PID_MAX_LIMIT.
 #define ID_LIMIT (1 << 22)
+/// A later walk finds the processes that do not fit.
+#define CAPACITY (1 << 16)
 /// A job that keeps forking always has a new child.
 #define MOST_PASSES 8
 
 /// Mapped for one walk; only the pages that it touches use memory.
 struct walk {
-    pid_t root, killed_group;
+    pid_t root, group;
     /// The process whose children are being listed.
     pid_t parent;
     bool has_read_a_list;
     int64_t *last_kill;
-    size_t pending_count;
+    size_t target_count, suspended_count, member_count;
     uint8_t seen[ID_LIMIT / 8];
-    /// The processes whose children have yet to be listed.
-    pid_t pending[ID_LIMIT];
+    /// The processes to kill, parents before their children.
+    struct cprocess targets[CAPACITY];
+    /// The members of the group whose children have yet to be listed.
+    pid_t members[CAPACITY];
 };
 
 /// Much cheaper than a read of /proc. False if unknown, as before Linux 5.3.
@@ -48,23 +56,17 @@ static bool has_exited(pid_t id) {
 #endif
 }
 
-/// An id from a list may have been reused since, so the ancestors are read again.
-static bool is_descendant(pid_t root, struct cprocess process) {
-    while (process.parent != root) {
-        uint64_t start = process.start;
-        if (!cprocess_read(process.parent, &process) || process.start > start) return false;
-    }
-    return true;
-}
-
 static void visit_child(struct walk *walk, pid_t id) {
-    if (id >= ID_LIMIT || (walk->seen[id / 8] & 1 << id % 8) != 0) return;
+    if (id >= ID_LIMIT || walk->target_count == CAPACITY || (walk->seen[id / 8] & 1 << id % 8) != 0) return;
     walk->seen[id / 8] |= 1 << id % 8;
-    walk->pending[walk->pending_count++] = id;
-    if (getpgid(id) == walk->killed_group || has_exited(id)) return;
-    struct cprocess process;
-    if (!cprocess_read(id, &process) || !is_descendant(walk->root, process)) return;
-    if (ctree_signal(&process, SIGKILL) == 0) *walk->last_kill = cguardian_now();
+    if (walk->group != 0 && getpgid(id) == walk->group) {
+        if (walk->member_count < CAPACITY) walk->members[walk->member_count++] = id;
+        return;
+    }
+    struct cprocess *child = &walk->targets[walk->target_count];
+    if (has_exited(id) || !cprocess_read(id, child)) return;
+    // The id may have been reused since it was listed.
+    if (child->parent == walk->parent || child->parent == walk->root) walk->target_count++;
 }
 
 static void visit_thread(pid_t thread, void *context) {
@@ -93,24 +95,42 @@ static void visit_children_of(struct walk *walk, pid_t parent) {
     cprocess_list(path, visit_thread, walk);
 }
 
-bool cwalk_kill_descendants(pid_t killed_group, int64_t *last_kill) {
+/// Members come last, because they are already suspended.
+static void suspend_targets(struct walk *walk) {
+    for (;;) {
+        if (walk->suspended_count < walk->target_count) {
+            const struct cprocess *target = &walk->targets[walk->suspended_count++];
+            int error = ctree_signal(target, SIGSTOP);
+            if (error == 0 && !target->is_dying) *walk->last_kill = cguardian_now();
+            if (error != ESRCH) visit_children_of(walk, target->id);
+        } else if (walk->member_count > 0) {
+            pid_t id = walk->members[--walk->member_count];
+            if (!has_exited(id) && getpgid(id) == walk->group) visit_children_of(walk, id);
+        } else {
+            return;
+        }
+    }
+}
+
+bool cwalk_kill_descendants(pid_t group, int64_t *last_kill) {
     if (!cprocess_is_own_namespace()) return false;
     int flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE;
     struct walk *walk = mmap(NULL, sizeof *walk, PROT_READ | PROT_WRITE, flags, -1, 0);
     if (walk == MAP_FAILED) return false;
     madvise(walk, sizeof *walk, MADV_NOHUGEPAGE);
     walk->root = getpid();
-    walk->killed_group = killed_group;
+    walk->group = group;
     walk->last_kill = last_kill;
+    if (group != 0) kill(-group, SIGSTOP);
     // A process that exits during a pass leaves its children to the root.
     for (int pass = 0; pass < MOST_PASSES; pass++) {
         visit_children_of(walk, walk->root);
-        if (walk->pending_count == 0) break;
-        while (walk->pending_count > 0) {
-            pid_t id = walk->pending[--walk->pending_count];
-            if (!has_exited(id)) visit_children_of(walk, id);
-        }
+        if (walk->suspended_count == walk->target_count && walk->member_count == 0) break;
+        suspend_targets(walk);
     }
+    // Children first, because the kernel resumes a process group that an exit has orphaned.
+    while (walk->target_count > 0) ctree_signal(&walk->targets[--walk->target_count], SIGKILL);
+    if (group != 0) kill(-group, SIGKILL);
     bool is_supported = walk->has_read_a_list;
     munmap(walk, sizeof *walk);
     return is_supported;
@@ -118,8 +138,8 @@ bool cwalk_kill_descendants(pid_t killed_group, int64_t *last_kill) {
 
 #else
 
-bool cwalk_kill_descendants(pid_t killed_group, int64_t *last_kill) {
-    (void)killed_group;
+bool cwalk_kill_descendants(pid_t group, int64_t *last_kill) {
+    (void)group;
     (void)last_kill;
     return false;
 }

@@ -15,6 +15,8 @@ struct cprocess {
     uint32_t ignored_signals;
     /// Whether all its threads have exited.
     bool is_zombie;
+    /// Whether KILL is pending, or a signal is already ending it.
+    bool is_dying;
     /// The first 15 bytes of the program's name.
     char name[16];
 };
