@@ -45,8 +45,9 @@ struct RefusalExplainer {
         }
         nodes.readSlots(of: lock.firstName, count: count, within: timeout) { statuses in
             let holders: [LockStatus.Holder] = statuses.compactMap(\.holder)
-            if holders.isEmpty, let error = statuses.compactMap(fault).first { return completion(error) }
             let foreign: [Int] = statuses.filter { fault($0) != nil }.compactMap(\.slot)
+            // A slot that is free now may have been held during the attempt.
+            if foreign.count == statuses.count, let error = statuses.first.flatMap(fault) { return completion(error) }
             completion(
                 .timedOut(lock.firstName.text, slotCount: count, foreign: foreign, waitedMilliseconds: waited, holders)
             )
@@ -132,9 +133,10 @@ struct RefusalExplainer {
     private func notALock(_ status: LockStatus) -> RedlockError? {
         guard status.notALockCount > quorum.nodesThatMayFail else { return nil }
         // In the compatible profile, the key is the name, and may be any application's.
+        let option: String = status.slot.map { " --slot \($0)" } ?? ""
         let remedy =
             nodes.context.profile.isStandard
-            ? "`redlock release --force` deletes it" : "choose another name, or delete that key"
+            ? "`redlock release --force\(option)` deletes it" : "choose another name, or delete that key"
         return RedlockError(
             .notALock,
             resource: status.title,
