@@ -107,6 +107,25 @@
                 #expect(message.contains(/sleep\[\d+\]/), "\(message)")
             }
         }
+
+        /// Like sudo, the wrapper suspends itself when its child is suspended.
+        @Test(arguments: ["False", "True"])
+        func aWrapperOfAnotherUserIsNotLeftSuspended(hasOwnSession: String) async throws {
+            try await withOtherUser { user, redis in
+                let script = """
+                    import os, signal, subprocess
+                    child = subprocess.Popen(["sleep", "1000"], user=65534, start_new_session=\(hasOwnSession))
+                    print(os.getpid(), flush=True)
+                    if os.WIFSTOPPED(os.waitpid(child.pid, os.WUNTRACED)[1]): signal.raise_signal(signal.SIGSTOP)
+                    """
+                let running = try user.redlock(["run", "x", "--"] + user.asRoot("python3 -c '\(script)'"), redis)
+                try await eventually("the wrapper's id") { !processIDs(in: running.output).isEmpty }
+                running.send(SIGKILL)
+                try await eventually("the wrapper's exit") {
+                    !processIDs(in: running.output).contains(where: isRunning)
+                }
+            }
+        }
     }
 
     /// A user who may not signal what runs as root, and a program by which that user starts it.

@@ -175,8 +175,9 @@ extension Supervisor {
         let outcome =
             switch (termination?.obstacle, isOverrun) {
             case (nil, false): "the command was stopped"
-            case (nil, true): "the command was stopped, though not before the lock had ended"
+            case (nil, true): "the command was stopped, but may have outlived the lock"
             case (let obstacle?, true): "the command could not be stopped and continued without the lock (\(obstacle))"
+            case (let obstacle?, false) where stopReason == .lost: "the command could not be stopped (\(obstacle))"
             case (let obstacle?, false):
                 "the command could not be stopped, and the lock was kept until it had ended (\(obstacle))"
             }

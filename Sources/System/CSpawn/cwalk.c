@@ -66,7 +66,10 @@ static void visit_child(struct walk *walk, pid_t id) {
     struct cprocess *child = &walk->targets[walk->target_count];
     if (has_exited(id) || !cprocess_read(id, child)) return;
     // The id may have been reused since it was listed.
-    if (child->parent == walk->parent || child->parent == walk->root) walk->target_count++;
+    if (child->parent != walk->parent && child->parent != walk->root) return;
+    walk->target_count++;
+    // A wrapper of another user, such as sudo, would suspend itself with its child, and never exit.
+    if (kill(child->parent, 0) != 0 && errno == EPERM) ctree_signal(child, SIGKILL);
 }
 
 static void visit_thread(pid_t thread, void *context) {
@@ -112,6 +115,17 @@ static void suspend_targets(struct walk *walk) {
     }
 }
 
+/// Resumes what survives, in case it is a wrapper that has suspended itself: CONT needs no permission within a session.
+static void kill_suspended(const struct walk *walk) {
+    // Children first, because the kernel resumes a process group that an exit has orphaned.
+    for (size_t index = walk->target_count; index-- > 0;) {
+        if (ctree_signal(&walk->targets[index], SIGKILL) == EPERM) ctree_signal(&walk->targets[index], SIGCONT);
+    }
+    if (walk->group == 0) return;
+    kill(-walk->group, SIGKILL);
+    kill(-walk->group, SIGCONT);
+}
+
 bool cwalk_kill_descendants(pid_t group, int64_t *last_kill) {
     if (!cprocess_is_own_namespace()) return false;
     int flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE;
@@ -128,9 +142,7 @@ bool cwalk_kill_descendants(pid_t group, int64_t *last_kill) {
         if (walk->suspended_count == walk->target_count && walk->member_count == 0) break;
         suspend_targets(walk);
     }
-    // Children first, because the kernel resumes a process group that an exit has orphaned.
-    while (walk->target_count > 0) ctree_signal(&walk->targets[--walk->target_count], SIGKILL);
-    if (group != 0) kill(-group, SIGKILL);
+    kill_suspended(walk);
     bool is_supported = walk->has_read_a_list;
     munmap(walk, sizeof *walk);
     return is_supported;

@@ -127,7 +127,7 @@ package struct Reporter: Sendable {
                 ? "; the lock is kept until it has ended"
                 : " and continues without the lock: another holder may begin in \(lockEndsAfter.readable)"
             return "the command cannot be stopped (\(reason))\(consequence)"
-        case .overrun: return "\(name) expired while the command was running: another holder may have begun"
+        case .overrun: return "\(name) expired before the command was known to have ended: another holder may overlap"
         case .released(let held, nil): return "released \(name) after \(held.readable)"
         case .released(let held, let rest?):
             return "ended with \(name) after \(held.readable); it stays locked for the rest of its minimum hold, "

@@ -93,7 +93,7 @@ enum HelpTopic: String, CaseIterable {
               exited       exitCode, signal
               lost         reason (lost, maximumHold), signal, killAfterMilliseconds
               unstoppable  reason, keepsLock, lockEndsAfterMilliseconds
-              overrun      the lease has expired, and the command is still running
+              overrun      the command may have outlived the lease
               released     heldMilliseconds, staysMilliseconds (the rest of --min-hold)
               releaseUnconfirmed  staysMilliseconds, longestRemainingMilliseconds, nodes: [{node, outcome}]
               warning      message
