@@ -75,15 +75,21 @@ struct ForeignDataTests {
         }
     }
 
-    @Test
-    func aForeignSlotIsNamedBesideAHeldOne() async throws {
+    /// The first lookup covers 16 slots.
+    @Test(arguments: [1, 16])
+    func foreignSlotsAreNamedBesideAHeldOne(foreignCount: Int) async throws {
         try await withEnrolledRedis(nodes: 3) { redis in
-            try await Self.run("redis.call('HSET', 'redlock:slot:000:s', 'a', 'b')", on: redis)
-            let result = try await Executable.shell(
-                "$REDLOCK run --slots 2 s -- $REDLOCK run -n --slots 2 s -- true",
+            let key = "string.format('redlock:slot:%03d:s', n - 1)"
+            try await Self.run("for n = 1, \(foreignCount) do redis.call('HSET', \(key), 'a', 'b') end", on: redis)
+            let run = "$REDLOCK run -n --slots \(foreignCount + 1) s --"
+            let result = try await Executable.shell("\(run) \(run) true", redis: redis.urls)
+            #expect(result.exitCode == 1 && result.errors.contains("foreign data occupies slot 0"), "\(result)")
+            // The control: no slot is usable.
+            let refused = try await Executable.run(
+                ["run", "-n", "--slots", "\(foreignCount)", "s", "--", "true"],
                 redis: redis.urls
             )
-            #expect(result.exitCode == 1 && result.errors.contains("foreign data occupies slot 0"), "\(result)")
+            #expect(refused.exitCode == 69 && refused.errors.contains("--force --slot 0"), "\(refused)")
         }
     }
 

@@ -41,12 +41,12 @@ extension RedlockError {
         _ holders: [LockStatus.Holder]
     ) -> RedlockError {
         let slots = slotCount == 1 ? "the one slot" : "all \(slotCount) slots"
-        let occupied: String = foreign.map { "slot \($0)" }.joined(separator: ", ")
+        let occupied: String = list(foreign.map { "slot \($0)" })
         let state =
             foreign.isEmpty
             ? "\(slots) of \"\(resource)\" \(slotCount == 1 ? "is" : "are") held\(names(of: holders))"
-            : "no slot of \"\(resource)\" is free: foreign data occupies \(occupied), and the rest is held"
-                + names(of: holders)
+            : "no slot of \"\(resource)\" was granted: foreign data occupies \(occupied)"
+                + (holders.isEmpty ? "" : "; others are held\(names(of: holders))")
         return RedlockError(
             .timedOut,
             resource: resource,
@@ -76,9 +76,10 @@ extension RedlockError {
 
     /// " by a, b, c, d and 3 more"; empty if none is known.
     private static func names(of holders: [LockStatus.Holder]) -> String {
-        guard !holders.isEmpty else { return "" }
-        let named = holders.prefix(4).map { $0.label ?? "a client of another kind" }
-        let others = holders.count > named.count ? " and \(holders.count - named.count) more" : ""
-        return " by \(named.joined(separator: ", "))\(others)"
+        holders.isEmpty ? "" : " by " + list(holders.map { $0.label ?? "a client of another kind" })
+    }
+
+    private static func list(_ items: [String]) -> String {
+        items.prefix(4).joined(separator: ", ") + (items.count > 4 ? " and \(items.count - 4) more" : "")
     }
 }

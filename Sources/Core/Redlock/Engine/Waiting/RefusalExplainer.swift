@@ -43,14 +43,19 @@ struct RefusalExplainer {
                 completion(fault(status) ?? held(obstacle.heldLock, status, waitedMilliseconds: waited))
             }
         }
-        nodes.readSlots(of: lock.firstName, count: count, within: timeout) { statuses in
+        let conclude: ([LockStatus]) -> Void = { statuses in
             let holders: [LockStatus.Holder] = statuses.compactMap(\.holder)
             let foreign: [Int] = statuses.filter { fault($0) != nil }.compactMap(\.slot)
             // A slot that is free now may have been held during the attempt.
-            if foreign.count == statuses.count, let error = statuses.first.flatMap(fault) { return completion(error) }
+            if foreign.count == count, let error = statuses.first.flatMap(fault) { return completion(error) }
             completion(
                 .timedOut(lock.firstName.text, slotCount: count, foreign: foreign, waitedMilliseconds: waited, holders)
             )
+        }
+        nodes.readSlots(of: lock.firstName, count: count, within: timeout) { first in
+            guard first.count < count, first.allSatisfy({ fault($0) != nil }) else { return conclude(first) }
+            let rest: [LockKind] = (first.count..<count).map { LockKind.slot($0, of: lock.firstName) }
+            nodes.read(rest, within: timeout) { conclude(first + $0) }
         }
     }
 
