@@ -70,7 +70,7 @@ export SWIFT_DETERMINISTIC_HASHING = 1
 
 .NOTPARALLEL:
 .PHONY: help build release install uninstall deb dist alerts endurance test test-only test-full lint check format docs examples demo shop report
-.PHONY: benchmarks bench trials trial simulator simulate mutated-simulator mutants mutant-controls quickstart necessity model soak sanitize maintenance failovers gates cron-comparison clean
+.PHONY: benchmarks bench trials trial simulator simulate mutated-simulator mutants mutant-controls quickstart necessity model soak sanitize maintenance failovers late-kills gates cron-comparison clean
 .PHONY: requirements python-packages requirements-for-simulator requirements-for-tests
 
 help: ## Lists these targets (the default)
@@ -194,6 +194,9 @@ trial: requirements-for-tests ## Runs the chaos test NAME on real servers (a qua
 
 maintenance: release ## Runs jobs through restarts, rotations, DNS outages and packet loss (four minutes; Linux)
 	Tests/Trials/maintenance.py $(COMMAND)
+
+late-kills: release ## Measures how long before the expiry a guardian stops large jobs (five minutes; Linux)
+	Tests/Trials/late_kills.py $(COMMAND)
 
 gates: release ## Compares 1,000 conversations through a gate with direct ones (three minutes)
 	Tests/Trials/gate.py $(COMMAND) 1000
