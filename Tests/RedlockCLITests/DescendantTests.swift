@@ -79,7 +79,7 @@
             }
         }
 
-        /// The guardian acts first, so `redlock` never sees the job alive after the expiry. The control is on time.
+        /// The guardian acts first, so `redlock` never sees the job alive after the expiry; the control is on time.
         @Test(arguments: [SIGCONT, SIGKILL, nil])
         func aKillAfterTheExpiryIsReported(lateSignal: Int32?) async throws {
             try await withEnrolledRedis(nodes: 1) { redis in

@@ -108,9 +108,9 @@
             }
         }
 
-        /// Like sudo, the wrapper suspends itself when its child is suspended.
+        /// Like sudo, the wrapper suspends itself when its child is suspended; it exits with 0 when that is killed.
         @Test(arguments: ["False", "True"])
-        func aWrapperOfAnotherUserIsNotLeftSuspended(hasOwnSession: String) async throws {
+        func aKillBelowAWrapperOfAnotherUserIsReported(hasOwnSession: String) async throws {
             try await withOtherUser { user, redis in
                 let script = """
                     import os, signal, subprocess
@@ -118,12 +118,37 @@
                     print(os.getpid(), flush=True)
                     if os.WIFSTOPPED(os.waitpid(child.pid, os.WUNTRACED)[1]): signal.raise_signal(signal.SIGSTOP)
                     """
-                let running = try user.redlock(["run", "x", "--"] + user.asRoot("python3 -c '\(script)'"), redis)
+                let running = try user.redlock(
+                    ["run", "--max-hold", "6s", "x", "--"] + user.asRoot("exec python3 -c '\(script)'"),
+                    redis
+                )
                 try await eventually("the wrapper's id") { !processIDs(in: running.output).isEmpty }
-                running.send(SIGKILL)
+                running.send(SIGSTOP)
                 try await eventually("the wrapper's exit") {
                     !processIDs(in: running.output).contains(where: isRunning)
                 }
+                running.send(SIGCONT)
+                let result = try await running.result()
+                #expect(result.exitCode == 75, "\(result)")
+            }
+        }
+
+        @Test
+        func theGuardianResumesNoProcessThatItCannotKill() async throws {
+            try await withOtherUser { user, redis in
+                let inner = user.asRoot("echo $$; exec sleep 100").map { "'\($0)'" }.joined(separator: " ")
+                let running = try user.redlock(["run", "x", "-c", "sleep 100 & echo $!; \(inner) & wait"], redis)
+                try await eventually("two ids") { processIDs(in: running.output).count == 2 }
+                let ids = processIDs(in: running.output)
+                defer { kill(ids[1], SIGKILL) }
+                func isSuspended() throws -> Bool {
+                    try String(contentsOfFile: "/proc/\(ids[1])/stat", encoding: .utf8).contains(") T ")
+                }
+                kill(ids[1], SIGSTOP)
+                try await eventually("the suspension") { try isSuspended() }
+                running.send(SIGKILL)
+                try await eventually("the guardian's kill") { kill(ids[0], 0) != 0 }
+                #expect(try isSuspended())
             }
         }
     }

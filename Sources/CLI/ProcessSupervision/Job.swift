@@ -29,6 +29,8 @@ final class Job {
     /// When the guardian kills the job.
     private(set) var deadline: ContinuousClock.Instant
     private(set) var hasCommandEnded: Bool = false
+    /// Whether the guardian had begun to kill the job when it saw the command end.
+    private(set) var hasEndedAfterKill: Bool = false
     private(set) var wasGuardianKilled: Bool = false
     /// When the guardian last killed a process, by its clock; 0 if never.
     private var lastKill: Int64 = 0
@@ -59,7 +61,10 @@ final class Job {
             switch cguardian_receive(&guardian, &report) {
             case 0: return
             case 1:
-                if report.status != -1 { record(Change(report)) }
+                if report.status != -1 {
+                    record(Change(report))
+                    hasEndedAfterKill = report.last_kill != 0
+                }
                 if report.is_session_empty != 0 { isSessionEmpty = true }
                 lastKill = report.last_kill
                 if report.is_empty != 0 { endGuardian() }

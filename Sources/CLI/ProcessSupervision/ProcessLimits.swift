@@ -21,7 +21,9 @@ package enum ProcessLimits {
         _ = setrlimit(coreDump, &none)
     }
 
-    /// Makes threads share their heap. Otherwise each keeps the memory of the largest task that it has ever run.
+    /// Makes threads share their heap.
+    ///
+    /// Otherwise each keeps the memory of the largest task that it has ever run.
     package static func shareHeapBetweenThreads() {
         cprocess_limit_arenas()
     }

@@ -146,10 +146,10 @@ extension Supervisor {
 
     /// Stopped ourselves, we learn of the end of the hold from what the guardian did.
     func noticeKillByGuardian(_ end: ChildEnd) {
-        guard let deadline = child?.deadline, stopReason == nil, end.signal == SIGKILL, .now >= deadline else {
-            return
-        }
-        let reason: LossReason = reachesMaximumHold(deadline) ? .maximumHold : .lost
+        guard let child, stopReason == nil else { return }
+        // A wrapper of another user survives the kill, and may then exit with any code.
+        guard child.hasEndedAfterKill || end.signal == SIGKILL && .now >= child.deadline else { return }
+        let reason: LossReason = reachesMaximumHold(child.deadline) ? .maximumHold : .lost
         (stopReason, termination) = (reason, Termination(of: .all, killAt: .now))
         reporter.report(.lost(reason: reason, signal: SignalName(number: SIGKILL), killAfter: .zero))
     }

@@ -144,9 +144,9 @@ static void receive_messages(void) {
 static void kill_job(bool is_first_round) {
     // Killing groups slows reaping, which must not delay the first scan that covers all sessions.
     if (!is_first_round) kills_all_groups = true;
+    if (!is_command_reaped) kill(-job.command, SIGKILL);
     if (is_first_round) last_kill = cguardian_now();
     if (job.adopts_orphans && cwalk_kill_descendants(is_command_reaped ? 0 : job.command, &last_kill)) return;
-    if (!is_command_reaped) kill(-job.command, SIGKILL);
     // The first scan reads only the job's session: all guardians of a worker may be here at the same time.
     bool is_scanned = ctree_scan(is_first_round ? job.session : CTREE_ALL_SESSIONS);
     if (!is_scanned || !job.adopts_orphans) kill(-job.command, SIGKILL);

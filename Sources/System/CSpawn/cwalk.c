@@ -5,7 +5,7 @@
 
 // Kills the caller's descendants by following the kernel's lists of children. Async-signal-safe, for guardians.
 //
-// All are suspended before any is killed. A suspended process can neither fork nor reap, whereas an exit would move its
+// It suspends them all before it kills any. A suspended process can neither fork nor reap, whereas an exit would move its
 // children during the walk, and compete with the walk for the processor.
 
 #include "ctree.h"
@@ -30,7 +30,7 @@
 
 /// Mapped for one walk; only the pages that it touches use memory.
 struct walk {
-    pid_t root, group;
+    pid_t root, killed_group;
     /// The process whose children are being listed.
     pid_t parent;
     bool has_read_a_list;
@@ -39,7 +39,7 @@ struct walk {
     uint8_t seen[ID_LIMIT / 8];
     /// The processes to kill, parents before their children.
     struct cprocess targets[CAPACITY];
-    /// The members of the group whose children have yet to be listed.
+    /// The members of the killed group whose children have yet to be listed.
     pid_t members[CAPACITY];
 };
 
@@ -59,7 +59,7 @@ static bool has_exited(pid_t id) {
 static void visit_child(struct walk *walk, pid_t id) {
     if (id >= ID_LIMIT || walk->target_count == CAPACITY || (walk->seen[id / 8] & 1 << id % 8) != 0) return;
     walk->seen[id / 8] |= 1 << id % 8;
-    if (walk->group != 0 && getpgid(id) == walk->group) {
+    if (walk->killed_group != 0 && getpgid(id) == walk->killed_group) {
         if (walk->member_count < CAPACITY) walk->members[walk->member_count++] = id;
         return;
     }
@@ -98,7 +98,7 @@ static void visit_children_of(struct walk *walk, pid_t parent) {
     cprocess_list(path, visit_thread, walk);
 }
 
-/// Members come last, because they are already suspended.
+/// Members come last: they are already killed, but keep their children until they have exited.
 static void suspend_targets(struct walk *walk) {
     for (;;) {
         if (walk->suspended_count < walk->target_count) {
@@ -108,41 +108,30 @@ static void suspend_targets(struct walk *walk) {
             if (error != ESRCH) visit_children_of(walk, target->id);
         } else if (walk->member_count > 0) {
             pid_t id = walk->members[--walk->member_count];
-            if (!has_exited(id) && getpgid(id) == walk->group) visit_children_of(walk, id);
+            if (!has_exited(id) && getpgid(id) == walk->killed_group) visit_children_of(walk, id);
         } else {
             return;
         }
     }
 }
 
-/// Resumes what survives, in case it is a wrapper that has suspended itself: CONT needs no permission within a session.
-static void kill_suspended(const struct walk *walk) {
-    // Children first, because the kernel resumes a process group that an exit has orphaned.
-    for (size_t index = walk->target_count; index-- > 0;) {
-        if (ctree_signal(&walk->targets[index], SIGKILL) == EPERM) ctree_signal(&walk->targets[index], SIGCONT);
-    }
-    if (walk->group == 0) return;
-    kill(-walk->group, SIGKILL);
-    kill(-walk->group, SIGCONT);
-}
-
-bool cwalk_kill_descendants(pid_t group, int64_t *last_kill) {
+bool cwalk_kill_descendants(pid_t killed_group, int64_t *last_kill) {
     if (!cprocess_is_own_namespace()) return false;
     int flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE;
     struct walk *walk = mmap(NULL, sizeof *walk, PROT_READ | PROT_WRITE, flags, -1, 0);
     if (walk == MAP_FAILED) return false;
     madvise(walk, sizeof *walk, MADV_NOHUGEPAGE);
     walk->root = getpid();
-    walk->group = group;
+    walk->killed_group = killed_group;
     walk->last_kill = last_kill;
-    if (group != 0) kill(-group, SIGSTOP);
     // A process that exits during a pass leaves its children to the root.
     for (int pass = 0; pass < MOST_PASSES; pass++) {
         visit_children_of(walk, walk->root);
         if (walk->suspended_count == walk->target_count && walk->member_count == 0) break;
         suspend_targets(walk);
     }
-    kill_suspended(walk);
+    // Children first, because the kernel resumes a process group that an exit has orphaned.
+    while (walk->target_count > 0) ctree_signal(&walk->targets[--walk->target_count], SIGKILL);
     bool is_supported = walk->has_read_a_list;
     munmap(walk, sizeof *walk);
     return is_supported;
@@ -150,8 +139,8 @@ bool cwalk_kill_descendants(pid_t group, int64_t *last_kill) {
 
 #else
 
-bool cwalk_kill_descendants(pid_t group, int64_t *last_kill) {
-    (void)group;
+bool cwalk_kill_descendants(pid_t killed_group, int64_t *last_kill) {
+    (void)killed_group;
     (void)last_kill;
     return false;
 }

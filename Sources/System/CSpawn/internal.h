@@ -35,10 +35,10 @@ bool cprocess_is_own_namespace(void);
 /// Visits the process or thread ids in a directory of /proc. Returns false if it cannot be opened.
 bool cprocess_list(const char *path, void (*visit)(pid_t id, void *context), void *context);
 
-/// Kills the descendants of a subreaper, and the group of its unreaped child; `group` is 0 for none.
+/// Kills the descendants of a subreaper, except the members of a group that has just been killed, or 0 for none.
 /// Unlike a scan, it reads nothing about unrelated processes. Returns false if the kernel does not list children.
-/// Sets `last_kill` to the time whenever it suspends a process outside the group that was not already dying.
-bool cwalk_kill_descendants(pid_t group, int64_t *last_kill);
+/// Sets `last_kill` to the time whenever it suspends a process that was not already dying.
+bool cwalk_kill_descendants(pid_t killed_group, int64_t *last_kill);
 
 /// Makes orphaned descendants children of this process, or stops doing so. Returns false if the system cannot.
 bool cguardian_adopt_orphans(bool adopts);
