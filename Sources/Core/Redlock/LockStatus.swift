@@ -133,6 +133,11 @@ public struct LockStatus: Hashable, Sendable {
     /// below the prefix.
     public var isNotALock: Bool { !isHeld && notALockCount > 0 }
 
+    /// How to delete foreign data in the lock's key.
+    package var foreignDataRemedy: String {
+        "`redlock release --force\(slot.map { " --slot \($0)" } ?? "")` deletes it"
+    }
+
     /// Whether enough nodes answered for any statement.
     public let isQuorumReachable: Bool
 

@@ -26,7 +26,7 @@ package struct ListText {
         }
         guard !lock.isNotALock else {
             let extent = "not a lock on \(lock.notALockCount) of \(lock.nodes.count) nodes"
-            let remedy = "`redlock release --force` deletes it"
+            let remedy = lock.foreignDataRemedy
             return [lock.title, extent, "", "", "", remedy, "", ""].map(Reporter.inOneLine)
         }
         let first = lock.holder ?? lock.sharers.first

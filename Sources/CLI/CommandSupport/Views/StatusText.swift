@@ -122,7 +122,7 @@ package struct StatusText {
     /// What is in place of a lock, on how many nodes, and what to do about it.
     package static func notALockText(_ status: LockStatus) -> String {
         "not a lock: \(status.notALockCount) of \(status.nodes.count) nodes have something else in its place; "
-            + "`redlock release --force` deletes it"
+            + status.foreignDataRemedy
     }
 
     private func text(of state: LockStatus.NodeState) -> String {

@@ -103,10 +103,10 @@ enum HelpTopic: String, CaseIterable {
         case .exitCodes:
             """
             EXIT CODES
-              0      success; status: the lock is held
+              0      success; status: the lock is held or otherwise blocked
               1      not acquired (see -E), not held, not found or refused; status: free
               64     usage or configuration error; nothing was run
-              69     no quorum, or a store is unavailable; run `redlock doctor`
+              69     no quorum, foreign data, or an unavailable store; run `redlock doctor`
               70     internal error
               71     operating system error
               75     the lock was lost, or --max-hold expired; the work may be incomplete

@@ -55,7 +55,7 @@ struct RefusalExplainer {
         nodes.readSlots(of: lock.firstName, count: count, within: timeout) { first in
             guard first.count < count, first.allSatisfy({ fault($0) != nil }) else { return conclude(first) }
             let rest: [LockKind] = (first.count..<count).map { LockKind.slot($0, of: lock.firstName) }
-            nodes.read(rest, within: timeout) { conclude(first + $0) }
+            nodes.read(rest, within: nodes.context.readTimeoutNanoseconds) { conclude(first + $0) }
         }
     }
 
@@ -138,10 +138,9 @@ struct RefusalExplainer {
     private func notALock(_ status: LockStatus) -> RedlockError? {
         guard status.notALockCount > quorum.nodesThatMayFail else { return nil }
         // In the compatible profile, the key is the name, and may be any application's.
-        let option: String = status.slot.map { " --slot \($0)" } ?? ""
         let remedy =
             nodes.context.profile.isStandard
-            ? "`redlock release --force\(option)` deletes it" : "choose another name, or delete that key"
+            ? status.foreignDataRemedy : "choose another name, or delete that key"
         return RedlockError(
             .notALock,
             resource: status.title,
