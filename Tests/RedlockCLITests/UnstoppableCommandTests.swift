@@ -134,7 +134,26 @@
         }
 
         @Test
-        func theGuardianResumesNoProcessThatItCannotKill() async throws {
+        func aCommandThatEndsAfterTheExpiryWhileRedlockIsSuspendedIsAnOverrun() async throws {
+            try await withOtherUser { user, redis in
+                let running = try user.redlock(
+                    ["run", "--json", "--ttl", "3s", "x", "--"] + user.asRoot("echo $$; exec sleep 100"),
+                    redis
+                )
+                try await eventually("the command's id") { !processIDs(in: running.output).isEmpty }
+                let command = processIDs(in: running.output)[0]
+                running.send(SIGSTOP)
+                _ = try await Executable.run(["run", "x", "--", "true"], redis: redis.urls)
+                kill(command, SIGTERM)
+                try await eventually("the command's end") { kill(command, 0) != 0 }
+                running.send(SIGCONT)
+                let result = try await running.result()
+                #expect(result.exitCode == 75 && result.event("overrun") != nil, "\(result)")
+            }
+        }
+
+        @Test(arguments: [false, true])
+        func aProcessThatCannotBeKilledIsNotResumed(isLockLost: Bool) async throws {
             try await withOtherUser { user, redis in
                 let inner = user.asRoot("echo $$; exec sleep 100").map { "'\($0)'" }.joined(separator: " ")
                 let running = try user.redlock(["run", "x", "-c", "sleep 100 & echo $!; \(inner) & wait"], redis)
@@ -146,9 +165,15 @@
                 }
                 kill(ids[1], SIGSTOP)
                 try await eventually("the suspension") { try isSuspended() }
-                running.send(SIGKILL)
-                try await eventually("the guardian's kill") { kill(ids[0], 0) != 0 }
+                if isLockLost {
+                    for server in redis.servers { _ = try await server.send("DEL", "redlock:lock:x") }
+                    try await running.waitFor("cannot be sent")
+                } else {
+                    running.send(SIGKILL)
+                }
+                try await eventually("the kill") { kill(ids[0], 0) != 0 }
                 #expect(try isSuspended())
+                if isLockLost { running.send(SIGKILL) }
             }
         }
     }

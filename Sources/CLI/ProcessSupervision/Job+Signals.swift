@@ -51,6 +51,16 @@ extension Job {
         return results.first { $0 != ESRCH }.map { .refused(SystemError.text(of: $0)) } ?? .noProcess
     }
 
+    /// Unlike other signals, CONT reaches another user's processes in the same session, which nothing could stop again.
+    func resumeKillableProcesses() {
+        guard let members = processes(in: .all), members.contains(where: { kill($0.id, 0) != 0 && errno == EPERM })
+        else {
+            signal(SIGCONT, to: .all)
+            return
+        }
+        for var member in members where kill(member.id, 0) == 0 { ctree_signal(&member, SIGCONT) }
+    }
+
     func hasProcesses(in scope: Scope) -> Bool {
         receiveReports()
         guard guardian != nil || wasGuardianKilled else { return false }

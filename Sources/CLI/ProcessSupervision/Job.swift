@@ -29,7 +29,7 @@ final class Job {
     /// When the guardian kills the job.
     private(set) var deadline: ContinuousClock.Instant
     private(set) var hasCommandEnded: Bool = false
-    /// Whether the guardian had begun to kill the job when it saw the command end.
+    /// Whether the command was still running when the guardian began to kill the job.
     private(set) var hasEndedAfterKill: Bool = false
     private(set) var wasGuardianKilled: Bool = false
     /// When the guardian last killed a process, by its clock; 0 if never.
@@ -63,7 +63,7 @@ final class Job {
             case 1:
                 if report.status != -1 {
                     record(Change(report))
-                    hasEndedAfterKill = report.last_kill != 0
+                    hasEndedAfterKill = report.was_running_at_kill
                 }
                 if report.is_session_empty != 0 { isSessionEmpty = true }
                 lastKill = report.last_kill

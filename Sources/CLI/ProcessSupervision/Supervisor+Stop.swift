@@ -70,7 +70,7 @@ extension Supervisor {
         termination = Termination(of: .all, killAt: killTime)
         guard killTime > .now else { return kill(child) }
         send(plan.signal.number, to: scope, of: child)
-        child.signal(SIGCONT, to: .all)
+        if stopReason == .lost { child.resumeKillableProcesses() } else { child.signal(SIGCONT, to: .all) }
     }
 
     private func kill(_ child: Job) {

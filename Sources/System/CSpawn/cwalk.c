@@ -104,7 +104,8 @@ static void suspend_targets(struct walk *walk) {
         if (walk->suspended_count < walk->target_count) {
             const struct cprocess *target = &walk->targets[walk->suspended_count++];
             int error = ctree_signal(target, SIGSTOP);
-            if (error == 0 && !target->is_dying) *walk->last_kill = cguardian_now();
+            if (error == 0 && !target->is_dying && *walk->last_kill != CWALK_SURVIVOR) *walk->last_kill = cguardian_now();
+            if (error == EPERM) *walk->last_kill = CWALK_SURVIVOR;
             if (error != ESRCH) visit_children_of(walk, target->id);
         } else if (walk->member_count > 0) {
             pid_t id = walk->members[--walk->member_count];
