@@ -143,17 +143,11 @@ static void receive_messages(void) {
     job.deadline = 0;
 }
 
-static bool is_command_running(void) {
-    siginfo_t information = {0};
-    if (is_command_reaped) return false;
-    waitid(P_PID, (id_t)job.command, &information, WEXITED | WNOHANG | WNOWAIT);
-    return information.si_pid == 0;
-}
-
 static void kill_job(bool is_first_round) {
     // Killing groups slows reaping, which must not delay the first scan that covers all sessions.
     if (!is_first_round) kills_all_groups = true;
-    if (is_first_round) was_command_running_at_kill = is_command_running();
+    // Even if it has exited: a guardian that could not run does not know when.
+    if (is_first_round) was_command_running_at_kill = !is_command_reaped;
     if (!is_command_reaped) kill(-job.command, SIGKILL);
     if (is_first_round || last_kill == CWALK_SURVIVOR) last_kill = cguardian_now();
     if (!is_command_reaped && kill(job.command, 0) != 0 && errno == EPERM) last_kill = CWALK_SURVIVOR;
