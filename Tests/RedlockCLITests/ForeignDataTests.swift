@@ -85,10 +85,9 @@ struct ForeignDataTests {
             let result = try await Executable.shell("\(run) \(run) true", redis: redis.urls)
             #expect(result.exitCode == 1 && result.errors.contains("foreign data occupies slot 0"), "\(result)")
             // The control: no slot is usable.
-            let refused = try await Executable.run(
-                ["run", "-n", "--slots", "\(foreignCount)", "s", "--", "true"],
-                redis: redis.urls
-            )
+            let replace = "redis.call('DEL', \(key)) redis.call('HSET', \(key), 'a', 'b')"
+            try await Self.run("local n = \(foreignCount + 1) \(replace)", on: redis)
+            let refused = try await Executable.shell("\(run) true", redis: redis.urls)
             #expect(refused.exitCode == 69 && refused.errors.contains("--force --slot 0"), "\(refused)")
         }
     }
