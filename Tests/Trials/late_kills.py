@@ -42,7 +42,7 @@ JOBS = {
 def margin(site, job):
     """The milliseconds from the daemon's last activity to the expiry."""
     (site.folder / "beats").unlink(missing_ok=True)
-    supervisor = site.start("job", f"redlock run --redis 10.0.0.1 job -- {job}")
+    supervisor = site.start("job", f"redlock run --redis 10.0.0.1:6379 job -- {job}")
     wait_until(lambda: site.text("beats"))
     supervisor.send_signal(signal.SIGSTOP)
     # A renewal may be in flight.
@@ -59,7 +59,7 @@ def main(redlock):
         for name, text in SCRIPTS.items():
             (site.folder / name).write_text(text)
         site.start_redis(1)
-        site.run("redlock init --redis 10.0.0.1")
+        site.run("redlock init --redis 10.0.0.1:6379")
         for load in ("idle", "busy"):
             for number in range(2 * os.cpu_count() if load == "busy" else 0):
                 site.start(f"loop-{number}", "sh -c 'while :; do :; done'")
