@@ -195,7 +195,7 @@ trial: requirements-for-tests ## Runs the chaos test NAME on real servers (a qua
 maintenance: release ## Runs jobs through restarts, rotations, DNS outages and packet loss (four minutes; Linux)
 	Tests/Trials/maintenance.py $(COMMAND)
 
-late-kills: release ## Measures how long before the expiry a guardian stops large jobs (five minutes; Linux)
+late-kills: release ## Measures how long before the expiry a guardian stops large jobs (seven minutes; Linux)
 	Tests/Trials/late_kills.py $(COMMAND)
 
 gates: release ## Compares 1,000 conversations through a gate with direct ones (three minutes)

@@ -29,8 +29,8 @@ final class Job {
     /// When the guardian kills the job.
     private(set) var deadline: ContinuousClock.Instant
     private(set) var hasCommandEnded: Bool = false
-    /// Whether the command was still running when the guardian began to kill the job.
-    private(set) var hasEndedAfterKill: Bool = false
+    /// Whether the guardian began to kill the job before it had seen the command end.
+    private(set) var wasUnreapedAtKill: Bool = false
     private(set) var wasGuardianKilled: Bool = false
     /// When the guardian last killed a process, by its clock; 0 if never.
     private var lastKill: Int64 = 0
@@ -63,7 +63,7 @@ final class Job {
             case 1:
                 if report.status != -1 {
                     record(Change(report))
-                    hasEndedAfterKill = report.was_running_at_kill
+                    wasUnreapedAtKill = report.was_unreaped_at_kill
                 }
                 if report.is_session_empty != 0 { isSessionEmpty = true }
                 lastKill = report.last_kill

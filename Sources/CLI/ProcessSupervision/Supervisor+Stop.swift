@@ -148,7 +148,7 @@ extension Supervisor {
     func noticeKillByGuardian(_ end: ChildEnd) {
         guard let child, stopReason == nil else { return }
         // A wrapper of another user survives the kill, and may then exit with any code.
-        guard child.hasEndedAfterKill || end.signal == SIGKILL && .now >= child.deadline else { return }
+        guard child.wasUnreapedAtKill || end.signal == SIGKILL && .now >= child.deadline else { return }
         let reason: LossReason = reachesMaximumHold(child.deadline) ? .maximumHold : .lost
         (stopReason, termination) = (reason, Termination(of: .all, killAt: .now))
         reporter.report(.lost(reason: reason, signal: SignalName(number: SIGKILL), killAfter: .zero))

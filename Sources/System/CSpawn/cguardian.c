@@ -52,7 +52,7 @@ bool cguardian_adopt_orphans(bool adopts) {
 static struct cguardian_job job;
 static bool is_command_reaped, is_empty, is_session_empty, is_supervisor_dead;
 static bool kills_all_groups, kills_session_groups;
-static bool was_command_running_at_kill;
+static bool was_command_unreaped_at_kill, has_survivor;
 static int64_t last_kill;
 
 /// A signal to the command's parent is meant for the supervisor.
@@ -97,7 +97,7 @@ static bool has_child_in_session(void) {
 
 static void reap_and_report(void) {
     if (is_empty) return;
-    struct cguardian_report report = {.status = -1, .was_running_at_kill = was_command_running_at_kill};
+    struct cguardian_report report = {.status = -1, .was_unreaped_at_kill = was_command_unreaped_at_kill};
     int status;
     pid_t child;
     while ((child = reap_child(&status)) > 0) {
@@ -110,7 +110,7 @@ static void reap_and_report(void) {
     report.is_session_empty = kills_session_groups && !is_session_empty && !has_child_in_session();
     is_session_empty |= report.is_session_empty;
     if (report.status == -1 && !is_empty && !report.is_session_empty) return;
-    report.last_kill = last_kill == CWALK_SURVIVOR ? cguardian_now() : last_kill;
+    report.last_kill = has_survivor ? cguardian_now() : last_kill;
     // Reports of stops must never block, or fill the channel: a suspended supervisor does not read it.
     fd_set writable;
     FD_ZERO(&writable);
@@ -146,12 +146,16 @@ static void receive_messages(void) {
 static void kill_job(bool is_first_round) {
     // Killing groups slows reaping, which must not delay the first scan that covers all sessions.
     if (!is_first_round) kills_all_groups = true;
-    // Even if it has exited: a guardian that could not run does not know when.
-    if (is_first_round) was_command_running_at_kill = !is_command_reaped;
+    if (is_first_round) was_command_unreaped_at_kill = !is_command_reaped;
     if (!is_command_reaped) kill(-job.command, SIGKILL);
-    if (is_first_round || last_kill == CWALK_SURVIVOR) last_kill = cguardian_now();
-    if (!is_command_reaped && kill(job.command, 0) != 0 && errno == EPERM) last_kill = CWALK_SURVIVOR;
-    if (job.adopts_orphans && cwalk_kill_descendants(is_command_reaped ? 0 : job.command, &last_kill)) return;
+    if (is_first_round || has_survivor) last_kill = cguardian_now();
+    has_survivor = !is_command_reaped && kill(job.command, 0) != 0 && errno == EPERM;
+    if (job.adopts_orphans) {
+        struct cwalk_result walk = cwalk_kill_descendants(is_command_reaped ? 0 : job.command);
+        has_survivor |= walk.has_survivor;
+        if (walk.last_kill != 0) last_kill = walk.last_kill;
+        if (walk.is_supported) return;
+    }
     // The first scan reads only the job's session: all guardians of a worker may be here at the same time.
     bool is_scanned = ctree_scan(is_first_round ? job.session : CTREE_ALL_SESSIONS);
     if (!is_scanned || !job.adopts_orphans) kill(-job.command, SIGKILL);

@@ -33,8 +33,7 @@ struct walk {
     pid_t root, killed_group;
     /// The process whose children are being listed.
     pid_t parent;
-    bool has_read_a_list;
-    int64_t *last_kill;
+    struct cwalk_result result;
     size_t target_count, suspended_count, member_count;
     uint8_t seen[ID_LIMIT / 8];
     /// The processes to kill, parents before their children.
@@ -79,7 +78,7 @@ static void visit_thread(pid_t thread, void *context) {
     strcpy(cspawn_append_decimal(path, thread), "/children");
     int file = open(path, O_RDONLY | O_CLOEXEC);
     if (file < 0) return;
-    walk->has_read_a_list = true;
+    walk->result.is_supported = true;
     pid_t id = 0;
     for (ssize_t count; (count = read(file, text, sizeof text)) > 0;) {
         // Each id is followed by a space, and may span two reads.
@@ -104,8 +103,8 @@ static void suspend_targets(struct walk *walk) {
         if (walk->suspended_count < walk->target_count) {
             const struct cprocess *target = &walk->targets[walk->suspended_count++];
             int error = ctree_signal(target, SIGSTOP);
-            if (error == 0 && !target->is_dying && *walk->last_kill != CWALK_SURVIVOR) *walk->last_kill = cguardian_now();
-            if (error == EPERM) *walk->last_kill = CWALK_SURVIVOR;
+            if (error == 0 && !target->is_dying) walk->result.last_kill = cguardian_now();
+            if (error == EPERM) walk->result.has_survivor = true;
             if (error != ESRCH) visit_children_of(walk, target->id);
         } else if (walk->member_count > 0) {
             pid_t id = walk->members[--walk->member_count];
@@ -116,15 +115,14 @@ static void suspend_targets(struct walk *walk) {
     }
 }
 
-bool cwalk_kill_descendants(pid_t killed_group, int64_t *last_kill) {
-    if (!cprocess_is_own_namespace()) return false;
+struct cwalk_result cwalk_kill_descendants(pid_t killed_group) {
+    if (!cprocess_is_own_namespace()) return (struct cwalk_result){0};
     int flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE;
     struct walk *walk = mmap(NULL, sizeof *walk, PROT_READ | PROT_WRITE, flags, -1, 0);
-    if (walk == MAP_FAILED) return false;
+    if (walk == MAP_FAILED) return (struct cwalk_result){0};
     madvise(walk, sizeof *walk, MADV_NOHUGEPAGE);
     walk->root = getpid();
     walk->killed_group = killed_group;
-    walk->last_kill = last_kill;
     // A process that exits during a pass leaves its children to the root.
     for (int pass = 0; pass < MOST_PASSES; pass++) {
         visit_children_of(walk, walk->root);
@@ -133,17 +131,16 @@ bool cwalk_kill_descendants(pid_t killed_group, int64_t *last_kill) {
     }
     // Children first, because the kernel resumes a process group that an exit has orphaned.
     while (walk->target_count > 0) ctree_signal(&walk->targets[--walk->target_count], SIGKILL);
-    bool is_supported = walk->has_read_a_list;
+    struct cwalk_result result = walk->result;
     munmap(walk, sizeof *walk);
-    return is_supported;
+    return result;
 }
 
 #else
 
-bool cwalk_kill_descendants(pid_t killed_group, int64_t *last_kill) {
+struct cwalk_result cwalk_kill_descendants(pid_t killed_group) {
     (void)killed_group;
-    (void)last_kill;
-    return false;
+    return (struct cwalk_result){0};
 }
 
 #endif

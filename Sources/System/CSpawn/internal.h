@@ -35,13 +35,18 @@ bool cprocess_is_own_namespace(void);
 /// Visits the process or thread ids in a directory of /proc. Returns false if it cannot be opened.
 bool cprocess_list(const char *path, void (*visit)(pid_t id, void *context), void *context);
 
-#define CWALK_SURVIVOR INT64_MAX
+struct cwalk_result {
+    /// False if the kernel does not list children; nothing was killed then.
+    bool is_supported;
+    /// Whether it was not permitted to signal a process.
+    bool has_survivor;
+    /// When it last suspended a process that was not already dying, by the clock of `cguardian_now`; 0 if never.
+    int64_t last_kill;
+};
 
 /// Kills the descendants of a subreaper, except the members of a group that has just been killed, or 0 for none.
-/// Unlike a scan, it reads nothing about unrelated processes. Returns false if the kernel does not list children.
-/// Sets `last_kill` to the time whenever it suspends a process that was not already dying,
-/// or to `CWALK_SURVIVOR` if it may not signal one.
-bool cwalk_kill_descendants(pid_t killed_group, int64_t *last_kill);
+/// Unlike a scan, it reads nothing about unrelated processes.
+struct cwalk_result cwalk_kill_descendants(pid_t killed_group);
 
 /// Makes orphaned descendants children of this process, or stops doing so. Returns false if the system cannot.
 bool cguardian_adopt_orphans(bool adopts);

@@ -15,7 +15,7 @@ package enum Report: Sendable {
     /// The command could not be stopped; whether the lock is renewed until it has ended, and when it ends at the latest if
     /// it is not.
     case unstoppable(reason: String, keepsLock: Bool, lockEndsAfter: Duration)
-    /// The lock has ended, and the command that could not be stopped goes on.
+    /// The lease expired before the job was known to have ended.
     case overrun
     /// The lock is free, or stays for the rest of its minimum hold.
     case released(held: Duration, stays: Duration?)

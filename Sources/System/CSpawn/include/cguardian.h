@@ -38,8 +38,9 @@ struct cguardian_report {
     int is_empty;
     /// Non-zero once, after `cguardian_kill_groups`, the guardian has no child in the command's session.
     int is_session_empty;
-    /// Whether the command was still running when the guardian began to kill the job.
-    bool was_running_at_kill;
+    /// Whether the guardian began to kill the job before it had reaped the command.
+    /// The command may have exited earlier: a guardian that could not run does not know when.
+    bool was_unreaped_at_kill;
     /// When the guardian last killed a process of the job, by the clock of `cguardian_now`; 0 if never.
     /// The time of the report if its last attempt was refused.
     int64_t last_kill;
