@@ -88,7 +88,7 @@ struct LedgerConformance: Sendable {
                 }
                 throw LedgerViolation("a decision threw an error, and the ledger did not")
             } catch is Undo {}
-            let account = try await ledger.account(of: task, since: nil, limit: 10)
+            let account = try await ledger.account(of: task, since: nil, through: nil, limit: 10)
             try expect(account.isEmpty, "a decision that threw an error left something in the account: \(account)")
         }
         let (knownRecord, unknownRecord) = (try await record(of: known), try await record(of: unknown))
@@ -120,7 +120,7 @@ struct LedgerConformance: Sendable {
         guard case .run(let run) = claims[0] else { throw LedgerViolation("nothing was due: \(claims[0])") }
         try expect(claims[1] == .run(run), "a claim was made again, and had another answer: \(claims)")
         try expect(ends == [true, false], "the end of a run was told twice, with the answers \(ends)")
-        let runs = try await ledger.account(of: task, since: nil, limit: 10).compactMap(\.attempt)
+        let runs = try await ledger.account(of: task, since: nil, through: nil, limit: 10).compactMap(\.attempt)
         let last = try await record(of: task)?.last
         try expect(last?.occurrence == run.occurrence, "the end of a run is not in the record")
         try expect(
@@ -229,7 +229,7 @@ struct LedgerConformance: Sendable {
             }
         }
         func account(since start: UnixTime? = nil, limit: Int = 100) async throws -> [AccountEntry] {
-            try await secondLedger.account(of: task, since: start, limit: limit)
+            try await secondLedger.account(of: task, since: start, through: nil, limit: limit)
         }
         let all = [.run(waiting)] + news
         let kept = try await account()
@@ -256,7 +256,7 @@ struct LedgerConformance: Sendable {
             ) { seen.append($0) }
             try expect(seen == Array(all.prefix(5)), "pages of \(pageSize) have other entries: \(seen)")
         }
-        let ofUnknown = try await ledger.account(of: key("accoun"), since: nil, limit: 10)
+        let ofUnknown = try await ledger.account(of: key("accoun"), since: nil, through: nil, limit: 10)
         try expect(ofUnknown.isEmpty, "a task that is not known has an account: \(ofUnknown)")
     }
 
@@ -299,11 +299,11 @@ struct LedgerConformance: Sendable {
         let (forgotten, kept) = (try await record(of: task), try await record(of: other))
         try expect(forgotten == nil, "a task that was forgotten is still there")
         try expect(kept?.failuresInARow == 7, "another task was forgotten as well")
-        let count = try await ledger.account(of: other, since: nil, limit: 10).count
+        let count = try await ledger.account(of: other, since: nil, through: nil, limit: 10).count
         try expect(count == 2, "the account of another task was forgotten as well")
         let isNew = try await change(task, in: ledger) { record, _ in record.failuresInARow == 0 }
         try expect(isNew, "a task that was forgotten comes back with its past")
-        let account = try await ledger.account(of: task, since: nil, limit: 10)
+        let account = try await ledger.account(of: task, since: nil, through: nil, limit: 10)
         try expect(account.isEmpty, "the account of a task that was forgotten is still there: \(account)")
     }
 
@@ -322,13 +322,13 @@ struct LedgerConformance: Sendable {
             try await secondLedger.purge(scheduler, endedBefore: time)
         }
         // Other tasks of the scheduler have old entries as well.
-        let accountBefore = try await ledger.account(of: task, since: nil, limit: 10)
+        let accountBefore = try await ledger.account(of: task, since: nil, through: nil, limit: 10)
         _ = try await purge(before: Self.minute(0))
-        let accountAfter = try await ledger.account(of: task, since: nil, limit: 10)
+        let accountAfter = try await ledger.account(of: task, since: nil, through: nil, limit: 10)
         try expect(accountBefore == accountAfter, "entries were purged that are not old")
         let count = try await purge(before: Self.minute(4))
         try expect(count >= 2, "two old entries were purged, and \(count) were told")
-        let account = try await ledger.account(of: task, since: nil, limit: 10)
+        let account = try await ledger.account(of: task, since: nil, through: nil, limit: 10)
         try expect(
             account == [omissions[1], .run(new), .run(waiting)],
             "after a purge, the account does not have what is new, and what has not ended: \(account)"
@@ -405,7 +405,7 @@ struct LedgerConformance: Sendable {
         func expectOther(_ what: String) async throws {
             let records = try await ledger.tasks(of: other.scheduler, named: nil).records
             try expect(records.mapValues(\.failuresInARow) == [task.task: 1], "\(what) changed the tasks of another")
-            let account = try await ledger.account(of: other, since: nil, limit: 10)
+            let account = try await ledger.account(of: other, since: nil, through: nil, limit: 10)
             try expect(account == [.run(Self.run("ended", minute: 2))], "\(what) changed the account of another")
         }
         try await expectOther("a scheduler")

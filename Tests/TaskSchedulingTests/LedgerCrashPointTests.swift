@@ -89,7 +89,12 @@
             _ delivery: Delivery,
             _ begun: [String]
         ) async throws {
-            let account = try await SQLLedger(database).account(of: TestWorker.task, since: nil, limit: 100)
+            let account = try await SQLLedger(database).account(
+                of: TestWorker.task,
+                since: nil,
+                through: nil,
+                limit: 100
+            )
             let runs = account.compactMap(\.attempt)
             let occurrences = Set(TestWorker.occurrences)
             let isTold = "begun: \(begun), account: \(runs.map { "\($0.occurrence) \($0.attempt) \($0.state)" })"

@@ -187,7 +187,9 @@ struct RedisLedgerTests {
                 }
             }
             try await restart?.value
-            let attempts = try await ledger.account(of: task, since: nil, limit: 1_000).compactMap(\.attempt)
+            let attempts = try await ledger.account(of: task, since: nil, through: nil, limit: 1_000).compactMap(
+                \.attempt
+            )
             return (begun, attempts.filter { $0.state == .succeeded }.map(\.occurrence.identifier))
         }
     }
@@ -336,7 +338,7 @@ struct RedisLedgerTests {
                 }
             }
             #expect(try await ledger.purge("s", endedBefore: Self.start + .seconds(2_499)) == 2_499)
-            let rest = try await ledger.account(of: Self.task, since: nil, limit: 10)
+            let rest = try await ledger.account(of: Self.task, since: nil, through: nil, limit: 10)
             #expect(rest.map(\.attempt?.occurrence.identifier) == ["2499"])
             #expect(try await ledger.purge("s", endedBefore: Self.start + .seconds(2_500)) == 1)
             #expect(try await server.send("KEYS", "schedule-ledger/*/account/*") == "")

@@ -150,7 +150,9 @@
                         }
                     } catch is Undo {}
                     let effects = try await database.read { try $0.rows("SELECT place FROM effects").count }
-                    let runs = try await ledger.account(of: Self.task, since: nil, limit: 10).filter(\.hasEnded).count
+                    let runs = try await ledger.account(of: Self.task, since: nil, through: nil, limit: 10).filter(
+                        \.hasEnded
+                    ).count
                     #expect((effects, runs) == (isUndone ? (0, 0) : (1, 1)))
                 }
             }
@@ -166,7 +168,7 @@
                     try Self.finish("a", &record, as: .failed(reason: "zero: \0, and more"), at: reading.now)
                 }
                 #expect(isTaken)
-                let account = try await ledger.account(of: Self.task, since: nil, limit: 10)
+                let account = try await ledger.account(of: Self.task, since: nil, through: nil, limit: 10)
                 guard case .run(let run) = account.first(where: \.hasEnded) else {
                     Issue.record("the end is not in the account")
                     return
@@ -247,7 +249,10 @@
                 // The last one ended at 15 s.
                 #expect(try await ledger.purge("s", endedBefore: Self.start + .seconds(15)) == 19)
                 #expect(database.transactionCount - countBefore > 4)
-                #expect(try await ledger.account(of: Self.task, since: nil, limit: 100).filter(\.hasEnded).count == 1)
+                #expect(
+                    try await ledger.account(of: Self.task, since: nil, through: nil, limit: 100).filter(\.hasEnded)
+                        .count == 1
+                )
             }
         }
 

@@ -67,12 +67,6 @@ package protocol LedgerStorage: Sendable {
     func changes(of scheduler: String) -> AsyncStream<Void>
 }
 
-extension LedgerStorage {
-    func account(of task: TaskKey, since start: UnixTime?, limit: Int) async throws -> [AccountEntry] {
-        try await account(of: task, since: start, through: nil, limit: limit)
-    }
-}
-
 /// A task in a ledger, which several schedulers may share.
 package struct TaskKey: Hashable, Sendable {
     package let scheduler: String

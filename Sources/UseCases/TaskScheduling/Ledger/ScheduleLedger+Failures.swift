@@ -23,13 +23,9 @@ extension ScheduleLedger {
         for (task, record) in try await storage.tasks(of: scheduler, named: nil).records
         where record.last?.endTime ?? start >= start {
             // A backfill or a long run can be scheduled for any earlier time.
-            let entries: [AccountEntry] = try await storage.account(
-                of: TaskKey(scheduler: scheduler, task: task),
-                since: nil,
-                limit: 50_000
-            )
-            found += entries.compactMap(\.attempt).filter { $0.needsAttention && $0.endTime ?? start >= start }.map {
-                (task, $0)
+            try await scanAccount(of: task, in: scheduler, since: nil) { entry in
+                guard let run = entry.attempt, run.needsAttention, run.endTime ?? start >= start else { return }
+                found.append((task, run))
             }
         }
         return Array(found.sorted { $0.run.endTime ?? start > $1.run.endTime ?? start }.prefix(limit))

@@ -9,7 +9,7 @@ extension ScheduleLedger {
     package func scanAccount(
         of task: String,
         in scheduler: String,
-        since start: UnixTime,
+        since start: UnixTime?,
         pageSize: Int = 250,
         _ visit: (AccountEntry) -> Void
     ) async throws {

@@ -116,7 +116,7 @@ extension ScheduleLedger {
     ) async throws -> [AccountEntry] {
         try StorageError.requireValid(limit: limit)
         let key = TaskKey(scheduler: scheduler, task: task)
-        return try await storage.account(of: key, since: start.map(UnixTime.init), limit: limit)
+        return try await storage.account(of: key, since: start.map(UnixTime.init), through: nil, limit: limit)
     }
 }
 
