@@ -92,6 +92,19 @@ struct ForeignDataTests {
         }
     }
 
+    @Test
+    func slotsThatWereNotReadAreNotReportedAsHeld() async throws {
+        try await withEnrolledRedis(nodes: 3) { redis in
+            let hold = "redis.call('SET', string.format('redlock:slot:%03d:s', n), 'other', 'EX', 600)"
+            try await Self.run("for n = 0, 15 do \(hold) end", on: redis)
+            try await Self.run("redis.call('HSET', 'redlock:slot:016:s', 'a', 'b')", on: redis)
+            for (count, message) in [(16, "all 16 slots"), (17, "none of the 17 slots")] {
+                let result = try await Executable.shell("$REDLOCK run -n --slots \(count) s -- true", redis: redis.urls)
+                #expect(result.exitCode == 1 && result.errors.contains(message), "\(result)")
+            }
+        }
+    }
+
     @Test("Shares that never end are no lock, and can be removed")
     func sharesWithoutAnEnd() async throws {
         try await withEnrolledRedis(nodes: 3) { redis in

@@ -42,11 +42,17 @@ extension RedlockError {
     ) -> RedlockError {
         let slots = slotCount == 1 ? "the one slot" : "all \(slotCount) slots"
         let occupied: String = list(foreign.map { "slot \($0)" })
-        let state =
-            foreign.isEmpty
-            ? "\(slots) of \"\(resource)\" \(slotCount == 1 ? "is" : "are") held\(names(of: holders))"
-            : "no slot of \"\(resource)\" was granted: foreign data occupies \(occupied)"
-                + (holders.isEmpty ? "" : "; others are held\(names(of: holders))")
+        let state: String =
+            if !foreign.isEmpty {
+                "no slot of \"\(resource)\" was granted: foreign data occupies \(occupied)"
+                    + (holders.isEmpty ? "" : "; others are held\(names(of: holders))")
+            } else if slotCount > LockStatus.mostSlotsLookedAt {
+                "none of the \(slotCount) slots of \"\(resource)\" was granted"
+                    + (holders.isEmpty
+                        ? "" : "; the first \(LockStatus.mostSlotsLookedAt) are held\(names(of: holders))")
+            } else {
+                "\(slots) of \"\(resource)\" \(slotCount == 1 ? "is" : "are") held\(names(of: holders))"
+            }
         return RedlockError(
             .timedOut,
             resource: resource,

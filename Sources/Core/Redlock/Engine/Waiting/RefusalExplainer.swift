@@ -43,20 +43,39 @@ struct RefusalExplainer {
                 completion(fault(status) ?? held(obstacle.heldLock, status, waitedMilliseconds: waited))
             }
         }
-        let conclude: ([LockStatus]) -> Void = { statuses in
-            let holders: [LockStatus.Holder] = statuses.compactMap(\.holder)
-            let foreign: [Int] = statuses.filter { fault($0) != nil }.compactMap(\.slot)
-            // A slot that is free now may have been held during the attempt.
-            if foreign.count == count, let error = statuses.first.flatMap(fault) { return completion(error) }
-            completion(
-                .timedOut(lock.firstName.text, slotCount: count, foreign: foreign, waitedMilliseconds: waited, holders)
-            )
-        }
         nodes.readSlots(of: lock.firstName, count: count, within: timeout) { first in
-            guard first.count < count, first.allSatisfy({ fault($0) != nil }) else { return conclude(first) }
-            let rest: [LockKind] = (first.count..<count).map { LockKind.slot($0, of: lock.firstName) }
-            nodes.read(rest, within: nodes.context.readTimeoutNanoseconds) { conclude(first + $0) }
+            let faults: [RedlockError?] = first.map(fault)
+            guard first.count < count, faults.allSatisfy({ $0 != nil }) else {
+                return completion(slotRefusal(lock, first, faults, waitedMilliseconds: waited))
+            }
+            nodes.read(slots(first.count..<count, of: lock), within: nodes.context.readTimeoutNanoseconds) { rest in
+                completion(slotRefusal(lock, first + rest, faults + rest.map(fault), waitedMilliseconds: waited))
+            }
         }
+    }
+
+    private func slots(_ numbers: Range<Int>, of lock: LockKind) -> [LockKind] {
+        numbers.map { LockKind.slot($0, of: lock.firstName) }
+    }
+
+    /// The error for the first slots of a semaphore, or all of them; each fault belongs to the status at its index.
+    private func slotRefusal(
+        _ lock: LockKind,
+        _ statuses: [LockStatus],
+        _ faults: [RedlockError?],
+        waitedMilliseconds: Int64
+    ) -> RedlockError {
+        let count: Int = lock.slotCount ?? 0
+        let foreign: [Int] = faults.indices.filter { faults[$0] != nil }
+        // A slot that is free now may have been held during the attempt.
+        if foreign.count == count, case let error?? = faults.first { return error }
+        return .timedOut(
+            lock.firstName.text,
+            slotCount: count,
+            foreign: foreign,
+            waitedMilliseconds: waitedMilliseconds,
+            statuses.compactMap(\.holder)
+        )
     }
 
     /// The holders of slots have agreed on another number of them than is asked for.
@@ -83,9 +102,7 @@ struct RefusalExplainer {
         let error = RedlockError(.quorumUnavailable, resource: lock.resource, message, nodes: reports)
         guard obstacle.findings.nodesWithForeignData.count > quorum.nodesThatMayFail else { return completion(error) }
         // Foreign data may lie in place of the lock, or of another key of its name; of slots, none was chosen.
-        let parts: [LockKind] =
-            lock.slotCount.map { count in (0..<count).map { LockKind.slot($0, of: lock.firstName) } }
-            ?? (0..<lock.nameCount).map(lock.part)
+        let parts: [LockKind] = lock.slotCount.map { slots(0..<$0, of: lock) } ?? (0..<lock.nameCount).map(lock.part)
         nodes.read(parts, within: nodes.context.readTimeoutNanoseconds) { statuses in
             if lock.slotCount == nil, let error = statuses.compactMap(notALock).first { return completion(error) }
             guard let problem = statuses.compactMap(\.counterProblem).first else { return completion(error) }
