@@ -115,6 +115,22 @@
             }
         }
 
+        @Test(arguments: [true, false]) func aRunThatSucceedsWithoutItsLockCausesAWarning(isLost: Bool) async throws {
+            try await withScheduleSite { site in
+                let worker = try await site.worker(scheduledTask("t", "echo >up; until [ -e go ]; do sleep 0.05; done"))
+                async let trigger = site.schedule("trigger", "t", "--wait")
+                try await eventually { site.text("up") != "" }
+                for server in site.redis.servers where isLost {
+                    _ = try await server.send("DEL", "redlock:lock:schedule/default/t")
+                }
+                try "".write(to: site.folder.appending(path: "go"), atomically: true, encoding: .utf8)
+                _ = try await trigger
+                worker.send(SIGTERM)
+                let errors = try await worker.result().errors
+                #expect(errors.contains(#"warning: the lock "schedule/default/t" was lost"#) == isLost, "\(errors)")
+            }
+        }
+
         @Test func rebootTaskRunsOnceForEachBoot() async throws {
             try await withScheduleSite { site in
                 // The second task is triggered after the first, and is new at each start.

@@ -92,9 +92,11 @@ final class ScheduleSession: Sendable {
         guard !isDraining else { return }
         let events: AsyncStream<ScheduleEvent> = scheduler.eventHub.listen(keepingNewest: .max)
         let incidents: AsyncStream<ScheduleIncident> = scheduler.incidentHub.listen(keepingNewest: .max)
+        let lockEvents: AsyncStream<RedlockEvent> = client.events.subscribe()
         // Unstructured: it also reports the runs that a cancellation ends.
         let reporting: Task<Void, Never> = Task {
             async let _: Void = report(incidents)
+            async let _: Void = reportLosses(lockEvents)
             await report(events, ledger)
         }
         async let _: Void = followReloads(scheduler, runner)
@@ -175,6 +177,13 @@ final class ScheduleSession: Sendable {
                     output: ""
                 )
             )
+        }
+    }
+
+    /// A run can succeed although its lock was lost, so its outcome does not always show the loss.
+    private func reportLosses(_ events: AsyncStream<RedlockEvent>) async {
+        for await case .lost(let resource, let reason) in events {
+            reporter.report(.warning("the lock \"\(resource)\" was lost: \(reason)"))
         }
     }
 
