@@ -102,6 +102,30 @@
             }
         }
 
+        /// The control: a guardian that keeps running sees that the command ends in time.
+        @Test(arguments: ["guardian first", "redlock first", "control"])
+        func anExitAtAnUnknownTimeIsNeitherASuccessNorAStop(order: String) async throws {
+            try await withEnrolledRedis(nodes: 1) { redis in
+                let script = "trap 'exit 0' USR1; echo $PPID; echo $$; while :; do sleep 0.05; done"
+                let running = try Executable.Running(["run", "--max-hold", "6s", "a", "-c", script], redis: redis.urls)
+                let ids = try await processes(2, of: running)
+                let limit = ContinuousClock.now + .seconds(6)
+                running.send(SIGSTOP)
+                if order != "control" {
+                    kill(ids[0], SIGSTOP)
+                    try await Task.sleep(until: limit)
+                }
+                kill(ids[1], SIGUSR1)
+                try await eventually("the command's end") { !isRunning(ids[1]) }
+                if order == "guardian first" { kill(ids[0], SIGCONT) }
+                if order != "redlock first" { try await eventually("the reaping") { kill(ids[1], 0) != 0 } }
+                running.send(SIGCONT)
+                let result = try await running.result()
+                #expect(result.exitCode == (order == "control" ? 0 : 75), "\(result)")
+                #expect(result.errors.contains("exited with 0, but was not known") == (order != "control"), "\(result)")
+            }
+        }
+
         /// Also the control: the same processes survive unless they are stopped.
         @Test(arguments: [false, true])
         func aNormalExitLeavesDaemonsAndNamesOrKillsTheRest(killsBackground: Bool) async throws {

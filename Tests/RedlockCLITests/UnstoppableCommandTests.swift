@@ -160,11 +160,8 @@
                 try await eventually("two ids") { processIDs(in: running.output).count == 2 }
                 let ids = processIDs(in: running.output)
                 defer { kill(ids[1], SIGKILL) }
-                func isSuspended() throws -> Bool {
-                    try String(contentsOfFile: "/proc/\(ids[1])/stat", encoding: .utf8).contains(") T ")
-                }
                 kill(ids[1], SIGSTOP)
-                try await eventually("the suspension") { try isSuspended() }
+                try await eventually("the suspension") { try isSuspended(ids[1]) }
                 if isLockLost {
                     for server in redis.servers { _ = try await server.send("DEL", "redlock:lock:x") }
                     try await running.waitFor("cannot be sent")
@@ -172,9 +169,39 @@
                     running.send(SIGKILL)
                 }
                 try await eventually("the kill") { kill(ids[0], 0) != 0 }
-                #expect(try isSuspended())
+                #expect(try isSuspended(ids[1]))
                 if isLockLost { running.send(SIGKILL) }
             }
+        }
+
+        /// The control: with the lock kept after `--max-hold`, the command is resumed, so that it can finish.
+        @Test(arguments: [true, false])
+        func aCommandThatIsSuspendedAfterTheLossIsNotResumed(isLockLost: Bool) async throws {
+            try await withOtherUser { user, redis in
+                let limit = isLockLost ? [] : ["--max-hold", "1s"]
+                let running = try user.redlock(
+                    ["run"] + limit + ["x", "--"] + user.asRoot("echo $$; exec sleep 100"),
+                    redis
+                )
+                try await eventually("the command's id") { !processIDs(in: running.output).isEmpty }
+                let command = processIDs(in: running.output)[0]
+                defer { kill(command, SIGKILL) }
+                if isLockLost { for server in redis.servers { _ = try await server.send("DEL", "redlock:lock:x") } }
+                try await running.waitFor("cannot be sent")
+                kill(command, SIGSTOP)
+                if isLockLost { try await eventually("the suspension") { try isSuspended(command) } }
+                running.send(SIGCONT)
+                // The second refusal is handled after every earlier signal, whatever its number.
+                for (signal, name) in [(SIGUSR1, "USR1"), (SIGUSR2, "USR2")] {
+                    running.send(signal)
+                    try await running.waitFor("\(name) was not forwarded")
+                }
+                #expect(try isSuspended(command) == isLockLost)
+            }
+        }
+
+        private func isSuspended(_ id: pid_t) throws -> Bool {
+            try String(contentsOfFile: "/proc/\(id)/stat", encoding: .utf8).contains(") T ")
         }
     }
 

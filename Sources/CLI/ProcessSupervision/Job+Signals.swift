@@ -51,11 +51,15 @@ extension Job {
         return results.first { $0 != ESRCH }.map { .refused(SystemError.text(of: $0)) } ?? .noProcess
     }
 
+    /// Sends CONT; without the lock, only to the processes that can be killed.
+    ///
     /// Unlike other signals, CONT reaches another user's processes in the same session, which nothing could stop again.
-    func resumeKillableProcesses() {
-        guard let members = processes(in: .all), members.contains(where: { kill($0.id, 0) != 0 && errno == EPERM })
+    /// A job that has the terminal is resumed nevertheless, because the terminal would hang.
+    func resume(_ scope: Scope, hasTerminal: Bool = false) {
+        guard !hasTerminal, !isProtected(), let members = confirmedProcesses(in: scope),
+            members.contains(where: { kill($0.id, 0) != 0 && errno == EPERM })
         else {
-            signal(SIGCONT, to: .all)
+            signal(SIGCONT, to: scope)
             return
         }
         for var member in members where kill(member.id, 0) == 0 { ctree_signal(&member, SIGCONT) }

@@ -36,6 +36,8 @@ final class Job {
     private var lastKill: Int64 = 0
     /// Whether KILL was sent to the command's group, after which no member can fork.
     var wasGroupKilled: Bool = false
+    /// Whether the lock still protects the job.
+    var isProtected: () -> Bool = { true }
     /// Whether the guardian kills the groups in the command's session, and has yet to report that none is left.
     var awaitsEmptySession: Bool { isSessionKilled && !isSessionEmpty && guardian != nil }
     private var isSessionKilled: Bool = false

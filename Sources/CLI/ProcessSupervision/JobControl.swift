@@ -74,8 +74,7 @@ final class JobControl {
         if wantsTerminal, let terminal, terminal.isOurs {
             terminalIsGiven = true
             terminal.give(to: child.processID)
-            child.signal(SIGCONT, to: .group)
-            return
+            return child.resume(.group, hasTerminal: true)
         }
         // Without a terminal no shell waits for this process to stop: it renews the lock until the command goes on.
         guard terminal != nil || stopIsRequested else { return }
@@ -94,7 +93,7 @@ final class JobControl {
             terminalIsGiven = true
             terminal.give(to: child.processID)
         }
-        child.signal(SIGCONT, to: .group)
+        child.resume(.group, hasTerminal: terminalIsGiven)
     }
 
     /// Stops this process, and with it a script that it is part of: the shell waits until all of the group is stopped.

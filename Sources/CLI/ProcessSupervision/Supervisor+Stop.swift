@@ -13,6 +13,8 @@ extension Supervisor {
         let latestKill = plan.deadlines.killTime(toldAt: now, validUntil: endOfHold(grant))
         let killTime = min(latestKill, termination?.killAt ?? latestKill)
         stopReason = reason
+        child.receiveReports()
+        hadEndedBeforeStop = childEnd == nil && child.hasCommandEnded
         if reason == .maximumHold { grant.planRelease("stopped at the end of --max-hold") }
         child.setDeadline(killTime)
         reporter.report(.lost(reason: reason, signal: plan.signal, killAfter: max(.zero, killTime - now)))
@@ -70,7 +72,7 @@ extension Supervisor {
         termination = Termination(of: .all, killAt: killTime)
         guard killTime > .now else { return kill(child) }
         send(plan.signal.number, to: scope, of: child)
-        if stopReason == .lost { child.resumeKillableProcesses() } else { child.signal(SIGCONT, to: .all) }
+        child.resume(.all)
     }
 
     private func kill(_ child: Job) {
@@ -172,8 +174,12 @@ extension Supervisor {
             case .maximumHold: "the maximum hold of \((plan.maximumHold ?? .zero).readable) ended;"
             case .lost: "\(plan.lossText), and"
             }
+        // Neither a signal nor KILL is known to have ended it.
+        let mayHaveFinished: Bool = childEnd?.signal == nil && (hadEndedBeforeStop || child?.wasUnreapedAtKill == true)
         let outcome =
             switch (termination?.obstacle, isOverrun) {
+            case (nil, _) where mayHaveFinished:
+                "the command exited with \(childEnd?.exitCode ?? 0), but was not known to have ended in time"
             case (nil, false): "the command was stopped"
             case (nil, true): "the command was stopped, but may have outlived the lock"
             case (let obstacle?, true): "the command could not be stopped and continued without the lock (\(obstacle))"

@@ -75,6 +75,8 @@ package final class Supervisor {
     package internal(set) var stopReason: LossReason?
     /// Set while the job is being stopped, or what its command has left behind.
     var termination: Termination?
+    /// Whether the command had ended, unnoticed, when its stop began.
+    var hadEndedBeforeStop: Bool = false
     /// Whether the lease expired while the job continued.
     var isOverrun: Bool = false
 
@@ -206,6 +208,7 @@ package final class Supervisor {
                 passingOn: grant.descriptors,
                 guardedUntil: endOfHold(grant) - plan.deadlines.safety
             )
+            child?.isProtected = { [weak self] in self?.stopReason != .lost && grant.isHeld() }
         } catch {
             failStart(with: CommandFailure(error))
         }
@@ -225,7 +228,7 @@ package final class Supervisor {
             case .stopped(let signal):
                 // It has been told to end, and stopped it cannot.
                 if stopReason != nil {
-                    child.signal(SIGCONT, to: .group)
+                    child.resume(.group, hasTerminal: jobControl.terminalIsGiven)
                 } else {
                     jobControl.childStopped(child, by: signal)
                 }
@@ -343,8 +346,8 @@ package final class Supervisor {
             return fail(
                 CommandFailure(
                     exitCode: ExitStatus.lost,
-                    "\"\(plan.lock.resource)\": the lock was lost before the command exited with \(childEnd.exitCode), "
-                        + "so another holder may have run at the same time\(reason)"
+                    "\"\(plan.lock.resource)\": the command exited with \(childEnd.exitCode), but the lock was lost before "
+                        + "its release, so another holder may have run at the same time\(reason)"
                 )
             )
         }
