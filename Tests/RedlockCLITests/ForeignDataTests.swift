@@ -105,6 +105,18 @@ struct ForeignDataTests {
         }
     }
 
+    @Test
+    func aRefusalDoesNotAttributeEverySlotToTheKnownHolder() async throws {
+        try await withEnrolledRedis(nodes: 3) { redis in
+            for (index, server) in redis.servers.enumerated() {
+                _ = try await server.send("SET", "redlock:slot:001:s", "owner\(index)", "EX", "600")
+            }
+            let run = "$REDLOCK run -n --slots 2 s --"
+            let result = try await Executable.shell("\(run) \(run) true", redis: redis.urls)
+            #expect(result.exitCode == 1 && !result.errors.contains(/held by \S+;/), "\(result)")
+        }
+    }
+
     @Test("Shares that never end are no lock, and can be removed")
     func sharesWithoutAnEnd() async throws {
         try await withEnrolledRedis(nodes: 3) { redis in

@@ -42,16 +42,17 @@ extension RedlockError {
     ) -> RedlockError {
         let slots = slotCount == 1 ? "the one slot" : "all \(slotCount) slots"
         let occupied: String = list(foreign.map { "slot \($0)" })
+        let readCount: Int = min(slotCount, LockStatus.mostSlotsLookedAt)
+        let isPartial: Bool = !holders.isEmpty && holders.count + foreign.count < readCount
+        let held: String = "held\(names(of: holders))" + (isPartial ? ", and by unidentified clients" : "")
         let state: String =
             if !foreign.isEmpty {
                 "no slot of \"\(resource)\" was granted: foreign data occupies \(occupied)"
-                    + (holders.isEmpty ? "" : "; others are held\(names(of: holders))")
-            } else if slotCount > LockStatus.mostSlotsLookedAt {
-                "none of the \(slotCount) slots of \"\(resource)\" was granted"
-                    + (holders.isEmpty
-                        ? "" : "; the first \(LockStatus.mostSlotsLookedAt) are held\(names(of: holders))")
+                    + (holders.isEmpty ? "" : "; others are \(held)")
+            } else if slotCount > readCount {
+                "none of the \(slotCount) slots of \"\(resource)\" was granted; the first \(readCount) are \(held)"
             } else {
-                "\(slots) of \"\(resource)\" \(slotCount == 1 ? "is" : "are") held\(names(of: holders))"
+                "\(slots) of \"\(resource)\" \(slotCount == 1 ? "is" : "are") \(held)"
             }
         return RedlockError(
             .timedOut,
