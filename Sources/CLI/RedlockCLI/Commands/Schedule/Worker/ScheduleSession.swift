@@ -183,6 +183,8 @@ final class ScheduleSession: Sendable {
     /// A run can succeed although its lock was lost, so its outcome does not always show the loss.
     private func reportLosses(_ events: AsyncStream<RedlockEvent>) async {
         for await case .lost(let resource, let reason) in events {
+            var reporter: Reporter = reporter
+            reporter.resource = resource
             reporter.report(.warning("the lock \"\(resource)\" was lost: \(reason)"))
         }
     }
