@@ -126,6 +126,24 @@
             }
         }
 
+        /// The control: without a daemon, the guardian has nothing to kill.
+        @Test(arguments: [true, false])
+        func aDaemonThatWasKilledAfterANormalExitIsReported(hasDaemon: Bool) async throws {
+            try await withEnrolledRedis(nodes: 1) { redis in
+                let script =
+                    (hasDaemon ? "setsid sleep 100 & " : "")
+                    + "trap 'exit 0' USR1; echo $$; echo ${!:-$$}; while :; do sleep 0.05; done"
+                let running = try Executable.Running(["run", "--max-hold", "5s", "a", "-c", script], redis: redis.urls)
+                let ids = try await processes(2, of: running)
+                running.send(SIGSTOP)
+                kill(ids[0], SIGUSR1)
+                try await eventually("the end of the job") { kill(ids[1], 0) != 0 }
+                running.send(SIGCONT)
+                let result = try await running.result()
+                #expect(result.errors.contains("remaining processes were killed") == hasDaemon, "\(result)")
+            }
+        }
+
         /// Also the control: the same processes survive unless they are stopped.
         @Test(arguments: [false, true])
         func aNormalExitLeavesDaemonsAndNamesOrKillsTheRest(killsBackground: Bool) async throws {

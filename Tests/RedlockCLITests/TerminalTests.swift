@@ -165,6 +165,31 @@ struct TerminalTests {
         ])
     }
 
+    #if os(Linux)
+        private static let withoutKill = "setpriv --bounding-set -kill \(Executable.path)"
+        private static let asOtherUser = "setpriv --reuid 65534 --regid 65534 --clear-groups"
+
+        @Test(.enabled(if: OtherUser.isAvailable, "needs root and setpriv"))
+        func bgDoesNotResumeAnUnkillableCommandAfterALoss() async throws {
+            let job = #"echo $$ >$ID; exec \#(Self.asOtherUser) sh -c "echo up; exec sleep 100""#
+            try await Self.play([
+                ["export ID=$(mktemp); \(Self.withoutKill) run --ttl 3s b -c '\(job)'\n", "up\r\n"],
+                ["\u{1A}", "Stopped"], ["sleep 3; bg\n", "cannot be stopped"],
+                ["kill -USR1 %1\n", "USR1 was not forwarded"],
+                ["state=$(cat /proc/$(cat $ID)/stat); kill -KILL $(cat $ID); rm $ID; echo $state\n", "\\) T "],
+            ])
+        }
+
+        @Test(.enabled(if: OtherUser.isAvailable, "needs root and setpriv"))
+        func fgResumesAnUnkillableStepWhileTheLockIsKept() async throws {
+            let job = #"\#(Self.asOtherUser) sh -c "echo up; exec sleep 7"; true"#
+            try await Self.play([
+                ["\(Self.withoutKill) run --ttl 30s --max-hold 6s b -c '\(job)'\n", "up\r\n"],
+                ["\u{1A}", "Stopped"], ["sleep 6; fg; echo code $?\n", "code 75"],
+            ])
+        }
+    #endif
+
     @Test
     func inTheBackgroundItTakesTheTerminalOnlyWhenBroughtForward() async throws {
         try await Self.play([

@@ -89,6 +89,9 @@ final class Job {
         }
     }
 
+    /// Whether the guardian reached its deadline while the job still had processes.
+    var wasKilledAtDeadline: Bool { lastKill != 0 && !wasGuardianKilled }
+
     /// Whether the guardian still had a process to kill after the instant, which this process may have been unable to see.
     func wasKilled(after instant: ContinuousClock.Instant) -> Bool {
         lastKill != 0 && lastKill > Self.guardianTime(of: instant)

@@ -74,7 +74,7 @@ final class JobControl {
         if wantsTerminal, let terminal, terminal.isOurs {
             terminalIsGiven = true
             terminal.give(to: child.processID)
-            return child.resume(.group, hasTerminal: true)
+            return resumeGroup(of: child)
         }
         // Without a terminal no shell waits for this process to stop: it renews the lock until the command goes on.
         guard terminal != nil || stopIsRequested else { return }
@@ -93,7 +93,11 @@ final class JobControl {
             terminalIsGiven = true
             terminal.give(to: child.processID)
         }
-        child.resume(.group, hasTerminal: terminalIsGiven)
+        resumeGroup(of: child)
+    }
+
+    func resumeGroup(of child: Job) {
+        child.resume(.group, hasTerminal: terminal?.isInForeground(child.processID) == true)
     }
 
     /// Stops this process, and with it a script that it is part of: the shell waits until all of the group is stopped.

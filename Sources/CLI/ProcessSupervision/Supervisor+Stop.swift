@@ -17,7 +17,8 @@ extension Supervisor {
         hadEndedBeforeStop = childEnd == nil && child.hasCommandEnded
         if reason == .maximumHold { grant.planRelease("stopped at the end of --max-hold") }
         child.setDeadline(killTime)
-        reporter.report(.lost(reason: reason, signal: plan.signal, killAfter: max(.zero, killTime - now)))
+        let signal: SignalName = killTime > now ? plan.signal : SignalName(number: SIGKILL)
+        reporter.report(.lost(reason: reason, signal: signal, killAfter: max(.zero, killTime - now)))
         guard termination != nil else { return terminate(child, signalling: .all, killAt: killTime) }
         // The job is already being stopped, and a second signal would abort its cleanup.
         termination = Termination(of: .all, killAt: killTime)
@@ -29,6 +30,8 @@ extension Supervisor {
                 "the guardian process was killed, which ends the job"
                     + (child.ownsOrphans ? "" : "; processes outside the command's process group may continue")
             )
+        } else if stopReason == nil, child.wasKilledAtDeadline {
+            warnOfSurvivors("the command's remaining processes were killed, because redlock was suspended or stalled")
         }
         // The terminal signals only the command, which may trap Ctrl-C and exit with 130.
         let typedSignal: Int32? = [SIGINT, SIGQUIT].first {

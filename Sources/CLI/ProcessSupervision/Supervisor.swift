@@ -228,7 +228,7 @@ package final class Supervisor {
             case .stopped(let signal):
                 // It has been told to end, and stopped it cannot.
                 if stopReason != nil {
-                    child.resume(.group, hasTerminal: jobControl.terminalIsGiven)
+                    jobControl.resumeGroup(of: child)
                 } else {
                     jobControl.childStopped(child, by: signal)
                 }
@@ -248,7 +248,9 @@ package final class Supervisor {
     }
 
     private func resume() {
-        guard let child = runningChild, let grant else { return }
+        guard let child = awaitedChild, let grant else { return }
+        // Ctrl-Z also suspended the steps that have outlived the command, and the lock is kept until they end.
+        guard childEnd == nil else { return child.resume(.group) }
         // Stopped as well, we could not renew. Without the lock the command must not run on, not even for a moment.
         if .now >= grant.validUntil() - plan.deadlines.safety { stopCommand(because: .lost) }
         jobControl.resume(child)

@@ -22,7 +22,9 @@ struct Terminal {
     }
 
     /// Whether this process is in the foreground, and so may give the terminal away.
-    var isOurs: Bool { tcgetpgrp(descriptor) == ownGroup }
+    var isOurs: Bool { isInForeground(ownGroup) }
+
+    func isInForeground(_ group: pid_t) -> Bool { tcgetpgrp(descriptor) == group }
 
     /// Whether no process is left in the foreground group.
     var isAbandoned: Bool {
@@ -47,7 +49,7 @@ struct Terminal {
 
     /// Only if the group has it: in the background meanwhile, we would take it from the shell.
     func takeBack(from group: pid_t) {
-        if tcgetpgrp(descriptor) == group { takeBack() }
+        if isInForeground(group) { takeBack() }
     }
 
     func takeBack() {
