@@ -44,7 +44,7 @@ extension RedlockError {
         let occupied: String = list(foreign.map { "slot \($0)" })
         let readCount: Int = min(slotCount, LockStatus.mostSlotsLookedAt)
         let isPartial: Bool = !holders.isEmpty && holders.count + foreign.count < readCount
-        let held: String = "held\(names(of: holders))" + (isPartial ? ", and by unidentified clients" : "")
+        let held: String = "held\(names(of: holders))" + (isPartial ? ", among others" : "")
         let state: String =
             if !foreign.isEmpty {
                 "no slot of \"\(resource)\" was granted: foreign data occupies \(occupied)"
