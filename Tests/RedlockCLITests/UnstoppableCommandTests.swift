@@ -200,6 +200,23 @@
             }
         }
 
+        /// With `--max-hold`, the shell has ended and only its step remains.
+        @Test(arguments: [[], ["--max-hold", "1s"]])
+        func redlockIsNotSuspendedWhileAStepWouldContinue(limit: [String]) async throws {
+            try await withOtherUser { user, redis in
+                let inner = user.asRoot("echo $$; exec sleep 100").map { "'\($0)'" }.joined(separator: " ")
+                let running = try user.redlock(["run"] + limit + ["x", "-c", "\(inner); true"], redis)
+                try await eventually("the step's id") { !processIDs(in: running.output).isEmpty }
+                let step = processIDs(in: running.output)[0]
+                defer { kill(step, SIGKILL) }
+                if !limit.isEmpty { try await running.waitFor("cannot be stopped") }
+                running.send(SIGTSTP)
+                try await running.waitFor("TSTP was not forwarded")
+                kill(step, SIGKILL)
+                #expect(try await running.result().exitCode == (limit.isEmpty ? 0 : 75))
+            }
+        }
+
         private func isSuspended(_ id: pid_t) throws -> Bool {
             try String(contentsOfFile: "/proc/\(id)/stat", encoding: .utf8).contains(") T ")
         }

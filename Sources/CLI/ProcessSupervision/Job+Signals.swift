@@ -56,13 +56,15 @@ extension Job {
     /// Unlike other signals, CONT reaches another user's processes in the same session, which nothing could stop again.
     /// A job that has the terminal is resumed nevertheless, because the terminal would hang.
     func resume(_ scope: Scope, hasTerminal: Bool = false) {
-        guard !hasTerminal, !isProtected(), let members = confirmedProcesses(in: scope),
-            members.contains(where: { kill($0.id, 0) != 0 && errno == EPERM })
-        else {
+        guard !hasTerminal, !isProtected(), hasUnkillableProcess(in: scope) else {
             signal(SIGCONT, to: scope)
             return
         }
-        for var member in members where kill(member.id, 0) == 0 { ctree_signal(&member, SIGCONT) }
+        for var member in processes(in: scope) ?? [] where kill(member.id, 0) == 0 { ctree_signal(&member, SIGCONT) }
+    }
+
+    func hasUnkillableProcess(in scope: Scope) -> Bool {
+        confirmedProcesses(in: scope)?.contains { kill($0.id, 0) != 0 && errno == EPERM } == true
     }
 
     func hasProcesses(in scope: Scope) -> Bool {

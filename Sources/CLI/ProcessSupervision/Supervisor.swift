@@ -265,7 +265,12 @@ package final class Supervisor {
         case SIGCONT:
             resume()
         case SIGTSTP:
-            if case .refused(let error)? = jobControl.stopRequested(runningChild) { tellRefusal(of: number, error) }
+            // Neither TSTP nor the guardian would stop such a process, so the lock must be renewed.
+            if grant?.isHeld() == true, awaitedChild?.hasUnkillableProcess(in: .all) == true {
+                tellRefusal(of: number, SystemError.text(of: EPERM))
+            } else if case .refused(let error)? = jobControl.stopRequested(runningChild) {
+                tellRefusal(of: number, error)
+            }
         default:
             if child != nil, SignalWatcher.ending.contains(number) {
                 endingSignal = endingSignal ?? number
