@@ -188,6 +188,15 @@ struct TerminalTests {
                 ["\u{1A}", "Stopped"], ["sleep 6; fg; echo code $?\n", "code 75"],
             ])
         }
+
+        @Test(.enabled(if: OtherUser.isAvailable, "needs root and setpriv"))
+        func aRefusedSuspensionDoesNotBlockThePipeline() async throws {
+            let job = #"\#(Self.asOtherUser) sh -c "echo up; sleep 3; seq 100000"; true"#
+            try await Self.play([
+                ["\(Self.withoutKill) run b -c '\(job)' | { head -1; wc -l; }\n", "up\r\n"],
+                ["\u{1A}", "TSTP was not forwarded"], ["", "100000\r\n"],
+            ])
+        }
     #endif
 
     @Test

@@ -69,6 +69,11 @@ final class JobControl {
         return delivery
     }
 
+    /// Undoes a refused Ctrl-Z, which has suspended the readers of the job's output; the shell would wait forever.
+    func resumePipeline() {
+        if terminal?.isOurs == true { kill(0, SIGCONT) }
+    }
+
     func childStopped(_ child: Job, by signal: Int32) {
         let wantsTerminal = signal == SIGTTIN || signal == SIGTTOU
         if wantsTerminal, let terminal, terminal.isOurs {

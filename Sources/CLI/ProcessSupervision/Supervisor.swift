@@ -266,10 +266,12 @@ package final class Supervisor {
             resume()
         case SIGTSTP:
             // Neither TSTP nor the guardian would stop such a process, so the lock must be renewed.
-            if grant?.isHeld() == true, awaitedChild?.hasUnkillableProcess(in: .all) == true {
-                tellRefusal(of: number, SystemError.text(of: EPERM))
-            } else if case .refused(let error)? = jobControl.stopRequested(runningChild) {
+            let mustRenew: Bool = grant?.isHeld() == true && awaitedChild?.hasUnkillableProcess(in: .all) == true
+            let delivery: Job.Delivery? =
+                mustRenew ? .refused(SystemError.text(of: EPERM)) : jobControl.stopRequested(runningChild)
+            if case .refused(let error)? = delivery {
                 tellRefusal(of: number, error)
+                jobControl.resumePipeline()
             }
         default:
             if child != nil, SignalWatcher.ending.contains(number) {
