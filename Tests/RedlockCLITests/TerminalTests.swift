@@ -189,11 +189,11 @@ struct TerminalTests {
             ])
         }
 
-        @Test(.enabled(if: OtherUser.isAvailable, "needs root and setpriv"))
-        func aRefusedSuspensionDoesNotBlockThePipeline() async throws {
+        @Test(.enabled(if: OtherUser.isAvailable, "needs root and setpriv"), arguments: ["", "</dev/null"])
+        func aRefusedSuspensionDoesNotBlockThePipeline(input: String) async throws {
             let job = #"\#(Self.asOtherUser) sh -c "echo up; sleep 3; seq 100000"; true"#
             try await Self.play([
-                ["\(Self.withoutKill) run b -c '\(job)' | { head -1; wc -l; }\n", "up\r\n"],
+                ["\(Self.withoutKill) run b -c '\(job)' \(input) | { head -1; wc -l; }\n", "up\r\n"],
                 ["\u{1A}", "TSTP was not forwarded"], ["", "100000\r\n"],
             ])
         }

@@ -71,7 +71,11 @@ final class JobControl {
 
     /// Undoes a refused Ctrl-Z, which has suspended the readers of the job's output; the shell would wait forever.
     func resumePipeline() {
-        if terminal?.isOurs == true { kill(0, SIGCONT) }
+        // Standard input may be redirected.
+        let descriptor: Int32 = open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC)
+        guard descriptor >= 0 else { return }
+        defer { close(descriptor) }
+        if Terminal(descriptor: descriptor)?.isOurs == true { kill(0, SIGCONT) }
     }
 
     func childStopped(_ child: Job, by signal: Int32) {
