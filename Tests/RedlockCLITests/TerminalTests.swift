@@ -175,7 +175,7 @@ struct TerminalTests {
             try await Self.play([
                 ["export ID=$(mktemp); \(Self.withoutKill) run --ttl 3s b -c '\(job)'\n", "up\r\n"],
                 ["\u{1A}", "Stopped"], ["sleep 3; bg\n", "cannot be stopped"],
-                ["kill -USR1 %1\n", "USR1 was not forwarded"],
+                ["kill -USR1 %1\n", "USR1 was not forwarded"], ["fg\n", "run --ttl"], ["\u{1A}", "Stopped"],
                 ["state=$(cat /proc/$(cat $ID)/stat); kill -KILL $(cat $ID); rm $ID; echo $state\n", "\\) T "],
             ])
         }
@@ -214,6 +214,16 @@ struct TerminalTests {
             ["echo still $((40+2))\n", "still 42"],
             ["sleep 60 | \(Self.run("-- cat"))\n", "acquired"], ["\u{1A}", "Stopped"], ["fg\n", "redlock run"],
             ["\u{3}", "released"], ["echo still $((40+2))\n", "still 42"],
+        ])
+    }
+
+    @Test
+    func aPromptWorksWithRedirectedInput() async throws {
+        let prompt = "stty -echo </dev/tty; echo asks $((40+2)); read word </dev/tty; stty echo </dev/tty"
+        try await Self.play([
+            ["echo data | \(Self.run("-c '\(prompt); echo got $word $(cat)'"))\n", "asks 42"], ["\u{1A}", "Stopped"],
+            ["fg\n", "redlock run"], ["secret\n", "got secret data[^$]*released"],
+            ["echo still $((40+2))\n", "still 42"],
         ])
     }
 

@@ -6,7 +6,8 @@ import Redlock
 
 /// What a shell does for its jobs: the command has the terminal while it runs, and stop and continue reach both.
 final class JobControl {
-    private let terminal: Terminal?
+    /// With redirected input, nil until the command asks for the terminal.
+    private var terminal: Terminal?
     private let place: ChildPlace
     /// Whether the command has the terminal, or had it at its end.
     private(set) var terminalIsGiven = false
@@ -71,15 +72,13 @@ final class JobControl {
 
     /// Undoes a refused Ctrl-Z, which has suspended the readers of the job's output; the shell would wait forever.
     func resumePipeline() {
-        // Standard input may be redirected.
-        let descriptor: Int32 = open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC)
-        guard descriptor >= 0 else { return }
-        defer { close(descriptor) }
-        if Terminal(descriptor: descriptor)?.isOurs == true { kill(0, SIGCONT) }
+        if Terminal.controlling?.isOurs == true { kill(0, SIGCONT) }
     }
 
     func childStopped(_ child: Job, by signal: Int32) {
         let wantsTerminal = signal == SIGTTIN || signal == SIGTTOU
+        // A password prompt uses /dev/tty, whatever standard input is.
+        if wantsTerminal, place.hasTerminal { terminal = terminal ?? .controlling }
         if wantsTerminal, let terminal, terminal.isOurs {
             terminalIsGiven = true
             terminal.give(to: child.processID)

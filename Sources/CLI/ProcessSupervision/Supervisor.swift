@@ -265,14 +265,7 @@ package final class Supervisor {
         case SIGCONT:
             resume()
         case SIGTSTP:
-            // Neither TSTP nor the guardian would stop such a process, so the lock must be renewed.
-            let mustRenew: Bool = grant?.isHeld() == true && awaitedChild?.hasUnkillableProcess(in: .all) == true
-            let delivery: Job.Delivery? =
-                mustRenew ? .refused(SystemError.text(of: EPERM)) : jobControl.stopRequested(runningChild)
-            if case .refused(let error)? = delivery {
-                tellRefusal(of: number, error)
-                jobControl.resumePipeline()
-            }
+            suspend()
         default:
             if child != nil, SignalWatcher.ending.contains(number) {
                 endingSignal = endingSignal ?? number
@@ -286,6 +279,18 @@ package final class Supervisor {
                 if child == nil { interrupt(by: number) } else { grant?.hurryRelease() }
             }
         }
+    }
+
+    private func suspend() {
+        let isHeld: Bool = grant?.isHeld() == true
+        // Neither TSTP nor the guardian would stop such a process, so the lock must be renewed.
+        let mustRenew: Bool = isHeld && awaitedChild?.hasUnkillableProcess(in: .all) == true
+        let delivery: Job.Delivery? =
+            mustRenew ? .refused(SystemError.text(of: EPERM)) : jobControl.stopRequested(runningChild)
+        guard case .refused(let error)? = delivery else { return }
+        tellRefusal(of: SIGTSTP, error)
+        // With nothing to renew, the shell may have the terminal back.
+        if isHeld { jobControl.resumePipeline() } else { _ = jobControl.stopRequested(nil) }
     }
 
     private func handOn(_ number: Int32, to child: Job) {

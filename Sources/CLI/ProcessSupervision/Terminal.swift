@@ -2,7 +2,7 @@
 
 import Foundation
 
-/// The terminal on standard input: who has it, the command's process group or ours.
+/// The controlling terminal: who has it, the command's process group or ours.
 ///
 /// All methods need SIGTTOU blocked, as `SignalWatcher` leaves it.
 struct Terminal {
@@ -10,7 +10,12 @@ struct Terminal {
     private let ownGroup: pid_t
     private let modes: termios
 
-    /// Nil when standard input is not our controlling terminal.
+    private static let controllingDescriptor: Int32 = open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC)
+
+    /// The terminal even if standard input is redirected; nil without one.
+    static var controlling: Terminal? { Terminal(descriptor: controllingDescriptor) }
+
+    /// Nil when the descriptor is not our controlling terminal.
     init?(descriptor: Int32 = STDIN_FILENO) {
         var modes = termios()
         guard isatty(descriptor) == 1, tcgetpgrp(descriptor) >= 0, tcgetattr(descriptor, &modes) == 0 else {
