@@ -227,6 +227,14 @@ struct TerminalTests {
         ])
     }
 
+    /// The limit is reported only by a `redlock` that was not suspended.
+    @Test
+    func aBackgroundPromptWithRedirectedInputDoesNotSuspendRedlock() async throws {
+        try await Self.play([
+            [Self.run("--max-hold 2s -c 'read word </dev/tty' </dev/null &\n"), "maximum hold of 2s ended"]
+        ])
+    }
+
     @Test
     func theModesOfTheTerminalAreRestoredAfterAKill() async throws {
         try await Self.play([

@@ -6,7 +6,7 @@ import Redlock
 
 /// What a shell does for its jobs: the command has the terminal while it runs, and stop and continue reach both.
 final class JobControl {
-    /// With redirected input, nil until the command asks for the terminal.
+    /// With redirected input, nil until the command asks for the terminal in the foreground.
     private var terminal: Terminal?
     private let place: ChildPlace
     /// Whether the command has the terminal, or had it at its end.
@@ -77,8 +77,11 @@ final class JobControl {
 
     func childStopped(_ child: Job, by signal: Int32) {
         let wantsTerminal = signal == SIGTTIN || signal == SIGTTOU
-        // A password prompt uses /dev/tty, whatever standard input is.
-        if wantsTerminal, place.hasTerminal { terminal = terminal ?? .controlling }
+        // A prompt uses /dev/tty, whatever standard input is. In the background, it would suspend our whole group.
+        if wantsTerminal, terminal == nil, place.hasTerminal, let controlling = Terminal.controlling, controlling.isOurs
+        {
+            terminal = controlling
+        }
         if wantsTerminal, let terminal, terminal.isOurs {
             terminalIsGiven = true
             terminal.give(to: child.processID)
