@@ -217,21 +217,13 @@ struct TerminalTests {
         ])
     }
 
+    /// The control follows the warning's advice.
     @Test
-    func aPromptWorksWithRedirectedInput() async throws {
-        let prompt = "stty -echo </dev/tty; echo asks $((40+2)); read word </dev/tty; stty echo </dev/tty"
+    func aPromptWithRedirectedInputIsReportedAndCanBeInterrupted() async throws {
+        let prompt = "read word </dev/tty; echo got $word $(cat)"
         try await Self.play([
-            ["echo data | \(Self.run("-c '\(prompt); echo got $word $(cat)'"))\n", "asks 42"], ["\u{1A}", "Stopped"],
-            ["fg\n", "redlock run"], ["secret\n", "got secret data[^$]*released"],
-            ["echo still $((40+2))\n", "still 42"],
-        ])
-    }
-
-    /// The limit is reported only by a `redlock` that was not suspended.
-    @Test
-    func aBackgroundPromptWithRedirectedInputDoesNotSuspendRedlock() async throws {
-        try await Self.play([
-            [Self.run("--max-hold 2s -c 'read word </dev/tty' </dev/null &\n"), "maximum hold of 2s ended"]
+            ["echo data | \(Self.run("-c '\(prompt)'"))\n", "cannot use the terminal"], ["\u{3}", "released"],
+            [Self.run("-c 'echo data | { \(prompt); }'\n"), "acquired"], ["secret\n", "got secret data"],
         ])
     }
 

@@ -6,8 +6,7 @@ import Redlock
 
 /// What a shell does for its jobs: the command has the terminal while it runs, and stop and continue reach both.
 final class JobControl {
-    /// With redirected input, nil until the command asks for the terminal in the foreground.
-    private var terminal: Terminal?
+    private let terminal: Terminal?
     private let place: ChildPlace
     /// Whether the command has the terminal, or had it at its end.
     private(set) var terminalIsGiven = false
@@ -75,13 +74,13 @@ final class JobControl {
         if Terminal.controlling?.isOurs == true { kill(0, SIGCONT) }
     }
 
+    /// Whether a command that this signal has suspended waits for a terminal that it will not get.
+    ///
+    /// Taking the terminal for it would suspend a script that has started `redlock` with `&`, and that script's other jobs.
+    func deniesTerminal(after signal: Int32) -> Bool { terminal == nil && [SIGTTIN, SIGTTOU].contains(signal) }
+
     func childStopped(_ child: Job, by signal: Int32) {
         let wantsTerminal = signal == SIGTTIN || signal == SIGTTOU
-        // A prompt uses /dev/tty, whatever standard input is. In the background, it would suspend our whole group.
-        if wantsTerminal, terminal == nil, place.hasTerminal, let controlling = Terminal.controlling, controlling.isOurs
-        {
-            terminal = controlling
-        }
         if wantsTerminal, let terminal, terminal.isOurs {
             terminalIsGiven = true
             terminal.give(to: child.processID)

@@ -75,6 +75,7 @@ package final class Supervisor {
     package internal(set) var stopReason: LossReason?
     /// Set while the job is being stopped, or what its command has left behind.
     var termination: Termination?
+    private var wasTerminalDenied: Bool = false
     /// Whether the command had ended, unnoticed, when its stop began.
     var hadEndedBeforeStop: Bool = false
     /// Whether the lease expired while the job continued.
@@ -230,6 +231,7 @@ package final class Supervisor {
                 if stopReason != nil {
                     jobControl.resumeGroup(of: child)
                 } else {
+                    if jobControl.deniesTerminal(after: signal) { reportDeniedTerminal() }
                     jobControl.childStopped(child, by: signal)
                 }
             case .failedToStart(let error, let isDirectoryError):
@@ -245,6 +247,16 @@ package final class Supervisor {
             }
         }
         if jobControl.wantsToResume { resume() }
+    }
+
+    private func reportDeniedTerminal() {
+        guard !exchange(&wasTerminalDenied, with: true) else { return }
+        reporter.report(
+            .warning(
+                "the command is suspended with the lock held, because it cannot use the terminal while redlock's input "
+                    + "is redirected; interrupt it, and redirect the input inside -c instead"
+            )
+        )
     }
 
     private func resume() {
@@ -299,6 +311,8 @@ package final class Supervisor {
         case .refused(let error): tellRefusal(of: number, error)
         case .noProcess: break
         }
+        // The signal would stay pending in a suspended command.
+        if wasTerminalDenied { child.resume(.group) }
     }
 
     private func tellRefusal(of number: Int32, _ error: String) {
