@@ -77,7 +77,9 @@ final class JobControl {
     /// Whether a command that this signal has suspended waits for a terminal that it will not get.
     ///
     /// Taking the terminal for it would suspend a script that has started `redlock` with `&`, and that script's other jobs.
-    func deniesTerminal(after signal: Int32) -> Bool { terminal == nil && [SIGTTIN, SIGTTOU].contains(signal) }
+    func deniesTerminal(after signal: Int32) -> Bool {
+        terminal == nil && [SIGTTIN, SIGTTOU].contains(signal) && Terminal.controlling != nil
+    }
 
     func childStopped(_ child: Job, by signal: Int32) {
         let wantsTerminal = signal == SIGTTIN || signal == SIGTTOU

@@ -75,7 +75,7 @@ package final class Supervisor {
     package internal(set) var stopReason: LossReason?
     /// Set while the job is being stopped, or what its command has left behind.
     var termination: Termination?
-    private var wasTerminalDenied: Bool = false
+    private var isWaitingForTerminal: Bool = false
     /// Whether the command had ended, unnoticed, when its stop began.
     var hadEndedBeforeStop: Bool = false
     /// Whether the lease expired while the job continued.
@@ -250,11 +250,11 @@ package final class Supervisor {
     }
 
     private func reportDeniedTerminal() {
-        guard !exchange(&wasTerminalDenied, with: true) else { return }
+        guard !exchange(&isWaitingForTerminal, with: true) else { return }
         reporter.report(
             .warning(
                 "the command is suspended with the lock held, because it cannot use the terminal while redlock's input "
-                    + "is redirected; interrupt it, and redirect the input inside -c instead"
+                    + "is redirected; interrupt it, and run redlock with the terminal as its input"
             )
         )
     }
@@ -312,7 +312,7 @@ package final class Supervisor {
         case .noProcess: break
         }
         // The signal would stay pending in a suspended command.
-        if wasTerminalDenied { child.resume(.group) }
+        if exchange(&isWaitingForTerminal, with: false) { child.resume(.group) }
     }
 
     private func tellRefusal(of number: Int32, _ error: String) {
