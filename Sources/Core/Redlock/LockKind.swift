@@ -117,6 +117,10 @@ package enum LockKind: Hashable, Sendable {
         .slot(name, count: number + 1, number: number)
     }
 
+    static func slots(_ numbers: Range<Int>, of name: ResourceName) -> [LockKind] {
+        numbers.map { slot($0, of: name) }
+    }
+
     // MARK: One beside another
 
     /// Of several names, the one at an index, to be had alone; any other kind as it is.

@@ -77,7 +77,7 @@ extension RedlockClient {
             else { continue }
             count = max(count, agreed)
         }
-        let slots = (0..<min(count, LockKind.maximumSlotCount)).map { LockKind.slot($0, of: ResourceName(resource)) }
+        let slots = LockKind.slots(0..<min(count, LockKind.maximumSlotCount), of: ResourceName(resource))
         return try await inspect(Set(slots)).sorted { ($0.slot ?? 0) < ($1.slot ?? 0) }
     }
 

@@ -19,11 +19,8 @@ extension NodeAccess {
         within nanoseconds: Int64,
         completion: @escaping ([LockStatus]) -> Void
     ) {
-        read(
-            (0..<min(count, LockStatus.mostSlotsLookedAt)).map { LockKind.slot($0, of: name) },
-            within: nanoseconds,
-            completion: completion
-        )
+        let numbers: Range<Int> = 0..<min(count, LockStatus.mostSlotsLookedAt)
+        read(LockKind.slots(numbers, of: name), within: nanoseconds, completion: completion)
     }
 
     /// Reads one or more locks concurrently; completes with their statuses, in order.

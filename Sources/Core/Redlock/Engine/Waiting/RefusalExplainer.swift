@@ -48,14 +48,11 @@ struct RefusalExplainer {
             guard first.count < count, faults.allSatisfy({ $0 != nil }) else {
                 return completion(slotRefusal(lock, first, faults, waitedMilliseconds: waited))
             }
-            nodes.read(slots(first.count..<count, of: lock), within: nodes.context.readTimeoutNanoseconds) { rest in
+            let others: [LockKind] = LockKind.slots(first.count..<count, of: lock.firstName)
+            nodes.read(others, within: nodes.context.readTimeoutNanoseconds) { rest in
                 completion(slotRefusal(lock, first + rest, faults + rest.map(fault), waitedMilliseconds: waited))
             }
         }
-    }
-
-    private func slots(_ numbers: Range<Int>, of lock: LockKind) -> [LockKind] {
-        numbers.map { LockKind.slot($0, of: lock.firstName) }
     }
 
     /// The error for the first slots of a semaphore, or all of them; each fault belongs to the status at its index.
@@ -102,7 +99,8 @@ struct RefusalExplainer {
         let error = RedlockError(.quorumUnavailable, resource: lock.resource, message, nodes: reports)
         guard obstacle.findings.nodesWithForeignData.count > quorum.nodesThatMayFail else { return completion(error) }
         // Foreign data may lie in place of the lock, or of another key of its name; of slots, none was chosen.
-        let parts: [LockKind] = lock.slotCount.map { slots(0..<$0, of: lock) } ?? (0..<lock.nameCount).map(lock.part)
+        let parts: [LockKind] =
+            lock.slotCount.map { LockKind.slots(0..<$0, of: lock.firstName) } ?? (0..<lock.nameCount).map(lock.part)
         nodes.read(parts, within: nodes.context.readTimeoutNanoseconds) { statuses in
             if lock.slotCount == nil, let error = statuses.compactMap(notALock).first { return completion(error) }
             guard let problem = statuses.compactMap(\.counterProblem).first else { return completion(error) }
