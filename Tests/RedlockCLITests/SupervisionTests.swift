@@ -181,6 +181,30 @@ struct SupervisionTests {
         }
     }
 
+    /// The controls: the lock was taken away, or its minimum hold is cut short.
+    @Test(arguments: [
+        ("run", false, 0), ("elect --kill-background", false, 0), ("run", true, 75), ("run --min-hold 20s", false, 75),
+    ])
+    func aJobThatEndedInTimeSurvivesALateResume(command: String, isTakenAway: Bool, code: Int) async throws {
+        try await withEnrolledRedis(nodes: 1) { redis in
+            let script = "trap 'exit 0' USR1; sleep 8 >/dev/null 2>&1 & echo $$ ready; while :; do sleep 0.05; done"
+            let running = try Executable.Running(
+                command.split(separator: " ").map(String.init) + ["--ttl", "6s", "a", "-c", script],
+                redis: redis.urls
+            )
+            try await running.waitFor("ready")
+            running.send(SIGSTOP)
+            kill(Self.processIDs(in: running.output)[0], SIGUSR1)
+            try await eventually("the last third of the lease") {
+                try await Int(redis[0].send("PTTL", "redlock:lock:a") ?? "") ?? 0 < 1_900
+            }
+            if isTakenAway { _ = try await redis[0].send("DEL", "redlock:lock:a") }
+            running.send(SIGCONT)
+            let result = try await running.result()
+            #expect(result.exitCode == code, "\(result)")
+        }
+    }
+
     @Test
     func aStoppedRedlockCannotKeepTheCommandAliveBeyondTheLock() async throws {
         try await withEnrolledRedis(nodes: 1) { redis in

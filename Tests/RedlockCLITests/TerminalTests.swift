@@ -168,13 +168,34 @@ struct TerminalTests {
     #if os(Linux)
         private static let withoutKill = "setpriv --bounding-set -kill \(Executable.path)"
         private static let asOtherUser = "setpriv --reuid 65534 --regid 65534 --clear-groups"
+        private static let stopRedlock = #"kill -STOP $(cut -d" " -f4 /proc/$PPID/stat)"#
+
+        /// `timeout` moves the step out of the process group that Ctrl-Z suspends.
+        @Test(.enabled(if: OtherUser.isAvailable, "needs root and setpriv"))
+        func ctrlZDoesNotEndTheRenewalUnderAnUnkillableStep() async throws {
+            let job = #"\#(Self.asOtherUser) timeout 1m sh -c "echo up; sleep 5"; true"#
+            try await Self.play([
+                ["\(Self.withoutKill) run --ttl 3s b -c '\(job)'; echo code $?\n", "up\r\n"],
+                ["\u{1A}", "cannot be suspended"], ["", "code 0"],
+            ])
+        }
+
+        @Test(.enabled(if: OtherUser.isAvailable, "needs root and setpriv"), arguments: [("1m", 0), ("2s", 75)])
+        func anUnkillableReaderInTheBackgroundKeepsTheLockUntilFg(limit: String, code: Int) async throws {
+            let job = #"\#(Self.asOtherUser) sh -c 'read line; echo got $line'"#
+            try await Self.play([
+                ["\(Self.withoutKill) run --ttl 3s --max-hold \(limit) b -- \(job) &\n", "resume it with fg"],
+                ["sleep 4; \(Executable.path) run -n b -- true; echo code $?\n", "code 1"],
+                ["fg; echo code $?\n", "run --ttl"], ["hello\n", "got hello[^$]*code \(code)"],
+            ])
+        }
 
         @Test(.enabled(if: OtherUser.isAvailable, "needs root and setpriv"))
         func bgDoesNotResumeAnUnkillableCommandAfterALoss() async throws {
-            let job = #"echo $$ >$ID; exec \#(Self.asOtherUser) sh -c "echo up; exec sleep 100""#
+            let job = #"echo $$ >$ID; \#(Self.stopRedlock); exec \#(Self.asOtherUser) sh -c "kill -STOP $$; sleep 100""#
             try await Self.play([
-                ["export ID=$(mktemp); \(Self.withoutKill) run --ttl 3s b -c '\(job)'\n", "up\r\n"],
-                ["\u{1A}", "Stopped"], ["sleep 3; bg\n", "cannot be stopped"],
+                ["export ID=$(mktemp); \(Self.withoutKill) run --ttl 3s b -c '\(job)'\n", "Stopped"],
+                ["sleep 3; bg\n", "cannot be stopped"],
                 ["kill -USR1 %1\n", "USR1 was not forwarded"], ["fg\n", "run --ttl"], ["\u{1A}", "Stopped"],
                 ["state=$(cat /proc/$(cat $ID)/stat); kill -KILL $(cat $ID); rm $ID; echo $state\n", "\\) T "],
             ])
@@ -182,10 +203,10 @@ struct TerminalTests {
 
         @Test(.enabled(if: OtherUser.isAvailable, "needs root and setpriv"))
         func fgResumesAnUnkillableStepWhileTheLockIsKept() async throws {
-            let job = #"\#(Self.asOtherUser) sh -c "echo up; exec sleep 7"; true"#
+            let job = #"\#(Self.stopRedlock); \#(Self.asOtherUser) sh -c "kill -STOP \$\$; sleep 1"; true"#
             try await Self.play([
-                ["\(Self.withoutKill) run --ttl 30s --max-hold 6s b -c '\(job)'\n", "up\r\n"],
-                ["\u{1A}", "Stopped"], ["sleep 6; fg; echo code $?\n", "code 75"],
+                ["\(Self.withoutKill) run --ttl 30s --max-hold 6s b -c '\(job)'\n", "Stopped"],
+                ["sleep 6; fg; echo code $?\n", "code 75"],
             ])
         }
 
@@ -194,7 +215,7 @@ struct TerminalTests {
             let job = #"\#(Self.asOtherUser) sh -c "echo up; sleep 3; seq 100000"; true"#
             try await Self.play([
                 ["\(Self.withoutKill) run b -c '\(job)' \(input) | { head -1; wc -l; }\n", "up\r\n"],
-                ["\u{1A}", "TSTP was not forwarded"], ["", "100000\r\n"],
+                ["\u{1A}", "cannot be suspended"], ["", "100000\r\n"],
             ])
         }
     #endif
@@ -217,12 +238,55 @@ struct TerminalTests {
         ])
     }
 
+    @Test
+    func aReaderInTheBackgroundDoesNotEndTheRenewal() async throws {
+        let reader = "(read up; read line </dev/tty; echo got $line; cat)"
+        try await Self.play([
+            [
+                "\(Executable.path) run --ttl 3s b -c 'echo; sleep 7; echo end $((1+1))' | \(reader) &\n",
+                "until it has",
+            ],
+            ["sleep 4; fg\n", "run --ttl"], ["hello\n", "got hello[^$]*end 2"],
+        ])
+    }
+
+    @Test(arguments: [("1", ""), ("2", "2>&1 >/dev/null")])
+    func aReaderGetsTheTerminalBackAfterAPrompt(descriptor: String, redirection: String) async throws {
+        let job = "exec >&\(descriptor); read word; echo; seq 100000"
+        let reader = "(read up; echo up $((1+1)); read line </dev/tty; echo got $line $(wc -l))"
+        try await Self.play([
+            ["\(Executable.path) run -q a -c '\(job)' \(redirection) | \(reader)\n", "\n"], ["secret\n", "up 2"],
+            ["hello\n", "got hello 100000"],
+        ])
+    }
+
+    @Test
+    func fgResumesTheReaderOfAWorker() async throws {
+        let ledger = #"--ledger "${REDLOCK_REDIS%%,*}?allow-data-loss=true""#
+        let worker = "\(Executable.path) schedule run <(printf '#: name=a\\n@every 1s echo\\n') \(ledger)"
+        try await Self.play([
+            ["\(worker) | (read up; read line </dev/tty; echo got $line; cat) &\n", "until it has"],
+            ["fg\n", "schedule run"], ["hello\n", "got hello"], ["\u{3}", "ready> "],
+        ])
+    }
+
+    @Test
+    func aLogoutEndsTheWaitForTheTerminal() async throws {
+        let job = "\(Executable.path) run b -c 'read line </dev/tty' </dev/null"
+        try await Self.play([
+            ["script -qc 'bash --norc -i' /dev/null\n", "\n.*[$#>] $"], ["\(job) &\n", "cannot use the terminal"],
+            ["disown; exit\n", "exit\r\n[^$]*ready> "],
+            ["\(Executable.path) run -w 5s b -- true; echo code $?\n", "code 0"],
+        ])
+    }
+
     /// The control follows the warning's advice.
     @Test
     func aPromptWithRedirectedInputIsReportedAndCanBeInterrupted() async throws {
         let prompt = "read word </dev/tty; echo got $word $(cat)"
         try await Self.play([
-            ["echo data | \(Self.run("-c '\(prompt)'"))\n", "cannot use the terminal"], ["\u{3}", "released"],
+            ["echo data | \(Self.run("-c '\(prompt)'"))\n", "cannot use the terminal"], ["\u{1A}", "Stopped"],
+            ["fg\n", "cannot use the terminal"], ["\u{3}", "released"],
             [Self.run("-c 'echo data | { \(prompt); }'\n"), "acquired"], ["secret\n", "got secret data"],
         ])
     }

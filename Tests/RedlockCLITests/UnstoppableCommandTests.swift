@@ -78,7 +78,7 @@
                     let result = try await running.result()
                     #expect(result.exitCode == 75)
                     let message = try #require(result.event("error")?["message"] as? String)
-                    #expect(message.contains("continued without the lock"))
+                    #expect(message.contains("outlived the lock"))
                 }
                 let events = try await running.result().events
                 let unstoppable = try #require(events.first { $0["event"] as? String == "unstoppable" })
@@ -211,9 +211,25 @@
                 defer { kill(step, SIGKILL) }
                 if !limit.isEmpty { try await running.waitFor("cannot be stopped") }
                 running.send(SIGTSTP)
-                try await running.waitFor("TSTP was not forwarded")
+                try await running.waitFor("cannot be suspended")
                 kill(step, SIGKILL)
                 #expect(try await running.result().exitCode == (limit.isEmpty ? 0 : 75))
+            }
+        }
+
+        @Test
+        func aWorkerIsNotSuspendedWhileAJobWouldContinue() async throws {
+            try await withOtherUser { user, redis in
+                let line = user.asRoot("echo job $$; exec sleep 100").map { "'\($0)'" }.joined(separator: " ")
+                let crontab = "\(user.folder)/crontab"
+                try "#: name=job\n@every 1s exec \(line)\n".write(toFile: crontab, atomically: true, encoding: .utf8)
+                let ledger = "\(redis.urls[0])?allow-data-loss=true"
+                let running = try user.redlock(["schedule", "run", crontab, "--ledger", ledger], redis)
+                defer { running.send(SIGKILL) }
+                try await eventually("the job's id") { !processIDs(in: running.output).isEmpty }
+                defer { for id in processIDs(in: running.output) { kill(id, SIGKILL) } }
+                running.send(SIGTSTP)
+                try await running.waitFor("cannot be suspended")
             }
         }
 
@@ -226,7 +242,7 @@
     struct OtherUser {
         private static let identifier = "65534"
         private static let setpriv = "/usr/bin/setpriv"
-        private let folder: String
+        let folder: String
 
         static var isAvailable: Bool {
             geteuid() == 0 && FileManager.default.isExecutableFile(atPath: setpriv)

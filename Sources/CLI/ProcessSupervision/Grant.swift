@@ -16,6 +16,8 @@ package struct Grant: Sendable {
     package let isHeld: @Sendable () -> Bool
     /// What came of the release; nil as long as that is not known.
     package let releaseOutcome: @Sendable () -> ReleaseOutcome?
+    /// Whether the lease was given up shortly before its expiry, but its release proved that there was no other holder.
+    package var wasIntactAfterLoss: @Sendable () -> Bool = { false }
     /// Has the lock released at once when the command has ended, as none was started.
     package var waiveMinimumHold: @Sendable () -> Void
     /// Says why the lock is released, for `redlock history`.

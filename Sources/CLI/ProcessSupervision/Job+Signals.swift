@@ -56,15 +56,17 @@ extension Job {
     /// Unlike other signals, CONT reaches another user's processes in the same session, which nothing could stop again.
     /// A job that has the terminal is resumed nevertheless, because the terminal would hang.
     func resume(_ scope: Scope, hasTerminal: Bool = false) {
-        guard !hasTerminal, !isProtected(), hasUnkillableProcess(in: scope) else {
+        let members: [cprocess] = hasTerminal || isProtected() ? [] : confirmedProcesses(in: scope) ?? []
+        let killable: [cprocess] = members.filter { !$0.isUnkillable }
+        if killable.count == members.count {
             signal(SIGCONT, to: scope)
-            return
+        } else {
+            for var member in killable { ctree_signal(&member, SIGCONT) }
         }
-        for var member in processes(in: scope) ?? [] where kill(member.id, 0) == 0 { ctree_signal(&member, SIGCONT) }
     }
 
     func hasUnkillableProcess(in scope: Scope) -> Bool {
-        confirmedProcesses(in: scope)?.contains { kill($0.id, 0) != 0 && errno == EPERM } == true
+        confirmedProcesses(in: scope)?.contains(where: \.isUnkillable) == true
     }
 
     func hasProcesses(in scope: Scope) -> Bool {
@@ -142,4 +144,8 @@ extension Job {
         case .all, .unreached: true
         }
     }
+}
+
+extension cprocess {
+    fileprivate var isUnkillable: Bool { kill(id, 0) != 0 && errno == EPERM }
 }

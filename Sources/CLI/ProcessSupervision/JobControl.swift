@@ -1,21 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CSpawn
+import CommandSupport
 import Foundation
 import Redlock
 
 /// What a shell does for its jobs: the command has the terminal while it runs, and stop and continue reach both.
 final class JobControl {
+    private static let refusal: String =
+        "the job cannot be suspended, because it has a process of another user, which could outlive the lock"
+
     private let terminal: Terminal?
     private let place: ChildPlace
+    private let reporter: Reporter
     /// Whether the command has the terminal, or had it at its end.
     private(set) var terminalIsGiven = false
     private var stopIsRequested = false
     /// Whether we stopped with the command and go on without having heard of it.
-    private(set) var wantsToResume = false
+    private var wantsToResume = false
+    /// Whether the command is suspended until it has the terminal, while this process renews the lock.
+    private var isWaitingForTerminal: Bool = false
+    private var pipeline: Pipeline
+    /// Whether a reader of the output has needed the terminal, so that the command gets it only on demand.
+    private var isTerminalShared: Bool = false
 
-    init(_ place: ChildPlace) {
+    init(_ place: ChildPlace, reporter: Reporter) {
         self.place = place
+        self.reporter = reporter
+        pipeline = Pipeline(reporter: reporter)
         terminal = place.hasTerminal ? Terminal() : nil
     }
 
@@ -57,39 +69,94 @@ final class JobControl {
     }
 
     /// The terminal or another process asked this process to stop: the command stops first, then this process.
-    ///
-    /// - Returns: what became of the signal to the command; nil without one.
-    func stopRequested(_ child: Job?) -> Job.Delivery? {
-        guard let child else {
-            stopOwnGroup(with: SIGTSTP)
-            return nil
+    func stopRequested(_ job: Job?, isLockHeld: Bool) {
+        if isLockHeld, job?.hasUnkillableProcess(in: .all) == true {
+            reporter.report(.warning(Self.refusal))
+            // Ctrl-Z has suspended the readers of the job's output.
+            return Pipeline.resume()
         }
-        let delivery = child.signal(SIGTSTP, to: .group)
-        stopIsRequested = delivery == .delivered
-        return delivery
+        guard let job, !job.hasCommandEnded else { return stopOwnGroup(with: SIGTSTP) }
+        switch job.signal(SIGTSTP, to: .group) {
+        case .delivered:
+            stopIsRequested = true
+            // A command that is already suspended reports no change.
+            if isWaitingForTerminal { suspend(with: job, by: SIGTSTP) }
+        case .refused(let error):
+            reporter.report(.notForwarded(SIGTSTP, error))
+            // With nothing to renew, the shell may have the terminal back.
+            if isLockHeld { Pipeline.resume() } else { stopOwnGroup(with: SIGTSTP) }
+        case .noProcess: break
+        }
     }
 
-    /// Undoes a refused Ctrl-Z, which has suspended the readers of the job's output; the shell would wait forever.
-    func resumePipeline() {
-        if Terminal.controlling?.isOurs == true { kill(0, SIGCONT) }
-    }
-
-    /// Whether a command that this signal has suspended waits for a terminal that it will not get.
-    ///
-    /// Taking the terminal for it would suspend a script that has started `redlock` with `&`, and that script's other jobs.
-    func deniesTerminal(after signal: Int32) -> Bool {
-        terminal == nil && [SIGTTIN, SIGTTOU].contains(signal) && Terminal.controlling != nil
-    }
-
-    func childStopped(_ child: Job, by signal: Int32) {
-        let wantsTerminal = signal == SIGTTIN || signal == SIGTTOU
+    /// - Parameter isEnding: whether the job is being stopped, so that it must run in order to exit.
+    func childStopped(_ child: Job, by signal: Int32, isEnding: Bool) {
+        let wantsTerminal: Bool = signal == SIGTTIN || signal == SIGTTOU
+        // Until KILL, a resumed command can be suspended for using the terminal again and again.
+        if isEnding, !(wantsTerminal && mustKeepRenewing(for: child)) { return resumeGroup(of: child) }
         if wantsTerminal, let terminal, terminal.isOurs {
             terminalIsGiven = true
             terminal.give(to: child.processID)
             return resumeGroup(of: child)
         }
         // Without a terminal no shell waits for this process to stop: it renews the lock until the command goes on.
-        guard terminal != nil || stopIsRequested else { return }
+        guard terminal != nil || stopIsRequested else {
+            // Taking the terminal would suspend a script that has started `redlock` with `&`, and that script's other jobs.
+            guard wantsTerminal, Terminal.controlling != nil else { return }
+            return waitForTerminal(
+                "it cannot use the terminal while redlock's input is redirected; interrupt it, and run redlock with the "
+                    + "terminal as its input"
+            )
+        }
+        guard isEnding || mustKeepRenewing(for: child) else { return suspend(with: child, by: signal) }
+        stopIsRequested = false
+        if let terminal, !terminal.isOurs, !terminal.isInForeground(child.processID) {
+            return waitForTerminal("it is in the background; resume it with fg")
+        }
+        reporter.report(.warning(Self.refusal))
+        resumeGroup(of: child)
+        Pipeline.resume()
+    }
+
+    /// The guardian cannot kill another user's process, and a suspension need not reach it.
+    private func mustKeepRenewing(for job: Job) -> Bool {
+        job.isProtected() && job.hasUnkillableProcess(in: .all)
+    }
+
+    private func waitForTerminal(_ reason: String) {
+        guard !exchange(&isWaitingForTerminal, with: true) else { return }
+        reporter.report(.warning("the command is suspended with the lock held, because \(reason)"))
+    }
+
+    /// Another member of our process group has used the terminal from the background.
+    func pipelineStopped(beside child: Job?) {
+        // The command would block on a suspended reader of its output. It gets the terminal again when it next uses it.
+        if let child, let terminal, [STDOUT_FILENO, STDERR_FILENO].contains(where: Terminal.isPipe) {
+            terminal.takeBack(from: child.processID)
+            (terminalIsGiven, isTerminalShared) = (false, true)
+        }
+        pipeline.stopped()
+    }
+
+    /// How often to call `pollPipeline` and `shouldResume`, if at all.
+    var pollInterval: Duration? { isWaitingForTerminal ? Terminal.pollInterval : pipeline.pollInterval }
+
+    func pollPipeline() {
+        pipeline.poll()
+    }
+
+    func shouldResume(_ child: Job) -> Bool {
+        guard !wantsToResume, isWaitingForTerminal, child.isProtected() else { return wantsToResume }
+        // After a logout, the command's read fails instead of waiting forever.
+        return terminal.map { $0.isOurs || $0.isGone } ?? (Terminal.controlling == nil)
+    }
+
+    /// A forwarded signal would stay pending in a suspended command.
+    func signalForwarded(to child: Job) {
+        if isWaitingForTerminal { resumeGroup(of: child) }
+    }
+
+    private func suspend(with child: Job, by signal: Int32) {
         stopIsRequested = false
         if terminalIsGiven { terminal?.takeBack(from: child.processID) }
         // Not STOP: if no shell is there to continue this process, the system ignores the other signals, but not STOP.
@@ -101,14 +168,15 @@ final class JobControl {
 
     func resume(_ child: Job) {
         wantsToResume = false
-        if let terminal, terminal.isOurs, terminalIsGiven || terminal.descriptorToGive != nil {
+        if let terminal, terminal.isOurs, terminalIsGiven || !isTerminalShared && terminal.descriptorToGive != nil {
             terminalIsGiven = true
             terminal.give(to: child.processID)
         }
         resumeGroup(of: child)
     }
 
-    func resumeGroup(of child: Job) {
+    private func resumeGroup(of child: Job) {
+        isWaitingForTerminal = false
         child.resume(.group, hasTerminal: terminal?.isInForeground(child.processID) == true)
     }
 
@@ -123,5 +191,11 @@ final class JobControl {
         pthread_sigmask(SIG_UNBLOCK, &only, &previous)
         if terminal != nil { kill(0, signal) } else { raise(signal) }
         pthread_sigmask(SIG_SETMASK, &previous, nil)
+    }
+}
+
+extension Report {
+    static func notForwarded(_ signal: Int32, _ error: String) -> Report {
+        .warning("\(SignalName(number: signal)) was not forwarded to the command: \(error)")
     }
 }

@@ -8,13 +8,18 @@ import Redlock
 extension Supervisor {
     /// Signals every process of the job, and schedules their kill.
     func stopCommand(because reason: LossReason) {
+        // A command that has already ended needs no stop.
+        runningChild?.receiveReports()
+        if runningChild?.hasCommandEnded == true { childChanged() }
         guard let child = awaitedChild, let grant, stopReason == nil else { return }
+        if childEnd != nil, let termination, termination.obstacle == nil {
+            // Nothing is left, or only background processes that KILL is already ending.
+            guard termination.scope != .session, child.hasProcesses(in: termination.scope) else { return }
+        }
         let now = ContinuousClock.now
         let latestKill = plan.deadlines.killTime(toldAt: now, validUntil: endOfHold(grant))
         let killTime = min(latestKill, termination?.killAt ?? latestKill)
         stopReason = reason
-        child.receiveReports()
-        hadEndedBeforeStop = childEnd == nil && child.hasCommandEnded
         if reason == .maximumHold { grant.planRelease("stopped at the end of --max-hold") }
         child.setDeadline(killTime)
         let signal: SignalName = killTime > now ? plan.signal : SignalName(number: SIGKILL)
@@ -178,14 +183,14 @@ extension Supervisor {
             case .lost: "\(plan.lossText), and"
             }
         // Neither a signal nor KILL is known to have ended it.
-        let mayHaveFinished: Bool = childEnd?.signal == nil && (hadEndedBeforeStop || child?.wasUnreapedAtKill == true)
+        let mayHaveFinished: Bool = childEnd?.signal == nil && child?.wasUnreapedAtKill == true
         let outcome =
             switch (termination?.obstacle, isOverrun) {
             case (nil, _) where mayHaveFinished:
                 "the command exited with \(childEnd?.exitCode ?? 0), but was not known to have ended in time"
             case (nil, false): "the command was stopped"
             case (nil, true): "the command was stopped, but may have outlived the lock"
-            case (let obstacle?, true): "the command could not be stopped and continued without the lock (\(obstacle))"
+            case (let obstacle?, true): "the command could not be stopped and outlived the lock (\(obstacle))"
             case (let obstacle?, false) where stopReason == .lost: "the command could not be stopped (\(obstacle))"
             case (let obstacle?, false):
                 "the command could not be stopped, and the lock was kept until it had ended (\(obstacle))"

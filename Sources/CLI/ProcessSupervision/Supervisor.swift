@@ -75,9 +75,6 @@ package final class Supervisor {
     package internal(set) var stopReason: LossReason?
     /// Set while the job is being stopped, or what its command has left behind.
     var termination: Termination?
-    private var isWaitingForTerminal: Bool = false
-    /// Whether the command had ended, unnoticed, when its stop began.
-    var hadEndedBeforeStop: Bool = false
     /// Whether the lease expired while the job continued.
     var isOverrun: Bool = false
 
@@ -89,7 +86,7 @@ package final class Supervisor {
         self.plan = plan
         self.reporter = reporter
         self.cancelWaiting = cancelWaiting
-        jobControl = JobControl(plan.place)
+        jobControl = JobControl(plan.place, reporter: reporter)
     }
 
     /// Watches all signals that a supervisor cares for, from now on.
@@ -99,9 +96,8 @@ package final class Supervisor {
     package static func startWatchingSignals() throws -> Mailbox<RunEvent> {
         try InheritedState.ofThisProcess.requireComplete()
         let mailbox = Mailbox<RunEvent>()
-        try SignalWatcher.start(SignalWatcher.ending + [SIGUSR1, SIGUSR2, SIGTSTP, SIGCONT, SIGCHLD]) { number in
-            mailbox.post(.signal(number))
-        }
+        let others: [Int32] = [SIGUSR1, SIGUSR2, SIGTSTP, SIGTTIN, SIGTTOU, SIGCONT, SIGCHLD]
+        try SignalWatcher.start(SignalWatcher.ending + others) { mailbox.post(.signal($0)) }
         return mailbox
     }
 
@@ -117,7 +113,9 @@ package final class Supervisor {
     /// Runs the command once.
     package func run(_ mailbox: Mailbox<RunEvent>) -> Outcome {
         while true {
-            if let outcome = take(mailbox.next(within: timeUntilNextCheck())) { return outcome }
+            let timeout: Duration? = [timeUntilNextCheck(), jobControl.pollInterval].compactMap(\.self).min()
+            if let outcome = take(mailbox.next(within: timeout)) { return outcome }
+            jobControl.pollPipeline()
         }
     }
 
@@ -227,13 +225,7 @@ package final class Supervisor {
         while let change = child.nextChange() {
             switch change {
             case .stopped(let signal):
-                // It has been told to end, and stopped it cannot.
-                if stopReason != nil {
-                    jobControl.resumeGroup(of: child)
-                } else {
-                    if jobControl.deniesTerminal(after: signal) { reportDeniedTerminal() }
-                    jobControl.childStopped(child, by: signal)
-                }
+                jobControl.childStopped(child, by: signal, isEnding: stopReason != nil)
             case .failedToStart(let error, let isDirectoryError):
                 jobControl.childEnded(child, killed: false)
                 let cause = StartFailure(error, program: plan.arguments[0], environment: plan.environment)
@@ -246,17 +238,7 @@ package final class Supervisor {
                 return handleRemainingProcesses(of: child, after: end)
             }
         }
-        if jobControl.wantsToResume { resume() }
-    }
-
-    private func reportDeniedTerminal() {
-        guard !exchange(&isWaitingForTerminal, with: true) else { return }
-        reporter.report(
-            .warning(
-                "the command is suspended with the lock held, because it cannot use the terminal while redlock's input "
-                    + "is redirected; interrupt it, and run redlock with the terminal as its input"
-            )
-        )
+        if jobControl.shouldResume(child) { resume() }
     }
 
     private func resume() {
@@ -265,7 +247,7 @@ package final class Supervisor {
         guard childEnd == nil else { return child.resume(.group) }
         // Stopped as well, we could not renew. Without the lock the command must not run on, not even for a moment.
         if .now >= grant.validUntil() - plan.deadlines.safety { stopCommand(because: .lost) }
-        jobControl.resume(child)
+        if runningChild != nil { jobControl.resume(child) }
     }
 
     // MARK: - Signals
@@ -277,7 +259,9 @@ package final class Supervisor {
         case SIGCONT:
             resume()
         case SIGTSTP:
-            suspend()
+            jobControl.stopRequested(awaitedChild, isLockHeld: grant?.isHeld() == true)
+        case SIGTTIN, SIGTTOU:
+            jobControl.pipelineStopped(beside: runningChild)
         default:
             if child != nil, SignalWatcher.ending.contains(number) {
                 endingSignal = endingSignal ?? number
@@ -293,31 +277,13 @@ package final class Supervisor {
         }
     }
 
-    private func suspend() {
-        let isHeld: Bool = grant?.isHeld() == true
-        // Neither TSTP nor the guardian would stop such a process, so the lock must be renewed.
-        let mustRenew: Bool = isHeld && awaitedChild?.hasUnkillableProcess(in: .all) == true
-        let delivery: Job.Delivery? =
-            mustRenew ? .refused(SystemError.text(of: EPERM)) : jobControl.stopRequested(runningChild)
-        guard case .refused(let error)? = delivery else { return }
-        tellRefusal(of: SIGTSTP, error)
-        // With nothing to renew, the shell may have the terminal back.
-        if isHeld { jobControl.resumePipeline() } else { _ = jobControl.stopRequested(nil) }
-    }
-
     private func handOn(_ number: Int32, to child: Job) {
         switch child.signal(number, to: childEnd == nil ? .group : termination?.scope ?? .group) {
         case .delivered: reporter.report(.signal(SignalName(number: number)))
-        case .refused(let error): tellRefusal(of: number, error)
+        case .refused(let error): reporter.report(.notForwarded(number, error))
         case .noProcess: break
         }
-        // The signal would stay pending in a suspended command.
-        if exchange(&isWaitingForTerminal, with: false) { child.resume(.group) }
-    }
-
-    private func tellRefusal(of number: Int32, _ error: String) {
-        let signal = SignalName(number: number)
-        reporter.report(.warning("\(signal) was not forwarded to the command, which continues: \(error)"))
+        jobControl.signalForwarded(to: child)
     }
 
     /// Resumes suspended guardians, and passes each guardian that has died to its job.
@@ -369,6 +335,8 @@ package final class Supervisor {
         }
         if let startFailure { return fail(startFailure) }
         if let stopReason { return .stoppedForLoss(failure(of: stopReason, error), signal: endingSignal) }
+        // A command that ended on its own needed no renewal, if the release still found the lock.
+        let error: (any Error)? = grant?.wasIntactAfterLoss() == true ? nil : error
         if let childEnd, grant?.releaseOutcome() == .lost || (error as? RedlockError)?.code == .lost {
             let reason: String = (error as? RedlockError)?.lossDescription.map { ": \($0)" } ?? ""
             return fail(

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
 import Foundation
 import HeapModule
 
@@ -57,6 +58,13 @@ package struct SupervisorGroup {
         for ((id, job), channel) in zip(jobs, channels) where channel.revents != 0 || job.wasGuardianKilled {
             send(nil, to: id)
         }
+    }
+
+    /// Suspends this process for TSTP, unless a job would outlive its lock.
+    package func suspend(reportingTo reporter: Reporter) {
+        let jobs: [Job] = members.values.compactMap(\.supervisor.awaitedChild)
+        JobControl(ChildPlace(hasTerminal: false), reporter: reporter)
+            .stopRequested(jobs.first { $0.hasUnkillableProcess(in: .all) }, isLockHeld: true)
     }
 
     package mutating func fireTimers() {

@@ -10,6 +10,9 @@ struct Terminal {
     private let ownGroup: pid_t
     private let modes: termios
 
+    /// How often to check for the foreground: `fg` sends no CONT to a job that the shell sees running.
+    static let pollInterval: Duration = .milliseconds(100)
+
     private static let controllingDescriptor: Int32 = open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC)
 
     /// The terminal even if standard input is redirected; nil without one.
@@ -31,6 +34,9 @@ struct Terminal {
 
     func isInForeground(_ group: pid_t) -> Bool { tcgetpgrp(descriptor) == group }
 
+    /// Whether the session has ended.
+    var isGone: Bool { tcgetpgrp(descriptor) < 0 }
+
     /// Whether no process is left in the foreground group.
     var isAbandoned: Bool {
         let group: pid_t = tcgetpgrp(descriptor)
@@ -41,11 +47,11 @@ struct Terminal {
     ///
     /// Not in a pipeline (`redlock run … | less`): the other programs in it are in our group and would lose the terminal.
     /// A command that needs it all the same is stopped by the system for trying, and gets it then.
-    var descriptorToGive: Int32? {
+    var descriptorToGive: Int32? { isOurs && !Self.isPipe(STDOUT_FILENO) ? descriptor : nil }
+
+    static func isPipe(_ descriptor: Int32) -> Bool {
         var output = stat()
-        let isPipeline =
-            fstat(STDOUT_FILENO, &output) == 0 && [S_IFIFO, S_IFSOCK].contains(output.st_mode & S_IFMT)
-        return isOurs && !isPipeline ? descriptor : nil
+        return fstat(descriptor, &output) == 0 && [S_IFIFO, S_IFSOCK].contains(output.st_mode & S_IFMT)
     }
 
     func give(to group: pid_t) {

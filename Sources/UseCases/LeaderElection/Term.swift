@@ -52,6 +52,8 @@ public struct Term: FencedGrant {
     /// What came of the release of the lock at the end of the term, once the nodes have answered; nil before that.
     public var releaseOutcome: ReleaseOutcome? { lease.releaseOutcome }
 
+    package var wasIntactAfterLoss: Bool { lease.wasIntactAfterLoss }
+
     /// Throws unless a step of the given length fits into what is proved of the term.
     ///
     /// It says nothing of a step that takes longer than it was thought to: only a store that compares the number does.

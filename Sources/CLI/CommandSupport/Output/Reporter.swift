@@ -125,7 +125,7 @@ package struct Reporter: Sendable {
             let consequence =
                 keepsLock
                 ? "; the lock is kept until it has ended"
-                : " and continues without the lock: another holder may begin in \(lockEndsAfter.readable)"
+                : " and is losing the lock: another holder may begin in \(lockEndsAfter.readable)"
             return "the command cannot be stopped (\(reason))\(consequence)"
         case .overrun: return "\(name) expired before the command was known to have ended: another holder may overlap"
         case .released(let held, nil): return "released \(name) after \(held.readable)"

@@ -66,7 +66,7 @@ final class ElectionSession: Sendable {
                 try await elector.withLeadership { term in
                     acquired()
                     noticeTask?.cancel()
-                    let grant = Grant(
+                    var grant = Grant(
                         ownerLabel: elector.candidate.identity,
                         fencingToken: term.number,
                         slot: nil,
@@ -75,6 +75,7 @@ final class ElectionSession: Sendable {
                         isHeld: { term.isValid },
                         releaseOutcome: { term.releaseOutcome }
                     )
+                    grant.wasIntactAfterLoss = { term.wasIntactAfterLoss }
                     hasLed.withLock { $0 = true }
                     await grant.hold(mailbox)
                 }

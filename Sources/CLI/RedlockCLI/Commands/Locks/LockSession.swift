@@ -75,7 +75,7 @@ struct LockSession: Sendable {
                 try await wish.hold(client, options) { lease in
                     acquired()
                     noticeTask?.cancel()
-                    let grant = Grant(
+                    var grant = Grant(
                         ownerLabel: lease.ownerLabel,
                         fencingToken: lease.token,
                         slot: lease.slot,
@@ -86,6 +86,7 @@ struct LockSession: Sendable {
                         waiveMinimumHold: { lease.waiveMinimumHold() },
                         planRelease: { lease.planRelease(to: nil, because: $0) }
                     )
+                    grant.wasIntactAfterLoss = { lease.wasIntactAfterLoss }
                     await grant.hold(mailbox)
                 }
             }

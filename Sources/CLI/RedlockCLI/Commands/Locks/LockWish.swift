@@ -84,6 +84,7 @@ protocol HeldLock: Sendable {
     var validUntil: ContinuousClock.Instant { get }
     var isValid: Bool { get }
     var releaseOutcome: ReleaseOutcome? { get }
+    var wasIntactAfterLoss: Bool { get }
     var resource: String { get }
     var ownerToken: OwnerToken { get }
     var remaining: Duration { get }

@@ -113,7 +113,8 @@ struct ClaimSession: Sendable {
     /// Why the units are not clean; nil if they are.
     private func trouble(_ end: ChildEnd, wasStopped: Bool) -> String? {
         switch end {
-        case .exited where wasStopped && !leavesClean: "the command of its last user was stopped before its end"
+        case .exited where wasStopped && !leavesClean:
+            "the command of its last user may have been stopped before its end"
         case .exited(0): nil
         case .exited(let code): leavesClean ? nil : "the command of its last user exited with \(code)"
         case .killed(let signal): "the command of its last user was ended by signal \(SignalName(number: signal))"

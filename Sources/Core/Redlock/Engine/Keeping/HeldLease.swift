@@ -54,6 +54,7 @@ final class HeldLease: @unchecked Sendable {
         var minimumHoldEnd: Instant?
         /// What came of the release, once that is known.
         var releaseOutcome: ReleaseOutcome?
+        var wasIntactAfterLoss: Bool = false
         /// What the nodes said to the last extension that did not succeed.
         var problems: [RedlockError.NodeReport] = []
 

@@ -42,7 +42,11 @@ extension LeaseKeeper {
         releaser.release(lease.footprint, heir: heir, keptUntil: lease.keptUntil) { [self] result in
             unfinished.releaseCount -= 1
             let outcome = outcome(of: result, lease, begun: begun)
-            lease.state.withLock { $0.releaseOutcome = outcome }
+            lease.state.withLock { state in
+                state.releaseOutcome = outcome
+                guard result.decision == .released(wasHeld: true), state.loss == .expired else { return }
+                state.wasIntactAfterLoss = (state.minimumHoldEnd ?? begun) <= begun
+            }
             if case .unconfirmed = outcome, result.isWorthRetrying { noteUnconfirmedRelease(of: lease) }
             lease.observer.releaseAnswered(of: lease, wokeWaiter: result.wokeWaiter)
             caller?.resume()

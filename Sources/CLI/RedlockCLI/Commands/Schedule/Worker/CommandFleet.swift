@@ -45,6 +45,7 @@ final class CommandFleet {
     private let drain: () -> Void
     private let cancel: () -> Void
     private var supervisors: SupervisorGroup = SupervisorGroup()
+    private var pipeline: Pipeline
     private var ending: Ending?
 
     /// - Parameters:
@@ -69,6 +70,7 @@ final class CommandFleet {
         self.reload = reload
         self.drain = drain
         self.cancel = cancel
+        pipeline = Pipeline(reporter: reporter)
     }
 
     /// Watches the signals that it cares for, from now on.
@@ -77,7 +79,8 @@ final class CommandFleet {
     static func startWatchingSignals() throws -> Mailbox<Event> {
         try InheritedState.ofThisProcess.requireComplete()
         let mailbox = Mailbox<Event>()
-        try SignalWatcher.start(SignalWatcher.ending + [SIGCHLD, SIGUSR1, SIGUSR2]) { mailbox.post(.signal($0)) }
+        let others: [Int32] = [SIGCHLD, SIGUSR1, SIGUSR2, SIGTSTP, SIGTTIN, SIGTTOU]
+        try SignalWatcher.start(SignalWatcher.ending + others) { mailbox.post(.signal($0)) }
         return mailbox
     }
 
@@ -89,6 +92,8 @@ final class CommandFleet {
             switch mailbox.next(within: timeUntilNextCheck()) {
             case .signal(SIGCHLD): supervisors.reapChildren()
             case .signal(SIGUSR2): reload()
+            case .signal(SIGTSTP): supervisors.suspend(reportingTo: reporter)
+            case .signal(SIGTTIN), .signal(SIGTTOU): pipeline.stopped()
             case .signal(SIGUSR1): break
             case .signal(let number): end(by: number)
             case .begin(let run): begin(run)
@@ -98,6 +103,7 @@ final class CommandFleet {
             case nil: break
             }
             supervisors.fireTimers()
+            pipeline.poll()
             if let ending, .now >= ending.time {
                 if ending.isStopping {
                     return CommandFailure(
@@ -112,7 +118,9 @@ final class CommandFleet {
     }
 
     private func timeUntilNextCheck() -> Duration? {
-        [supervisors.nextCheck, ending?.time].compactMap(\.self).min().map { $0 - .now }
+        [supervisors.nextCheck, ending?.time, pipeline.pollInterval.map { .now + $0 }].compactMap(\.self).min().map {
+            $0 - .now
+        }
     }
 
     // MARK: Commands

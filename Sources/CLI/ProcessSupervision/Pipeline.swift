@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import CommandSupport
+import Foundation
+
+/// The other members of this process group, which the terminal suspends while this process keeps running.
+package struct Pipeline {
+    private let reporter: Reporter
+    private var isWaitingForTerminal: Bool = false
+
+    package init(reporter: Reporter) {
+        self.reporter = reporter
+    }
+
+    /// Handles TTIN or TTOU: a member has used the terminal from the background.
+    package mutating func stopped() {
+        guard let terminal = Terminal.controlling, !exchange(&isWaitingForTerminal, with: true), !terminal.isOurs
+        else { return }
+        reporter.report(.warning("another program of the pipeline is suspended until it has the terminal"))
+    }
+
+    /// How often to call `poll`, if at all.
+    package var pollInterval: Duration? { isWaitingForTerminal ? Terminal.pollInterval : nil }
+
+    package mutating func poll() {
+        guard isWaitingForTerminal, Terminal.controlling?.isOurs != false else { return }
+        isWaitingForTerminal = false
+        Self.resume()
+    }
+
+    /// Resumes the members if they have the terminal; the shell would wait for them forever.
+    static func resume() {
+        if Terminal.controlling?.isOurs == true { kill(0, SIGCONT) }
+    }
+}
