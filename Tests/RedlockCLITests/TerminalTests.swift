@@ -263,9 +263,11 @@ struct TerminalTests {
     @Test
     func fgResumesTheReaderOfAWorker() async throws {
         let ledger = #"--ledger "${REDLOCK_REDIS%%,*}?allow-data-loss=true""#
-        let worker = "\(Executable.path) schedule run <(printf '#: name=a\\n@every 1s echo\\n') \(ledger)"
+        let worker = "\(Executable.path) schedule run /dev/stdin \(ledger)"
         try await Self.play([
-            ["\(worker) | (read up; read line </dev/tty; echo got $line; cat) &\n", "until it has"],
+            ["set -b; \(worker) | (read up; read line </dev/tty; echo got $line; cat) &\n", "Stopped"],
+            ["fg\n", "schedule run"], ["#: name=a\n@every 1s echo\n\u{4}", "ready for"], ["\u{1A}", "Stopped"],
+            ["bg\n", "until it has"],
             ["fg\n", "schedule run"], ["hello\n", "got hello"], ["\u{3}", "ready> "],
         ])
     }

@@ -222,7 +222,11 @@
             try await withOtherUser { user, redis in
                 let line = user.asRoot("echo job $$; exec sleep 100").map { "'\($0)'" }.joined(separator: " ")
                 let crontab = "\(user.folder)/crontab"
-                try "#: name=job\n@every 1s exec \(line)\n".write(toFile: crontab, atomically: true, encoding: .utf8)
+                try "HOME=/\n#: name=job\n@every 1s exec \(line)\n".write(
+                    toFile: crontab,
+                    atomically: true,
+                    encoding: .utf8
+                )
                 let ledger = "\(redis.urls[0])?allow-data-loss=true"
                 let running = try user.redlock(["schedule", "run", crontab, "--ledger", ledger], redis)
                 defer { running.send(SIGKILL) }

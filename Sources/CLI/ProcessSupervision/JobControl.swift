@@ -184,13 +184,7 @@ final class JobControl {
     ///
     /// Returns when continued, or at once if the system ignores the signal.
     private func stopOwnGroup(with signal: Int32) {
-        var only = sigset_t()
-        var previous = sigset_t()
-        sigemptyset(&only)
-        sigaddset(&only, signal)
-        pthread_sigmask(SIG_UNBLOCK, &only, &previous)
-        if terminal != nil { kill(0, signal) } else { raise(signal) }
-        pthread_sigmask(SIG_SETMASK, &previous, nil)
+        SignalWatcher.withDefaultAction(for: signal) { _ = terminal != nil ? kill(0, signal) : raise(signal) }
     }
 }
 

@@ -39,6 +39,16 @@ package enum SignalWatcher {
         }
     }
 
+    /// Lets a watched signal take its default action while the body runs on the main thread.
+    package static func withDefaultAction<Value>(for signal: Int32, _ body: () -> Value) -> Value {
+        var (only, previous) = (sigset_t(), sigset_t())
+        sigemptyset(&only)
+        sigaddset(&only, signal)
+        pthread_sigmask(SIG_UNBLOCK, &only, &previous)
+        defer { pthread_sigmask(SIG_SETMASK, &previous, nil) }
+        return body()
+    }
+
     private static func isWatched(_ number: Int32) -> Bool {
         number == SIGCHLD || number == SIGCONT || !InheritedState.ofThisProcess.isIgnored(number)
     }

@@ -188,7 +188,10 @@ struct ScheduleRunCommand: ParsableCommand {
         let mailbox = try CommandFleet.startWatchingSignals()
         let reporter = output.reporter(resource: nil)
         let fingerprint: [String] = watch ? files.fingerprint : []
-        let crontabs: CrontabSet = files.load(for: .run(previous: nil))
+        // A background read of a crontab from the terminal waits for `fg`.
+        let crontabs: CrontabSet = SignalWatcher.withDefaultAction(for: SIGTTIN) {
+            files.load(for: .run(previous: nil))
+        }
         // A worker that watches a directory stays, to report its files and load their corrections.
         if crontabs.commands.isEmpty, !watch || crontabs.rejected.contains(where: { files.paths.contains($0.path) }) {
             try CrontabSet.refuse(crontabs.rejected, printsErrors: !output.json)
