@@ -193,7 +193,7 @@ public final class Lease<Fencing: LeaseFencing>: LeaseOfAnyKind {
     public var releaseOutcome: ReleaseOutcome? { held.state.withLock { $0.releaseOutcome } }
 
     /// Whether the lease was given up within its cancellation margin, but its release found the lock intact on a quorum and
-    /// cut no minimum hold short. Then there was no other holder.
+    /// cut no minimum hold short.
     package var wasIntactAfterLoss: Bool { held.state.withLock { $0.wasIntactAfterLoss } }
 
     /// Has the lock released as soon as the lease ends, though its minimum hold is not over: for work that did not begin.
