@@ -266,9 +266,19 @@ struct TerminalTests {
         let worker = "\(Executable.path) schedule run /dev/stdin \(ledger)"
         try await Self.play([
             ["set -b; \(worker) | (read up; read line </dev/tty; echo got $line; cat) &\n", "Stopped"],
-            ["fg\n", "schedule run"], ["#: name=a\n@every 1s echo\n\u{4}", "ready for"], ["\u{1A}", "Stopped"],
+            ["fg\n", "schedule run"], ["\u{1A}", "Stopped"], ["fg\n", "schedule run"],
+            ["#: name=a\n@every 1s echo\n\u{4}", "ready for"], ["\u{1A}", "Stopped"],
             ["bg\n", "until it has"],
             ["fg\n", "schedule run"], ["hello\n", "got hello"], ["\u{3}", "ready> "],
+        ])
+    }
+
+    @Test
+    func aReloadKeepsTheTasksOfAPipedCrontab() async throws {
+        let ledger = #"--ledger "${REDLOCK_REDIS%%,*}?allow-data-loss=true""#
+        try await Self.play([
+            ["echo '@daily true' | \(Executable.path) schedule run /dev/stdin \(ledger) &\n", "ready for"],
+            ["kill -USR2 $!\n", "reloaded 1 task"], ["kill $!; wait $!; echo code $?\n", "code 0"],
         ])
     }
 

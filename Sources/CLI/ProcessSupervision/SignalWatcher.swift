@@ -39,11 +39,11 @@ package enum SignalWatcher {
         }
     }
 
-    /// Lets a watched signal take its default action while the body runs on the main thread.
-    package static func withDefaultAction<Value>(for signal: Int32, _ body: () -> Value) -> Value {
+    /// Lets watched signals take their default action while the body runs on the main thread.
+    package static func withDefaultAction<Value>(for signals: Int32..., while body: () -> Value) -> Value {
         var (only, previous) = (sigset_t(), sigset_t())
         sigemptyset(&only)
-        sigaddset(&only, signal)
+        for signal in signals { sigaddset(&only, signal) }
         pthread_sigmask(SIG_UNBLOCK, &only, &previous)
         defer { pthread_sigmask(SIG_SETMASK, &previous, nil) }
         return body()

@@ -188,8 +188,8 @@ struct ScheduleRunCommand: ParsableCommand {
         let mailbox = try CommandFleet.startWatchingSignals()
         let reporter = output.reporter(resource: nil)
         let fingerprint: [String] = watch ? files.fingerprint : []
-        // A background read of a crontab from the terminal waits for `fg`.
-        let crontabs: CrontabSet = SignalWatcher.withDefaultAction(for: SIGTTIN) {
+        // Job control must work while a crontab is read from the terminal.
+        let crontabs: CrontabSet = SignalWatcher.withDefaultAction(for: SIGTTIN, SIGTSTP) {
             files.load(for: .run(previous: nil))
         }
         // A worker that watches a directory stays, to report its files and load their corrections.
