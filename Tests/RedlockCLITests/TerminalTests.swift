@@ -279,6 +279,10 @@ struct TerminalTests {
         try await Self.play([
             ["echo '@daily true' | \(Executable.path) schedule run /dev/stdin \(ledger) &\n", "ready for"],
             ["kill -USR2 $!\n", "reloaded 1 task"], ["kill $!; wait $!; echo code $?\n", "code 0"],
+            ["fifo=$(mktemp -u); mkfifo $fifo; \(Executable.path) schedule run $fifo \(ledger) &\n", "ready> "],
+            ["exec 7>$fifo; kill $!; wait $!; echo code $?; exec 7>&-\n", "code 143"],
+            ["\(Executable.path) schedule run $fifo \(ledger) & echo '@daily true' >$fifo\n", "ready for"],
+            ["kill -USR2 $!\n", "reloaded 1 task"], ["rm $fifo; kill $!; wait $!; echo code $?\n", "code 0"],
         ])
     }
 

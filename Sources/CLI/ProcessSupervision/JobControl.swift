@@ -184,7 +184,7 @@ final class JobControl {
     ///
     /// Returns when continued, or at once if the system ignores the signal.
     private func stopOwnGroup(with signal: Int32) {
-        SignalWatcher.withDefaultAction(for: signal) { _ = terminal != nil ? kill(0, signal) : raise(signal) }
+        SignalWatcher.withDefaultAction(for: [signal]) { _ = terminal != nil ? kill(0, signal) : raise(signal) }
     }
 }
 

@@ -40,7 +40,7 @@ package enum SignalWatcher {
     }
 
     /// Lets watched signals take their default action while the body runs on the main thread.
-    package static func withDefaultAction<Value>(for signals: Int32..., while body: () -> Value) -> Value {
+    package static func withDefaultAction<Value>(for signals: [Int32], while body: () -> Value) -> Value {
         var (only, previous) = (sigset_t(), sigset_t())
         sigemptyset(&only)
         for signal in signals { sigaddset(&only, signal) }

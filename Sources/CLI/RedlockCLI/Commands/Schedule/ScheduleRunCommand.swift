@@ -188,8 +188,9 @@ struct ScheduleRunCommand: ParsableCommand {
         let mailbox = try CommandFleet.startWatchingSignals()
         let reporter = output.reporter(resource: nil)
         let fingerprint: [String] = watch ? files.fingerprint : []
-        // Job control must work while a crontab is read from the terminal.
-        let crontabs: CrontabSet = SignalWatcher.withDefaultAction(for: SIGTTIN, SIGTSTP) {
+        // A read from a pipe or terminal can block. PID 1 would lose a signal with the default action.
+        let signals: [Int32] = getpid() == 1 ? [] : SignalWatcher.ending + [SIGTTIN, SIGTSTP]
+        let crontabs: CrontabSet = SignalWatcher.withDefaultAction(for: signals) {
             files.load(for: .run(previous: nil))
         }
         // A worker that watches a directory stays, to report its files and load their corrections.

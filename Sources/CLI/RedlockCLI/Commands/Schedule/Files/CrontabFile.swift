@@ -25,13 +25,14 @@ struct CrontabFile: Sendable {
     }
 
     let path: String
+    let isStream: Bool
     private(set) var text: String = ""
     private(set) var entries: [Crontab.Entry] = []
     private(set) var warnings: [String] = []
     var rejection: Rejection?
 
     init(_ location: CrontabPath, _ dialect: CronDialect, _ surroundings: Crontab.Surroundings, readsRefused: Bool) {
-        path = location.path
+        (path, isStream) = (location.path, location.isStream)
         do {
             let (contents, access): ([UInt8], CrontabAccess) = try location.read(readsRefused: readsRefused)
             rejection = access.refusal.map { Rejection(kind: .untrusted, reason: $0) }

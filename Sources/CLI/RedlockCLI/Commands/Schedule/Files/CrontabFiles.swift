@@ -32,7 +32,7 @@ struct CrontabFiles: ParsableArguments {
         var seen: Set<String> = []
         // An untrusted link must not hide its target.
         let files: [CrontabFile] = locations.map { location in
-            if let previous = purpose.previous[location.path], Self.isInheritedStream(location.path) { return previous }
+            if let stream = purpose.streams[location.path], location.isStream { return stream }
             return CrontabFile(location, dialect ?? .vixie, surroundings, readsRefused: isCheck)
         }.filter {
             seen.insert($0.rejection?.kind == .untrusted ? $0.path : Self.resolved($0.path)).inserted
@@ -78,13 +78,6 @@ struct CrontabFiles: ParsableArguments {
 
     private func isSystem(_ path: String) -> Bool {
         system ?? [path, Self.resolved(path)].contains { $0 == "/etc/crontab" || $0.hasPrefix("/etc/cron.d/") }
-    }
-
-    /// Whether it is a pipe or terminal such as `/dev/stdin`, whose contents the first read has consumed.
-    private static func isInheritedStream(_ path: String) -> Bool {
-        var status = stat()
-        return ["/dev/stdin", "/dev/tty", "/dev/fd/", "/proc/self/fd/"].contains(where: path.hasPrefix)
-            && stat(path, &status) == 0 && status.st_mode & S_IFMT != S_IFREG
     }
 
     private static func isDirectory(_ path: String) -> Bool { access(path + "/.", F_OK) == 0 && !path.isEmpty }

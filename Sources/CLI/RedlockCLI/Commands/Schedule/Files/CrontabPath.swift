@@ -11,6 +11,12 @@ struct CrontabPath: Sendable {
     let isNamed: Bool
     let hasUserColumn: Bool
 
+    /// Whether it is a pipe or a device such as a terminal, whose contents a read consumes.
+    var isStream: Bool {
+        var status = stat()
+        return stat(path, &status) == 0 && [S_IFIFO, S_IFCHR, S_IFSOCK].contains(status.st_mode & S_IFMT)
+    }
+
     /// Symbolic links stay, because their targets change with each deploy.
     static func absolute(_ path: String) -> String {
         let full: String = path.hasPrefix("/") ? path : "\(FileManager.default.currentDirectoryPath)/\(path)"

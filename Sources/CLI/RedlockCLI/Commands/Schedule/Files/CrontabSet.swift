@@ -14,12 +14,15 @@ struct CrontabSet: Sendable {
         case run(previous: CrontabSet?)
 
         var previous: [String: CrontabFile] { if case .run(let set) = self { set?.lastGood ?? [:] } else { [:] } }
+        var streams: [String: CrontabFile] { if case .run(let set) = self { set?.streams ?? [:] } else { [:] } }
     }
 
     private(set) var commands: [ScheduledCommand] = []
     private(set) var rejected: [CrontabFile] = []
     let warnings: [String]
     private var lastGood: [String: CrontabFile] = [:]
+    /// The files that cannot be read again, including rejected ones.
+    private var streams: [String: CrontabFile] = [:]
     private var addressees: [String: ScheduledCommand] = [:]
     private var namesInComments: Set<String> = []
     private let paths: [String]
@@ -43,6 +46,7 @@ struct CrontabSet: Sendable {
             }
         )
         for var file in files {
+            if file.isStream { streams[file.path] = file }
             func otherOwner(of entry: Crontab.Entry) -> String? {
                 entry.options.name.flatMap { owners[$0] }.flatMap { $0 == file.path ? nil : $0 }
             }
