@@ -217,10 +217,13 @@
             }
         }
 
-        @Test
-        func aWorkerIsNotSuspendedWhileAJobWouldContinue() async throws {
+        /// The control is a job that the guardian can kill.
+        @Test(arguments: [false, true])
+        func aWorkerIsNotSuspendedWhileAJobWouldContinue(isKillable: Bool) async throws {
             try await withOtherUser { user, redis in
-                let line = user.asRoot("echo job $$; exec sleep 100").map { "'\($0)'" }.joined(separator: " ")
+                let script = "echo job $$; exec sleep 100"
+                let words = isKillable ? ["sh", "-c", script] : user.asRoot(script)
+                let line = words.map { "'\($0)'" }.joined(separator: " ")
                 let crontab = "\(user.folder)/crontab"
                 try "HOME=/\n#: name=job\n@every 1s exec \(line)\n".write(
                     toFile: crontab,
@@ -233,7 +236,9 @@
                 try await eventually("the job's id") { !processIDs(in: running.output).isEmpty }
                 defer { for id in processIDs(in: running.output) { kill(id, SIGKILL) } }
                 running.send(SIGTSTP)
+                if isKillable { return try await eventually("the suspension") { try isSuspended(running.processID) } }
                 try await running.waitFor("cannot be suspended")
+                #expect(try !isSuspended(running.processID))
             }
         }
 

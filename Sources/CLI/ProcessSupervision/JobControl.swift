@@ -7,9 +7,6 @@ import Redlock
 
 /// What a shell does for its jobs: the command has the terminal while it runs, and stop and continue reach both.
 final class JobControl {
-    private static let refusal: String =
-        "the job cannot be suspended, because it has a process of another user, which could outlive the lock"
-
     private let terminal: Terminal?
     private let place: ChildPlace
     private let reporter: Reporter
@@ -70,11 +67,8 @@ final class JobControl {
 
     /// The terminal or another process asked this process to stop: the command stops first, then this process.
     func stopRequested(_ job: Job?, isLockHeld: Bool) {
-        if isLockHeld, job?.hasUnkillableProcess(in: .all) == true {
-            reporter.report(.warning(Self.refusal))
-            // Ctrl-Z has suspended the readers of the job's output.
-            return Pipeline.resume()
-        }
+        // The lock is also renewed during a handover, which must wait for the job.
+        if isLockHeld, job?.hasUnkillableProcess(in: .all) == true { return pipeline.refuseSuspension() }
         guard let job, !job.hasCommandEnded else { return stopOwnGroup(with: SIGTSTP) }
         switch job.signal(SIGTSTP, to: .group) {
         case .delivered:
@@ -84,7 +78,7 @@ final class JobControl {
         case .refused(let error):
             reporter.report(.notForwarded(SIGTSTP, error))
             // With nothing to renew, the shell may have the terminal back.
-            if isLockHeld { Pipeline.resume() } else { stopOwnGroup(with: SIGTSTP) }
+            if isLockHeld { pipeline.resume() } else { stopOwnGroup(with: SIGTSTP) }
         case .noProcess: break
         }
     }
@@ -113,9 +107,8 @@ final class JobControl {
         if let terminal, !terminal.isOurs, !terminal.isInForeground(child.processID) {
             return waitForTerminal("it is in the background; resume it with fg")
         }
-        reporter.report(.warning(Self.refusal))
+        pipeline.refuseSuspension()
         resumeGroup(of: child)
-        Pipeline.resume()
     }
 
     /// The guardian cannot kill another user's process, and a suspension need not reach it.

@@ -25,11 +25,22 @@ package struct Pipeline {
     package mutating func poll() {
         guard isWaitingForTerminal, Terminal.controlling?.isOurs != false else { return }
         isWaitingForTerminal = false
-        Self.resume()
+        if Terminal.controlling != nil { kill(0, SIGCONT) }
     }
 
-    /// Resumes the members if they have the terminal; the shell would wait for them forever.
-    static func resume() {
-        if Terminal.controlling?.isOurs == true { kill(0, SIGCONT) }
+    /// Reports that an unkillable process prevents a suspension, and resumes the members that TSTP has suspended.
+    package mutating func refuseSuspension() {
+        reporter.report(
+            .warning(
+                "the job cannot be suspended, because it has a process of another user, which could outlive the lock"
+            )
+        )
+        resume()
+    }
+
+    /// Resumes the members once they have the terminal; the shell would wait for them forever.
+    mutating func resume() {
+        isWaitingForTerminal = true
+        poll()
     }
 }

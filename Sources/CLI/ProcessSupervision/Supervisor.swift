@@ -114,8 +114,9 @@ package final class Supervisor {
     package func run(_ mailbox: Mailbox<RunEvent>) -> Outcome {
         while true {
             let timeout: Duration? = [timeUntilNextCheck(), jobControl.pollInterval].compactMap(\.self).min()
-            if let outcome = take(mailbox.next(within: timeout)) { return outcome }
+            let outcome: Outcome? = take(mailbox.next(within: timeout))
             jobControl.pollPipeline()
+            if let outcome { return outcome }
         }
     }
 
@@ -225,6 +226,9 @@ package final class Supervisor {
         while let change = child.nextChange() {
             switch change {
             case .stopped(let signal):
+                // This report can precede the CONT that ended a suspension of this process.
+                stopCommandIfExpired()
+                guard runningChild != nil else { return }
                 jobControl.childStopped(child, by: signal, isEnding: stopReason != nil)
             case .failedToStart(let error, let isDirectoryError):
                 jobControl.childEnded(child, killed: false)
@@ -242,12 +246,16 @@ package final class Supervisor {
     }
 
     private func resume() {
-        guard let child = awaitedChild, let grant else { return }
+        guard let child = awaitedChild else { return }
         // Ctrl-Z also suspended the steps that have outlived the command, and the lock is kept until they end.
         guard childEnd == nil else { return child.resume(.group) }
-        // Stopped as well, we could not renew. Without the lock the command must not run on, not even for a moment.
-        if .now >= grant.validUntil() - plan.deadlines.safety { stopCommand(because: .lost) }
+        stopCommandIfExpired()
         if runningChild != nil { jobControl.resume(child) }
+    }
+
+    /// A suspended process cannot renew, and without the lock the command must not run even for a moment.
+    private func stopCommandIfExpired() {
+        if let grant, .now >= grant.validUntil() - plan.deadlines.safety { stopCommand(because: .lost) }
     }
 
     // MARK: - Signals

@@ -60,11 +60,9 @@ package struct SupervisorGroup {
         }
     }
 
-    /// Suspends this process for TSTP, unless a job would outlive its lock.
-    package func suspend(reportingTo reporter: Reporter) {
-        let jobs: [Job] = members.values.compactMap(\.supervisor.awaitedChild)
-        JobControl(ChildPlace(hasTerminal: false), reporter: reporter)
-            .stopRequested(jobs.first { $0.hasUnkillableProcess(in: .all) }, isLockHeld: true)
+    /// Whether a job would outlive its lock if this process were suspended.
+    package var hasUnkillableProcess: Bool {
+        members.values.contains { $0.supervisor.awaitedChild?.hasUnkillableProcess(in: .all) == true }
     }
 
     package mutating func fireTimers() {

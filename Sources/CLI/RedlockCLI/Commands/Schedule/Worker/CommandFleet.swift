@@ -89,10 +89,13 @@ final class CommandFleet {
     /// - Returns: with what this process ends.
     func run() -> any Error {
         while true {
-            switch mailbox.next(within: timeUntilNextCheck()) {
+            let event: Event? = mailbox.next(within: timeUntilNextCheck())
+            pipeline.poll()
+            switch event {
             case .signal(SIGCHLD): supervisors.reapChildren()
             case .signal(SIGUSR2): reload()
-            case .signal(SIGTSTP): supervisors.suspend(reportingTo: reporter)
+            case .signal(SIGTSTP) where supervisors.hasUnkillableProcess: pipeline.refuseSuspension()
+            case .signal(SIGTSTP): SignalWatcher.withDefaultAction(for: [SIGTSTP]) { _ = raise(SIGTSTP) }
             case .signal(SIGTTIN), .signal(SIGTTOU): pipeline.stopped()
             case .signal(SIGUSR1): break
             case .signal(let number): end(by: number)
@@ -103,7 +106,6 @@ final class CommandFleet {
             case nil: break
             }
             supervisors.fireTimers()
-            pipeline.poll()
             if let ending, .now >= ending.time {
                 if ending.isStopping {
                     return CommandFailure(
