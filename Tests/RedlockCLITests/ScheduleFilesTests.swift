@@ -80,6 +80,90 @@ struct ScheduleFilesTests {
         }
     }
 
+    @Test
+    func aPipeIsReadOnlyAtStartup() async throws {
+        try await withFolder { folder in
+            let (link, file, fifo) = ("\(folder.path)/link", "\(folder.path)/file", "\(folder.path)/fifo")
+            let pipe = Pipe()
+            try pipe.fileHandleForWriting.write(contentsOf: Data(scheduledTask("piped", "true").utf8))
+            try pipe.fileHandleForWriting.close()
+            try scheduledTask("saved", "true").write(toFile: file, atomically: true, encoding: .utf8)
+            chmod(file, 0o644)
+            mkfifo(fifo, 0o644)
+            let files = try CrontabFiles.parse([link])
+            var set: CrontabSet?
+            func load(_ target: String) -> [String] {
+                unlink(link)
+                symlink(target, link)
+                set = files.load(for: .run(previous: set))
+                return set?.commands.map(\.name) ?? []
+            }
+            let piped = "/dev/fd/\(pipe.fileHandleForReading.fileDescriptor)"
+            #expect(load(piped) == ["piped"] && set?.warnings == [])
+            for target in [piped, fifo] {
+                #expect(load(target) == ["piped"] && set?.warnings.first?.contains("read at startup") == true)
+            }
+            try #require(load("/dev/null") == [] && set?.rejected.isEmpty == true)
+            #expect(load(fifo) == [] && set?.rejected.first?.message?.contains("restart the worker") == true)
+            #expect(load(file) == ["saved"] && set?.rejected.isEmpty == true)
+            #expect(load(fifo) == ["saved"] && set?.rejected.count == 1)
+            try pipe.fileHandleForReading.close()
+        }
+    }
+
+    @Test
+    func onlyAValidFileReplacesTheTasksOfADirectory() async throws {
+        try await withFolder { folder in
+            let (link, directory) = ("\(folder.path)/link", "\(folder.path)/directory")
+            chmod(folder.path, 0o755)
+            mkdir(directory, 0o755)
+            try scheduledTask("one", "true").write(toFile: directory + "/a", atomically: true, encoding: .utf8)
+            chmod(directory + "/a", 0o644)
+            try "nonsense\n".write(toFile: folder.path + "/invalid", atomically: true, encoding: .utf8)
+            chmod(folder.path + "/invalid", 0o644)
+            var set: CrontabSet?
+            for (target, names) in [
+                (directory, ["one"]), ("missing", ["one"]), ("invalid", ["one"]), ("/dev/null", []),
+            ] {
+                unlink(link)
+                symlink(target, link)
+                set = try CrontabFiles.parse([link]).load(for: .run(previous: set))
+                #expect(set?.commands.map(\.name) == names)
+            }
+        }
+    }
+
+    @Test(arguments: [mode_t(0o755), 0o777])
+    func theDirectoryOfANamedPipeIsChecked(mode: mode_t) async throws {
+        try await withFolder { folder in
+            let fifo = folder.path + "/fifo"
+            chmod(folder.path, mode)
+            mkfifo(fifo, 0o644)
+            Thread.detachNewThread { close(open(fifo, O_WRONLY)) }
+            let set = try CrontabFiles.parse(["--system", fifo]).load(for: .run(previous: nil))
+            #expect(set.rejected.map(\.rejection?.kind) == (mode == 0o777 ? [.untrusted] : []))
+        }
+    }
+
+    #if os(Linux)
+        @Test
+        func aNamedPipeInADirectoryIsNotOpened() async throws {
+            try await withFolder { folder in
+                let fifo = folder.path + "/fifo"
+                mkfifo(fifo, 0o644)
+                let watcher = inotify_init1(CInt(IN_NONBLOCK))
+                defer { close(watcher) }
+                try #require(inotify_add_watch(watcher, fifo, UInt32(IN_OPEN)) >= 0)
+                var event = [UInt8](repeating: 0, count: 256)
+                let set = try CrontabFiles.parse([folder.path]).load(for: .run(previous: nil))
+                #expect(set.rejected.first?.rejection?.reason == "it is not a regular file")
+                #expect(read(watcher, &event, event.count) < 0)
+                close(open(fifo, O_RDONLY | O_NONBLOCK))
+                #expect(read(watcher, &event, event.count) > 0)
+            }
+        }
+    #endif
+
     @Test(arguments: [
         (
             "cd /srv/app && python3 manage.py invoices --token swordfish",

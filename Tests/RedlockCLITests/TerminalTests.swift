@@ -191,6 +191,16 @@ struct TerminalTests {
         }
 
         @Test(.enabled(if: OtherUser.isAvailable, "needs root and setpriv"))
+        func aLogoutEndsTheWaitOfAnUnkillableReader() async throws {
+            let job = "\(Self.withoutKill) run b -- \(Self.asOtherUser) sh -c 'read line'"
+            try await Self.play([
+                ["script -qc 'bash --norc -i' /dev/null\n", "\n.*[$#>] $"], ["\(job) &\n", "resume it with fg"],
+                ["disown; exit\n", "exit\r\n[^$]*ready> "],
+                ["\(Executable.path) run -w 5s b -- true; echo code $?\n", "code 0"],
+            ])
+        }
+
+        @Test(.enabled(if: OtherUser.isAvailable, "needs root and setpriv"))
         func bgDoesNotResumeAnUnkillableCommandAfterALoss() async throws {
             let job = #"echo $$ >$ID; \#(Self.stopRedlock); exec \#(Self.asOtherUser) sh -c "kill -STOP $$; sleep 100""#
             try await Self.play([
@@ -216,6 +226,15 @@ struct TerminalTests {
             try await Self.play([
                 ["\(Self.withoutKill) run b -c '\(job)' \(input) | { head -1; wc -l; }\n", "up\r\n"],
                 ["\u{1A}", "cannot be suspended"], ["", "100000\r\n"],
+            ])
+        }
+
+        @Test(.enabled(if: OtherUser.isAvailable, "needs root and setpriv"))
+        func fgResumesTheReaderAfterARefusedSuspension() async throws {
+            let job = #"\#(Self.asOtherUser) sh -c "echo up; sleep 3; seq 100000"; true"#
+            try await Self.play([
+                ["\(Self.withoutKill) run b -c '\(job)' | { head -1; wc -l; } &\n", "up\r\n"],
+                ["kill -TSTP %1\n", "cannot be suspended"], ["fg; echo code $?\n", "100000\r\n[^$]*code 0"],
             ])
         }
     #endif
@@ -282,7 +301,9 @@ struct TerminalTests {
             ["fifo=$(mktemp -u); mkfifo $fifo; \(Executable.path) schedule run $fifo \(ledger) &\n", "ready> "],
             ["exec 7>$fifo; kill $!; wait $!; echo code $?; exec 7>&-\n", "code 143"],
             ["\(Executable.path) schedule run $fifo \(ledger) & echo '@daily true' >$fifo\n", "ready for"],
-            ["kill -USR2 $!\n", "reloaded 1 task"], ["rm $fifo; kill $!; wait $!; echo code $?\n", "code 0"],
+            ["kill -USR2 $!\n", "reloaded 1 task"], ["ln -sf /dev/null $fifo; kill -USR2 $!\n", "reloaded 0 tasks"],
+            ["rm $fifo; mkfifo $fifo; kill -USR2 $!\n", "restart the worker"],
+            ["rm $fifo; kill $!; wait $!; echo code $?\n", "code 0"],
         ])
     }
 

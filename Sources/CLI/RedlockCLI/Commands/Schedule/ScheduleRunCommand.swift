@@ -27,7 +27,7 @@ struct ScheduleRunCommand: ParsableCommand {
 
             INT, TERM and HUP drain the worker: running commands have --grace to finish, unless a second signal \
             arrives. USR2 reloads the files. A file with an error is skipped at startup (exit code 64 if no task \
-            remains), and keeps its previous tasks at a reload.
+            remains and no directory is watched), and keeps its previous tasks at a reload.
 
             TASK OPTIONS
               name=TEXT           the task name, without spaces

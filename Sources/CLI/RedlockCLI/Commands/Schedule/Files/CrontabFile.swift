@@ -25,16 +25,23 @@ struct CrontabFile: Sendable {
     }
 
     let path: String
-    let isStream: Bool
+    /// Whether its contents came from a pipe or terminal, and cannot be read again.
+    private(set) var isConsumed: Bool = false
     private(set) var text: String = ""
     private(set) var entries: [Crontab.Entry] = []
     private(set) var warnings: [String] = []
     var rejection: Rejection?
 
-    init(_ location: CrontabPath, _ dialect: CronDialect, _ surroundings: Crontab.Surroundings, readsRefused: Bool) {
-        (path, isStream) = (location.path, location.isStream)
+    init(
+        _ location: CrontabPath,
+        _ dialect: CronDialect,
+        _ surroundings: Crontab.Surroundings,
+        for purpose: CrontabSet.Purpose
+    ) {
+        path = location.path
         do {
-            let (contents, access): ([UInt8], CrontabAccess) = try location.read(readsRefused: readsRefused)
+            let (contents, access): ([UInt8], CrontabAccess) = try location.read(for: purpose)
+            isConsumed = !purpose.isReload && location.isStream
             rejection = access.refusal.map { Rejection(kind: .untrusted, reason: $0) }
             guard rejection == nil || !contents.isEmpty else { return }
             let bytes: [UInt8] = TextDecoder.utf8(contents)

@@ -26,18 +26,25 @@ struct CrontabFiles: ParsableArguments {
     var paths: [String]
 
     func load(for purpose: CrontabSet.Purpose) -> CrontabSet {
-        let (locations, warnings): ([CrontabPath], [String]) = list(known: purpose.previous.keys.sorted())
+        var (locations, warnings): ([CrontabPath], [String]) = list(known: purpose.previous.keys.sorted())
         let surroundings: Crontab.Surroundings = .ofThisMachine
-        let isCheck: Bool = if case .check = purpose { true } else { false }
         var seen: Set<String> = []
         // An untrusted link must not hide its target.
         let files: [CrontabFile] = locations.map { location in
-            if let stream = purpose.streams[location.path], location.isStream { return stream }
-            return CrontabFile(location, dialect ?? .vixie, surroundings, readsRefused: isCheck)
+            guard let file = purpose.consumed[location.path], location.isStream else {
+                return CrontabFile(location, dialect ?? .vixie, surroundings, for: purpose)
+            }
+            warnings.append("\(file.path) is a pipe or terminal, and keeps what was read at startup")
+            return file
         }.filter {
             seen.insert($0.rejection?.kind == .untrusted ? $0.path : Self.resolved($0.path)).inserted
         }
-        return CrontabSet(files, paths: paths, warnings: warnings, for: purpose)
+        // A valid file that has replaced a directory also replaces its tasks.
+        let valid: Set<String> = Set(files.filter { $0.rejection == nil }.map(\.path))
+        let current: [CrontabFile] = files.filter { file in
+            file.path.lastIndex(of: "/").map { valid.contains(String(file.path[..<$0])) } != true
+        }
+        return CrontabSet(current, paths: paths, warnings: warnings, for: purpose)
     }
 
     /// Changes whenever a file is edited, replaced, added or removed.

@@ -11,10 +11,17 @@ struct CrontabPath: Sendable {
     let isNamed: Bool
     let hasUserColumn: Bool
 
-    /// Whether it is a pipe or a device such as a terminal, whose contents a read consumes.
-    var isStream: Bool {
-        var status = stat()
-        return stat(path, &status) == 0 && [S_IFIFO, S_IFCHR, S_IFSOCK].contains(status.st_mode & S_IFMT)
+    /// Whether it is an argument that names a pipe or terminal, where a read can block and consumes the contents.
+    var isStream: Bool { isNamed && target.map(Self.isStream) == true }
+
+    private var target: stat? {
+        var status: stat = stat()
+        return stat(path, &status) == 0 ? status : nil
+    }
+
+    private static func isStream(_ file: stat) -> Bool {
+        let type: mode_t = file.st_mode & S_IFMT
+        return type == S_IFIFO || type == S_IFCHR && file.st_rdev != status(of: "/dev/null")?.st_rdev
     }
 
     /// Symbolic links stay, because their targets change with each deploy.
@@ -23,40 +30,47 @@ struct CrontabPath: Sendable {
         return "/" + full.split(separator: "/").filter { $0 != "." }.joined(separator: "/")
     }
 
-    /// - Parameter readsRefused: whether to return the contents of a regular file that is not trusted.
-    func read(readsRefused: Bool) throws -> (contents: [UInt8], access: CrontabAccess) {
+    /// Returns no contents for an untrusted file, except for a check of a regular one.
+    func read(for purpose: CrontabSet.Purpose) throws -> (contents: [UInt8], access: CrontabAccess) {
+        let mayBlock: Bool = isNamed && !purpose.isReload
         for _ in 0..<3 {
-            // A pipe in a directory must not block the worker.
-            let descriptor: CInt = try SettingsFile.descriptor(of: path, flags: O_NOCTTY | (isNamed ? 0 : O_NONBLOCK))
+            // Opening a named pipe would release its writer, whose output would be lost.
+            if !mayBlock, let target, Self.isStream(target) {
+                guard isNamed else { return ([], access(to: target)) }
+                throw UsageError("it is a pipe or terminal, so restart the worker or use a regular file")
+            }
+            let descriptor: CInt = try SettingsFile.descriptor(of: path, flags: O_NOCTTY | (mayBlock ? 0 : O_NONBLOCK))
             defer { close(descriptor) }
-            guard let access = access(of: descriptor) else { continue }
-            let isRead: Bool = access.refusal == nil || readsRefused && access.file.mode & S_IFMT == S_IFREG
+            var opened: stat = stat()
+            guard fstat(descriptor, &opened) == 0, mayBlock || !Self.isStream(opened),
+                let access = access(of: descriptor, opened)
+            else { continue }
+            let isRead: Bool = access.refusal == nil || purpose.isCheck && access.file.mode & S_IFMT == S_IFREG
             return (isRead ? try SettingsFile.contents(descriptor: descriptor, mebibytes: 16) : [], access)
         }
         throw UsageError("it was replaced while it was read")
     }
 
-    /// Nil if the path no longer leads to the open file.
-    private func access(of descriptor: CInt) -> CrontabAccess? {
-        var (opened, volume): (stat, statvfs) = (stat(), statvfs())
-        guard fstat(descriptor, &opened) == 0 else { return nil }
-        var access: CrontabAccess = CrontabAccess(
-            worker: geteuid(),
-            file: .init(opened),
-            hasUserColumn: hasUserColumn,
-            isNamed: isNamed
-        )
+    private func access(to file: stat) -> CrontabAccess {
+        CrontabAccess(worker: geteuid(), file: .init(file), hasUserColumn: hasUserColumn, isNamed: isNamed)
+    }
+
+    /// Nil if the path no longer leads to the open regular file.
+    private func access(of descriptor: CInt, _ opened: stat) -> CrontabAccess? {
+        var (access, volume): (CrontabAccess, statvfs) = (access(to: opened), statvfs())
         let absolute: String = Self.absolute(path)
-        // Pipes and here-documents are in no directory.
-        guard opened.st_mode & S_IFMT == S_IFREG, opened.st_nlink > 0 || !absolute.hasPrefix("/dev/") else {
-            return access
-        }
+        let isRegular: Bool = opened.st_mode & S_IFMT == S_IFREG
+        // Here-documents are in no directory.
+        guard isRegular || hasUserColumn, opened.st_nlink > 0 || !absolute.hasPrefix("/dev/") else { return access }
         let parts: [Substring] = absolute.split(separator: "/")
         let folder: String = Self.folder(of: absolute)
         guard let (target, owners) = Self.follow(parts), let found = Self.status(of: target),
             (found.st_dev, found.st_ino) == (opened.st_dev, opened.st_ino),
             let directory = Self.status(of: folder + "/."), let parent = Self.status(of: Self.folder(of: target) + "/.")
-        else { return nil }
+        else {
+            // No path leads to an unnamed pipe.
+            return isRegular ? nil : access
+        }
         (access.linkOwners, access.directories) = (owners, [.init(directory), .init(parent)])
         access.namesake = parts.last.flatMap { UserAccount(named: String($0))?.id }
         access.isInSpool =
@@ -97,8 +111,7 @@ struct CrontabPath: Sendable {
 
     /// Changes with the contents, owner, mode or links of the file, and with the owner or mode of its directory.
     var fingerprint: String {
-        var file: stat = stat()
-        _ = stat(path, &file)
+        let file: stat = target ?? stat()
         #if canImport(Darwin)
             let change: timespec = file.st_ctimespec
         #else

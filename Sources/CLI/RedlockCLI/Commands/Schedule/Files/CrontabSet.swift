@@ -14,7 +14,9 @@ struct CrontabSet: Sendable {
         case run(previous: CrontabSet?)
 
         var previous: [String: CrontabFile] { if case .run(let set) = self { set?.lastGood ?? [:] } else { [:] } }
-        var streams: [String: CrontabFile] { if case .run(let set) = self { set?.streams ?? [:] } else { [:] } }
+        var consumed: [String: CrontabFile] { if case .run(let set) = self { set?.consumed ?? [:] } else { [:] } }
+        var isCheck: Bool { if case .check = self { true } else { false } }
+        var isReload: Bool { if case .run(.some) = self { true } else { false } }
     }
 
     private(set) var commands: [ScheduledCommand] = []
@@ -22,7 +24,7 @@ struct CrontabSet: Sendable {
     let warnings: [String]
     private var lastGood: [String: CrontabFile] = [:]
     /// The files that cannot be read again, including rejected ones.
-    private var streams: [String: CrontabFile] = [:]
+    private var consumed: [String: CrontabFile] = [:]
     private var addressees: [String: ScheduledCommand] = [:]
     private var namesInComments: Set<String> = []
     private let paths: [String]
@@ -46,7 +48,7 @@ struct CrontabSet: Sendable {
             }
         )
         for var file in files {
-            if file.isStream { streams[file.path] = file }
+            if file.isConsumed { consumed[file.path] = file }
             func otherOwner(of entry: Crontab.Entry) -> String? {
                 entry.options.name.flatMap { owners[$0] }.flatMap { $0 == file.path ? nil : $0 }
             }
