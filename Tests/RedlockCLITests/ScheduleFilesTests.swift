@@ -111,25 +111,35 @@ struct ScheduleFilesTests {
         }
     }
 
-    @Test
-    func onlyAValidFileReplacesTheTasksOfADirectory() async throws {
+    @Test(arguments: [
+        (["directory", "missing"], "one other two"), (["directory", "/dev/null"], "other"),
+        (["directory", "valid"], "one other"), (["directory", "duplicate", "duplicate"], "one other two"),
+        (["directory", "invalid"], "one other"), (["directory", "unsafe"], "other"),
+        (["directory", "duplicate", "directory"], "one other two"), (["valid", "broken", "broken"], "one other two"),
+        (["directory", "duplicate", "broken"], "one other two"),
+    ])
+    func aFileAndADirectoryCanReplaceEachOther(targets: [String], names: String) async throws {
         try await withFolder { folder in
-            let (link, directory) = ("\(folder.path)/link", "\(folder.path)/directory")
-            chmod(folder.path, 0o755)
-            mkdir(directory, 0o755)
-            try scheduledTask("one", "true").write(toFile: directory + "/a", atomically: true, encoding: .utf8)
-            chmod(directory + "/a", 0o644)
-            try "nonsense\n".write(toFile: folder.path + "/invalid", atomically: true, encoding: .utf8)
-            chmod(folder.path + "/invalid", 0o644)
-            var set: CrontabSet?
-            for (target, names) in [
-                (directory, ["one"]), ("missing", ["one"]), ("invalid", ["one"]), ("/dev/null", []),
+            let (one, two, other) = (scheduledTask("one", "a"), scheduledTask("two", "b"), scheduledTask("other", "c"))
+            for name in ["", "directory", "broken"] {
+                mkdir("\(folder.path)/\(name)", 0o755)
+                chmod("\(folder.path)/\(name)", 0o755)
+            }
+            for (name, text) in [
+                "directory/a": one, "directory/b": two, "broken/a": "nonsense\n", "broken/b": two, "other": other,
+                "valid": one, "unsafe": one, "duplicate": one + other, "invalid": "#17 3 29 2 * b\nnonsense\n",
             ] {
+                try text.write(toFile: "\(folder.path)/\(name)", atomically: true, encoding: .utf8)
+                chmod("\(folder.path)/\(name)", name == "unsafe" ? 0o666 : 0o644)
+            }
+            let link = folder.path + "/link"
+            var set: CrontabSet?
+            for target in targets {
                 unlink(link)
                 symlink(target, link)
-                set = try CrontabFiles.parse([link]).load(for: .run(previous: set))
-                #expect(set?.commands.map(\.name) == names)
+                set = try CrontabFiles.parse([link, folder.path + "/other"]).load(for: .run(previous: set))
             }
+            #expect(set?.commands.map(\.name).sorted().joined(separator: " ") == names)
         }
     }
 

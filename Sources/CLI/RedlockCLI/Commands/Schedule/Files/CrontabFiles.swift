@@ -39,12 +39,7 @@ struct CrontabFiles: ParsableArguments {
         }.filter {
             seen.insert($0.rejection?.kind == .untrusted ? $0.path : Self.resolved($0.path)).inserted
         }
-        // A valid file that has replaced a directory also replaces its tasks.
-        let valid: Set<String> = Set(files.filter { $0.rejection == nil }.map(\.path))
-        let current: [CrontabFile] = files.filter { file in
-            file.path.lastIndex(of: "/").map { valid.contains(String(file.path[..<$0])) } != true
-        }
-        return CrontabSet(current, paths: paths, warnings: warnings, for: purpose)
+        return CrontabSet(files, paths: paths, warnings: warnings, for: purpose)
     }
 
     /// Changes whenever a file is edited, replaced, added or removed.
@@ -62,11 +57,11 @@ struct CrontabFiles: ParsableArguments {
         var (files, warnings): ([CrontabPath], [String]) = ([], [])
         for path in paths {
             guard let names = try? FileManager.default.contentsOfDirectory(atPath: path) else {
+                let named: CrontabPath = CrontabPath(path: path, isNamed: true, hasUserColumn: isSystem(path))
                 // The files of a directory that has become unreadable keep their tasks.
-                files += known.filter { $0.hasPrefix(path.hasSuffix("/") ? path : path + "/") }.map {
-                    CrontabPath(path: $0, isNamed: false, hasUserColumn: isSystem($0))
-                }
-                files.append(CrontabPath(path: path, isNamed: true, hasUserColumn: isSystem(path)))
+                files += (named.isFile ? [] : known).filter { $0.hasPrefix(path.hasSuffix("/") ? path : path + "/") }
+                    .map { CrontabPath(path: $0, isNamed: false, hasUserColumn: isSystem($0)) }
+                files.append(named)
                 continue
             }
             let count: Int = files.count

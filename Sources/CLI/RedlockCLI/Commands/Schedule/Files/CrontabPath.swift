@@ -14,6 +14,9 @@ struct CrontabPath: Sendable {
     /// Whether it is an argument that names a pipe or terminal, where a read can block and consumes the contents.
     var isStream: Bool { isNamed && target.map(Self.isStream) == true }
 
+    /// Whether something other than a directory exists at the path.
+    var isFile: Bool { target.map { $0.st_mode & S_IFMT != S_IFDIR } == true }
+
     private var target: stat? {
         var status: stat = stat()
         return stat(path, &status) == 0 ? status : nil
@@ -24,9 +27,13 @@ struct CrontabPath: Sendable {
         return type == S_IFIFO || type == S_IFCHR && file.st_rdev != status(of: "/dev/null")?.st_rdev
     }
 
+    private static let initialDirectory: String = FileManager.default.currentDirectoryPath
+
     /// Symbolic links stay, because their targets change with each deploy.
     static func absolute(_ path: String) -> String {
-        let full: String = path.hasPrefix("/") ? path : "\(FileManager.default.currentDirectoryPath)/\(path)"
+        // A deleted working directory has no path.
+        let directory: String = [initialDirectory, FileManager.default.currentDirectoryPath].last { !$0.isEmpty } ?? ""
+        let full: String = path.hasPrefix("/") ? path : "\(directory)/\(path)"
         return "/" + full.split(separator: "/").filter { $0 != "." }.joined(separator: "/")
     }
 

@@ -125,7 +125,7 @@ final class ScheduleSession: Sendable {
         for await _ in reloads.stream {
             let crontabs: CrontabSet = options.files.load(for: .run(previous: state.withLock { $0.crontabs }))
             var failures: [String] = crontabs.rejected.compactMap { file in
-                file.message.map { file.rejection?.kind == .untrusted ? "\($0) (unsafe, so its tasks stop)" : $0 }
+                file.message.map { file.rejection?.kind == .untrusted ? "\($0) (unsafe)" : $0 }
             }
             do {
                 try install(crontabs, in: scheduler, runner)
