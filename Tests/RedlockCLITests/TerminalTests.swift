@@ -293,6 +293,19 @@ struct TerminalTests {
     }
 
     @Test
+    func aReloadNamesADeletedWorkingDirectory() async throws {
+        let ledger = #"--ledger "${REDLOCK_REDIS%%,*}?allow-data-loss=true""#
+        try await Self.play([
+            [
+                "cd $(mktemp -d); echo '@daily true' >jobs; \(Executable.path) schedule run jobs \(ledger) &\n",
+                "ready for",
+            ],
+            ["rm jobs; rmdir $PWD; kill -USR2 $!\n", "/tmp\\.\\w+/jobs[^\n]*working directory was deleted"],
+            ["kill $!; wait $!; echo code $?\n", "code 0"],
+        ])
+    }
+
+    @Test
     func aReloadKeepsTheTasksOfAPipedCrontab() async throws {
         let ledger = #"--ledger "${REDLOCK_REDIS%%,*}?allow-data-loss=true""#
         try await Self.play([

@@ -6,12 +6,14 @@ import Redlock
 ///
 /// They identify history in ledgers, so the derivation must never change.
 extension Crontab {
+    /// What distinguishes lines with the same command, in order of use.
+    static let distinctions: [@Sendable (Entry) -> String] = [
+        { $0.command.identity(as: $0.user) + "\n\($0.expression)\n\($0.options.timeZone ?? "")" },
+        { String($0.environment.digest(at: $0.dialect.scope(of: $0.line))) },
+    ]
+
     /// Makes the names of all files of a worker unique, whatever the order of their lines.
     package static func assignNames(_ entries: inout [Entry], host: String) {
-        let distinctions: [(Entry) -> String] = [
-            { $0.command.identity(as: $0.user) + "\n\($0.expression)\n\($0.options.timeZone ?? "")" },
-            { String($0.environment.digest(at: $0.dialect.scope(of: $0.line))) },
-        ]
         for round in 0...distinctions.count {
             for group in Dictionary(grouping: entries.indices, by: { entries[$0].name }).values where group.count > 1 {
                 for (number, index) in group.enumerated() where entries[index].options.name == nil {

@@ -79,24 +79,9 @@ struct CrontabFile: Sendable {
     /// The rejection with all its details, in one line.
     var message: String? { rejection.map { $0.syntax?.message ?? $0.message ?? "\(path): \($0.reason)" } }
 
-    /// This version without the lines that a later, rejected one has commented out or lost to another file.
-    func withoutLines(commentedOutIn later: CrontabFile, orMoved moved: Set<String>) -> CrontabFile {
-        func words(_ line: Substring) -> [Substring] { line.split(whereSeparator: \.isWhitespace) }
-        let groups: [Bool: [Substring]] = Dictionary(grouping: Crontab.lines(of: later.text)) {
-            $0.first { !$0.isWhitespace } == "#"
-        }
-        // Remarks may precede and follow the task.
-        let parts: [[Substring]] = (groups[true] ?? []).flatMap { $0.split(separator: "#") }.map(words)
-        let commented: Set<[Substring]> = Set(parts.flatMap { all in all.indices.prefix(12).map { Array(all[$0...]) } })
-        let live: Set<[Substring]> = Set((groups[false] ?? []).map(words))
-        func isDisabled(_ line: Substring) -> Bool {
-            commented.contains(words(line.prefix { $0 != "#" })) && !live.contains(words(line))
-        }
-        let lines: [Substring] = Crontab.lines(of: text)
-        var file: CrontabFile = self
-        let lost: Set<String> = moved.subtracting(later.entries.map(\.name))
-        file.entries.removeAll { lost.contains($0.name) || isDisabled(lines[$0.line - 1]) }
-        return file
+    var lines: [CrontabLine] {
+        let (texts, origin): ([Substring], String) = (Crontab.lines(of: text), CrontabPath.absolute(path))
+        return entries.map { CrontabLine(entry: $0, text: texts[$0.line - 1], origin: origin, path: path) }
     }
 
     private static func validateEncoding(of contents: [UInt8]) throws {

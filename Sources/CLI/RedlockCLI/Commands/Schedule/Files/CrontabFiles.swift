@@ -26,12 +26,13 @@ struct CrontabFiles: ParsableArguments {
     var paths: [String]
 
     func load(for purpose: CrontabSet.Purpose) -> CrontabSet {
-        var (locations, warnings): ([CrontabPath], [String]) = list(known: purpose.previous.keys.sorted())
+        let known: [String] = Set(purpose.previous?.lines.map(\.path) ?? []).sorted()
+        var (locations, warnings): ([CrontabPath], [String]) = list(known: known)
         let surroundings: Crontab.Surroundings = .ofThisMachine
         var seen: Set<String> = []
         // An untrusted link must not hide its target.
         let files: [CrontabFile] = locations.map { location in
-            guard let file = purpose.consumed[location.path], location.isStream else {
+            guard let file = purpose.previous?.consumed[location.path], location.isStream else {
                 return CrontabFile(location, dialect ?? .vixie, surroundings, for: purpose)
             }
             warnings.append("\(file.path) is a pipe or terminal, and keeps what was read at startup")

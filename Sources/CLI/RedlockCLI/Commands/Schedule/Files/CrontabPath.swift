@@ -39,6 +39,9 @@ struct CrontabPath: Sendable {
 
     /// Returns no contents for an untrusted file, except for a check of a regular one.
     func read(for purpose: CrontabSet.Purpose) throws -> (contents: [UInt8], access: CrontabAccess) {
+        guard path.hasPrefix("/") || !FileManager.default.currentDirectoryPath.isEmpty else {
+            throw UsageError("the working directory was deleted, so restart with an absolute path")
+        }
         let mayBlock: Bool = isNamed && !purpose.isReload
         for _ in 0..<3 {
             // Opening a named pipe would release its writer, whose output would be lost.

@@ -8,26 +8,23 @@ import TaskScheduling
 
 /// The tasks of all files; a rejected file affects no other.
 struct CrontabSet: Sendable {
-    /// The last good contents of each path; several for a file that has replaced a directory.
-    typealias Versions = [String: [CrontabFile]]
-
     enum Purpose {
         case check
         /// A rejected file keeps the tasks that it had in the previous set.
         case run(previous: CrontabSet?)
 
-        var previous: Versions { if case .run(let set) = self { set?.lastGood ?? [:] } else { [:] } }
-        var consumed: [String: CrontabFile] { if case .run(let set) = self { set?.consumed ?? [:] } else { [:] } }
+        var previous: CrontabSet? { if case .run(let set) = self { set } else { nil } }
         var isCheck: Bool { if case .check = self { true } else { false } }
-        var isReload: Bool { if case .run(.some) = self { true } else { false } }
+        var isReload: Bool { previous != nil }
     }
 
     private(set) var commands: [ScheduledCommand] = []
     private(set) var rejected: [CrontabFile] = []
     let warnings: [String]
-    private var lastGood: Versions = [:]
+    private(set) var lines: [CrontabLine] = []
+    private var usedFiles: Set<String> = []
     /// The files that cannot be read again, including rejected ones.
-    private var consumed: [String: CrontabFile] = [:]
+    private(set) var consumed: [String: CrontabFile] = [:]
     private var addressees: [String: ScheduledCommand] = [:]
     private var namesInComments: Set<String> = []
     private let paths: [String]
@@ -36,50 +33,51 @@ struct CrontabSet: Sendable {
         (self.paths, self.warnings) = (paths, warnings + files.flatMap(\.warnings))
         for file in files where file.isConsumed { consumed[file.path] = file }
         var files: [CrontabFile] = files
-        var owners: [String: String] = Self.rejectDuplicateNames(in: &files, for: purpose)
-        let previous: Versions = Self.inherit(purpose.previous, into: files)
-        var (entries, origins): ([Crontab.Entry], [String]) = ([], [])
-        // A line that has moved to a good file must not also continue in its rejected one.
-        let moved: Set<String> = Set(
-            files.filter { $0.rejection == nil }.flatMap { file in
-                Set(file.entries.map(\.name)).subtracting(previous[file.path]?.flatMap(\.entries).map(\.name) ?? [])
-            }
+        let previousByPath: [String: [CrontabLine]] = Dictionary(grouping: purpose.previous?.lines ?? [], by: \.path)
+        var owners: [String: String] = Self.rejectDuplicateNames(in: &files, after: previousByPath, for: purpose)
+        let fallback: CrontabFallback = CrontabFallback(files)
+        let previous: [CrontabLine] = fallback.trusted(purpose.previous?.lines ?? [])
+        var retained: [String: [CrontabLine]] = Dictionary(
+            grouping: fallback.retained(previous, rejectedBefore: purpose.previous?.rejected ?? []),
+            by: \.path
         )
         for file in files {
-            let origin: String = CrontabPath.absolute(file.path)
-            var used: [CrontabFile]? = [file]
+            var used: [CrontabLine] = file.lines
             if file.rejection == nil {
                 namesInComments.formUnion(Crontab.namesInComments(of: file.text))
             } else {
                 rejected.append(file)
-                addressees[origin] = ((previous[file.path] ?? []) + [file]).flatMap(\.entries).lazy.map {
-                    ScheduledCommand($0, in: origin)
+                let kept: [CrontabLine] = [file.path, CrontabFallback.parent(of: file.path)].flatMap {
+                    retained.removeValue(forKey: $0) ?? []
+                }
+                addressees[CrontabPath.absolute(file.path)] = ((previousByPath[file.path] ?? kept) + used).lazy.map {
+                    ScheduledCommand($0.entry, in: $0.origin)
                 }.first(where: \.canMail)
-                if case .run = purpose {
-                    used =
-                        file.rejection?.kind == .untrusted
-                        ? nil : previous[file.path]?.map { $0.withoutLines(commentedOutIn: file, orMoved: moved) }
-                }
+                if !purpose.isCheck { used = kept }
             }
-            lastGood[file.path] = used
-            for entry in used?.flatMap(\.entries) ?? [] {
-                if let name = entry.options.name {
-                    guard [nil, file.path].contains(owners[name]) else { continue }
-                    owners[name] = file.path
+            for line in used {
+                if let name = line.entry.options.name {
+                    guard [nil, line.path].contains(owners[name]) else { continue }
+                    owners[name] = line.path
                 }
-                entries.append(entry)
-                origins.append(origin)
+                lines.append(line)
             }
         }
+        usedFiles = Set((previous + lines).map(\.origin))
+        var entries: [Crontab.Entry] = lines.map(\.entry)
         Crontab.assignNames(&entries, host: HostIdentity.name)
-        commands = zip(entries, origins).map { ScheduledCommand($0, in: $1) }
+        commands = zip(entries, lines).map { ScheduledCommand($0, in: $1.origin) }
     }
 
     /// Returns the path that owns each name; a name stays with the file that had it.
-    private static func rejectDuplicateNames(in files: inout [CrontabFile], for purpose: Purpose) -> [String: String] {
+    private static func rejectDuplicateNames(
+        in files: inout [CrontabFile],
+        after previous: [String: [CrontabLine]],
+        for purpose: Purpose
+    ) -> [String: String] {
         var owners: [String: String] = [:]
         for file in files where file.rejection?.kind != .untrusted {
-            let before: [String] = purpose.previous[file.path]?.flatMap(\.entries).compactMap(\.options.name) ?? []
+            let before: [String] = previous[file.path]?.compactMap(\.entry.options.name) ?? []
             for name in Set(file.entries.compactMap(\.options.name)).intersection(before) { owners[name] = file.path }
         }
         for (index, file) in files.enumerated() where file.rejection?.kind != .invalid {
@@ -96,24 +94,6 @@ struct CrontabSet: Sendable {
         return owners
     }
 
-    /// Where a file has replaced a directory or the reverse, passes the old contents to the first rejected new file.
-    private static func inherit(_ previous: Versions, into files: [CrontabFile]) -> Versions {
-        func parent(of path: String) -> String { String(path[..<(path.lastIndex(of: "/") ?? path.startIndex)]) }
-        let byPath: [String: [CrontabFile]] = Dictionary(grouping: files, by: \.path)
-        let byParent: [String: [CrontabFile]] = Dictionary(grouping: files) { parent(of: $0.path) }
-        var result: Versions = previous
-        for (path, versions) in previous.sorted(by: { $0.key < $1.key }) where byPath[path] == nil {
-            let successors: [CrontabFile] = byParent[path] ?? byPath[parent(of: path)] ?? []
-            guard let heir = successors.first(where: { ![nil, .untrusted].contains($0.rejection?.kind) }) else {
-                continue
-            }
-            result[heir.path, default: []] += versions.map { version in
-                successors.reduce(version) { $0.withoutLines(commentedOutIn: $1, orMoved: []) }
-            }
-        }
-        return result
-    }
-
     var scope: CrontabScope {
         let reasons: [(String, String)] = rejected.map {
             (CrontabPath.absolute($0.path), $0.rejection?.reason ?? "")
@@ -123,7 +103,7 @@ struct CrontabSet: Sendable {
             paths: paths.map(CrontabPath.absolute),
             rejections: Dictionary(reasons) { first, _ in first },
             namesInComments: namesInComments,
-            usedFiles: Set(lastGood.keys.map(CrontabPath.absolute))
+            usedFiles: usedFiles
         )
     }
 

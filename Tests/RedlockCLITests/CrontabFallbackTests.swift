@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import Foundation
+import TestSupport
+import Testing
+
+@testable import RedlockCLI
+@testable import TaskScheduling
+
+/// Each deploy lists its files, with `;` between lines. The worker reads `c`, a file or a directory.
+struct CrontabFallbackTests {
+    private func tasks(after deploys: [String: String]...) async throws -> [String] {
+        var set: CrontabSet?
+        try await withFolder { folder in
+            let root = folder.path + "/c"
+            for files in deploys {
+                try? FileManager.default.removeItem(atPath: root)
+                if files["c"] == nil { mkdir(root, 0o755) }
+                for (name, text) in files {
+                    let path = "\(folder.path)/\(name)"
+                    try "CRON_TZ=UTC;\(text);".replacing(";", with: "\n").write(
+                        toFile: path,
+                        atomically: true,
+                        encoding: .utf8
+                    )
+                    chmod(path, 0o644)
+                }
+                set = try CrontabFiles.parse([root]).load(for: .run(previous: set))
+            }
+        }
+        return try #require(set).commands.map { "\($0.entry.expression) \($0.entry.command.line)" }.sorted()
+    }
+
+    @Test(
+        arguments: ["c", "c/a"],
+        ["@daily bill all", "#: name=bill;@daily bill all", "@daily bill all --fast", "@hourly bill all"]
+    )
+    func aLineThatLeavesARejectedFileRunsOnce(origin: String, moved: String) async throws {
+        let deploy = ["c/a": "@weekly bill all;typo", "c/b": moved]
+        let tasks = try await tasks(after: [origin: "@daily bill all;@weekly bill all"], deploy, deploy)
+        #expect(tasks == [moved.replacing("#: name=bill;", with: ""), "@weekly bill all"])
+    }
+
+    @Test(arguments: ["@daily fetch one;typo", "@dayly fetch one", "@daily fetch one --fast;typo"])
+    func aSimilarNewLineStopsNothing(rejected: String) async throws {
+        let tasks = try await tasks(after: ["c/a": "@daily fetch one"], ["c/a": rejected, "c/b": "@daily fetch two"])
+        #expect(tasks == ["@daily fetch one", "@daily fetch two"])
+    }
+
+    @Test(arguments: [
+        ("c", "@daily two;typo"), ("c", "@dayly two"), ("c/a", "@daily two;typo"), ("c/old", "@daily two;typo"),
+    ])
+    func thePartsOfASplitFileAreFixedIndependently(origin: String, second: String) async throws {
+        let (start, split) = ([origin: "@daily one;@daily two"], ["c/a": "@daily one;typo", "c/b": second])
+        #expect(
+            try await tasks(after: start, split, ["c/a": "@daily one", "c/b": second]) == ["@daily one", "@daily two"]
+        )
+        #expect(try await tasks(after: start, split, ["c/a": "@daily one"]) == ["@daily one"])
+    }
+
+    @Test
+    func aRejectedCopyDoesNotKeepADeletedLine() async throws {
+        let (one, both) = ("#: name=one;@daily one", "#: name=one;@daily one;#: name=two;@daily two")
+        #expect(try await tasks(after: ["c/a": both, "c/b": both], ["c/a": one, "c/b": both]) == ["@daily one"])
+    }
+}
