@@ -45,7 +45,7 @@ groups:
           )
         labels: {severity: warning}
         annotations:
-          summary: A run of {{ $labels.task }} in the scheduler {{ $labels.scheduler }} failed or was lost.
+          summary: A run of {{ $labels.task }} in the scheduler {{ $labels.scheduler }} failed, was lost or was interrupted.
           runbook_url: docs/troubleshooting.md#a-job-failed
 
       - alert: RedlockJobNotRunning

@@ -174,6 +174,7 @@ struct ScheduleOperatorTests {
                 try await site.schedule("runs", "work").output.contains("its lock was lost")
             }
             #expect(worker.errors.contains("of work was cancelled: its lock was lost"), "\(worker.errors)")
+            #expect(try await site.schedule("list", "--json").output.contains(#""failuresInARow":1"#))
 
             // A worker that cannot have a lock does not begin.
             let file = site.folder.appending(path: "crontab").path

@@ -106,6 +106,19 @@ struct DeliveryTests {
         #expect(task.nextStart == 20)
     }
 
+    @Test(arguments: [
+        (RunEnding.interrupted(reason: RunRecord.lockLossReason), [1, 1]),
+        (.interrupted(reason: RunRecord.shutdownReason), [1, 0]), (.cancelledByOperator, [0, 0]),
+        (.superseded, [0, 0]),
+    ])
+    func monitoringSeesUnwantedInterruptions(ending: RunEnding, counts: [Int]) throws {
+        for (delivery, count) in zip([Delivery.atMostOnce, .atLeastOnce()], counts) {
+            let task = try RecordedTask(delivery: delivery)
+            task.finish(task.start(at: 10), as: ending, at: 11)
+            #expect(task.record.failuresInARow == count)
+        }
+    }
+
     @Test
     func attemptsKeepTheirSlotSoThatTheirTokensGrow() throws {
         let delivery = Delivery.atLeastOnce(backoff: .constant(.seconds(5)))

@@ -84,6 +84,24 @@ struct WorkerOverlapTests {
 
     // MARK: Limits
 
+    @Test(arguments: [false, true])
+    func aCancellationDoesNotHideAnEarlierFailure(hasFailed: Bool) async throws {
+        try await withSite { site in
+            let (worker, hasBegun) = (try site.worker("w"), AtomicFlag())
+            try worker.scheduler.add(
+                ScheduledTask("t", schedule: .every(.milliseconds(100))) { _ in
+                    hasBegun.set()
+                    try? await Task.sleep(for: .seconds(60))
+                    throw hasFailed ? RunFailure("exit code 3") : CancellationError()
+                }
+            )
+            try await worker.run { try await eventually { hasBegun.isSet } }
+            let run = try #require(try await site.attempts(of: "t").first)
+            #expect(run.state == (hasFailed ? .failed : .cancelled))
+            #expect(run.detail == (hasFailed ? "exit code 3" : RunRecord.shutdownReason))
+        }
+    }
+
     @Test("A run that is cancelled is told why")
     func reasonsForCancellation() async throws {
         try await withSite { site in

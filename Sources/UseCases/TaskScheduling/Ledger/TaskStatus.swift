@@ -38,7 +38,7 @@ public struct TaskStatus: Hashable, Sendable {
     public let last: RunRecord?
     /// What the last run that succeeded was scheduled for.
     public let previousSuccess: Date?
-    /// How many attempts have failed since then.
+    /// How many attempts since then have failed, were lost, lost their lock, or were stopped by a shutdown without a retry.
     public let failuresInARow: Int
 
     /// As `next`, but not before the end of a retry's backoff, for which the next occurrence may have to wait.

@@ -84,15 +84,18 @@ extension TaskRecord {
         if ending.isFailure { ended.failureCount += 1 }
         news.append(.run(ended))
         last = ended
+        let isRetried: Bool = ending.isToBeRepeated && hasAttemptsLeft(ended)
+        // A deploy that passes a run to another worker is routine.
+        let isHandedOver: Bool = isRetried && ending == .interrupted(reason: RunRecord.shutdownReason)
         if ending == .succeeded {
             failuresInARow = 0
             if ended.occurrence.origin != .backfill {
                 previousSuccess = max(previousSuccess ?? ended.occurrence.time, ended.occurrence.time)
             }
-        } else if ending.isFailure {
+        } else if ended.needsAttention, !isHandedOver {
             failuresInARow += 1
         }
-        if ending.isToBeRepeated, hasAttemptsLeft(ended) {
+        if isRetried {
             open.insert(next(after: ended, of: run, as: ending, at: now), at: index)
         } else if case .after = definition.schedule.kind {
             countFrom(now)

@@ -59,7 +59,7 @@ extension TaskScheduler {
     }
 
     private func ending(after error: any Error) -> RunEnding {
-        if Task.isCancelled {
+        if Task.isCancelled, !(error is RunFailure) {
             return .interrupted(reason: isStopping ? RunRecord.shutdownReason : RunRecord.lockLossReason)
         }
         // What Swift prints of other errors is all that is in them, which may be secret.

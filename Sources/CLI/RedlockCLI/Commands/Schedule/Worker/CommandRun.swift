@@ -57,7 +57,7 @@ final class CommandRun: Sendable {
 
     /// Has the main thread run the command, and returns when it has ended, whatever it takes to end it.
     ///
-    /// - Throws: `CommandFailed` if the command failed, `CancellationError` if it was to end.
+    /// - Throws: `RunFailure` if the command failed; `CancellationError` or `CommandStopped` if it was stopped.
     func perform(_ mailbox: Mailbox<CommandFleet.Event>) async throws {
         mailbox.post(.begin(self))
         await withTaskCancellationHandler {
@@ -70,15 +70,15 @@ final class CommandRun: Sendable {
         await output?.drain()
         switch outcome.withLock({ $0 }) {
         case .ended(.exited(0)): return
-        case .ended(.exited(let code)): throw CommandFailed("exit code \(code)")
-        case .ended(.killed(let signal)): throw CommandFailed("ended by signal \(SignalName(number: signal))")
+        case .ended(.exited(let code)): throw RunFailure("exit code \(code)")
+        case .ended(.killed(let signal)): throw RunFailure("ended by signal \(SignalName(number: signal))")
         case .tookTooLong:
-            throw CommandFailed("stopped at its time limit of \((plan.maximumHold ?? .zero).readable)")
-        case .notStarted(let failure): throw CommandFailed(failure.description)
+            throw RunFailure("stopped at its time limit of \((plan.maximumHold ?? .zero).readable)")
+        case .notStarted(let failure): throw RunFailure(failure.description)
         case .stopped, nil:
             // If the lock could not be renewed, the scheduler hears of it by its end at the latest.
             try await Task.sleep(until: grant.validUntil())
-            throw CommandFailed("stopped, as its lock was about to end")
+            throw CommandStopped()
         }
     }
 
@@ -88,11 +88,7 @@ final class CommandRun: Sendable {
     }
 }
 
-/// Why a run has failed, as the ledger keeps it.
-struct CommandFailed: Error, CustomStringConvertible {
-    let description: String
-
-    init(_ description: String) {
-        self.description = description
-    }
+/// The command was stopped before the scheduler noticed the loss of its lock.
+private struct CommandStopped: Error, CustomStringConvertible {
+    let description: String = "stopped, as its lock was about to end"
 }

@@ -82,10 +82,10 @@ final class CommandRunner: Sendable {
         guard case .failure(let error) = result else { return nil }
         switch run.cancellationReason {
         case .requested, .newerOccurrence: return nil
-        case .shutdown: return (.cancelled, RunRecord.shutdownReason)
-        case .lockLost: return (.cancelled, RunRecord.lockLossReason)
+        case .shutdown where !(error is RunFailure): return (.cancelled, RunRecord.shutdownReason)
+        case .lockLost where !(error is RunFailure): return (.cancelled, RunRecord.lockLossReason)
         case .timeLimit: return (.failed, "it exceeded its time limit")
-        case nil: return (.failed, "\(error)")
+        case .shutdown, .lockLost, nil: return (.failed, "\(error)")
         }
     }
 

@@ -44,7 +44,7 @@ final class ScheduledCommand: Sendable {
                 continuation.resume(returning: UserAccount(named: name) ?? substitute)
             }
         }
-        guard let account else { throw CommandFailed("this machine has no user \(name)") }
+        guard let account else { throw RunFailure("this machine has no user \(name)") }
         return ScheduledCommand(entry, in: file, user: account)
     }
 
