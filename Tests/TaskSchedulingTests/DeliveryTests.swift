@@ -120,6 +120,16 @@ struct DeliveryTests {
     }
 
     @Test
+    func aShutdownAfterACancellationIsNoFailure() throws {
+        let task = try RecordedTask()
+        _ = task.start(at: 10)
+        var record = task.record
+        record.open[0].isCancelRequested = true
+        record.end(record.open[0], as: .interrupted(reason: RunRecord.shutdownReason), at: record.open[0].due)
+        #expect(record.last?.state == .cancelled && record.failuresInARow == 0)
+    }
+
+    @Test
     func attemptsKeepTheirSlotSoThatTheirTokensGrow() throws {
         let delivery = Delivery.atLeastOnce(backoff: .constant(.seconds(5)))
         let task = try RecordedTask(delivery: delivery, whileRunning: .allow(2))

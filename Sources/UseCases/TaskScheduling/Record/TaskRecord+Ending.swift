@@ -85,14 +85,15 @@ extension TaskRecord {
         news.append(.run(ended))
         last = ended
         let isRetried: Bool = ending.isToBeRepeated && hasAttemptsLeft(ended)
-        // A deploy that passes a run to another worker is routine.
-        let isHandedOver: Bool = isRetried && ending == .interrupted(reason: RunRecord.shutdownReason)
+        // A shutdown is routine if another worker repeats the run, or an operator had cancelled it.
+        let isRoutine: Bool =
+            (isRetried || run.isCancelRequested == true) && ending == .interrupted(reason: RunRecord.shutdownReason)
         if ending == .succeeded {
             failuresInARow = 0
             if ended.occurrence.origin != .backfill {
                 previousSuccess = max(previousSuccess ?? ended.occurrence.time, ended.occurrence.time)
             }
-        } else if ended.needsAttention, !isHandedOver {
+        } else if ended.needsAttention, !isRoutine {
             failuresInARow += 1
         }
         if isRetried {
