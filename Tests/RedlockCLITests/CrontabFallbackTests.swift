@@ -8,7 +8,9 @@ import Testing
 @testable import RedlockCLI
 @testable import TaskScheduling
 
-/// Each deploy lists its files, with `;` between lines. The worker reads `c`, a file or a directory.
+/// Each deploy lists its files, with `;` between lines.
+///
+/// The worker reads `c`, a file or a directory.
 struct CrontabFallbackTests {
     private func tasks(after deploys: [String: String]...) async throws -> [String] {
         var set: CrontabSet?
@@ -42,7 +44,10 @@ struct CrontabFallbackTests {
         #expect(tasks == [moved.replacing("#: name=bill;", with: ""), "@weekly bill all"])
     }
 
-    @Test(arguments: ["@daily fetch one;typo", "@dayly fetch one", "@daily fetch one --fast;typo"])
+    @Test(arguments: [
+        "@daily fetch one;typo", "@dayly fetch one", "@daily fetch one --fast;typo", "@dayly fetch one --fast",
+        "@hourly fetch one --fast;typo",
+    ])
     func aSimilarNewLineStopsNothing(rejected: String) async throws {
         let tasks = try await tasks(after: ["c/a": "@daily fetch one"], ["c/a": rejected, "c/b": "@daily fetch two"])
         #expect(tasks == ["@daily fetch one", "@daily fetch two"])
@@ -57,6 +62,27 @@ struct CrontabFallbackTests {
             try await tasks(after: start, split, ["c/a": "@daily one", "c/b": second]) == ["@daily one", "@daily two"]
         )
         #expect(try await tasks(after: start, split, ["c/a": "@daily one"]) == ["@daily one"])
+    }
+
+    @Test(arguments: [
+        ("", "@daily one"), ("", "#: name=one;@daily one"), ("", "@daily one --fast"), ("#: name=one;", "@daily one"),
+        ("#: name=one;", "#: name=one;@hourly other"),
+    ])
+    func aMoveIntoARejectedFileCanBeUndone(name: String, moved: String) async throws {
+        let (start, move) = (["c/a": name + "@daily one"], ["c/a": "", "c/b": moved + ";typo"])
+        #expect(try await tasks(after: start, move, move) == ["@daily one"])
+        let restored = ["c/a": name + "@daily one;@weekly new", "c/b": moved + ";typo"]
+        #expect(try await tasks(after: start, move, restored) == ["@daily one", "@weekly new"])
+    }
+
+    @Test
+    func aLineCanBeCopiedFirstAndDeletedLater() async throws {
+        let (copied, deleted) = (
+            ["c/a": "@daily one;typo", "c/b": "@daily one"], ["c/a": "typo", "c/b": "@daily one"]
+        )
+        #expect(try await tasks(after: ["c/a": "@daily one"], copied, deleted) == ["@daily one"])
+        // Lines that were both valid are separate jobs.
+        #expect(try await tasks(after: ["c/a": "@daily one", "c/b": "@daily one"], copied, deleted).count == 2)
     }
 
     @Test

@@ -8,7 +8,7 @@ import Redlock
 extension Crontab {
     /// What distinguishes lines with the same command, in order of use.
     static let distinctions: [@Sendable (Entry) -> String] = [
-        { $0.command.identity(as: $0.user) + "\n\($0.expression)\n\($0.options.timeZone ?? "")" },
+        { $0.commandAndSchedule },
         { String($0.environment.digest(at: $0.dialect.scope(of: $0.line))) },
     ]
 
@@ -58,6 +58,10 @@ extension Crontab {
         while name.utf8.count > 60 { name.removeLast() }
         return name.isEmpty ? nil : name
     }
+}
+
+extension Crontab.Entry {
+    package var commandAndSchedule: String { command.identity(as: user) + "\n\(expression)\n\(options.timeZone ?? "")" }
 }
 
 extension CrontabCommand {

@@ -4,6 +4,11 @@
 package struct LineTracking {
     package typealias Line = (entry: Crontab.Entry, file: String)
 
+    /// How similar two commands are, in ascending order.
+    package enum Similarity: Comparable {
+        case unrelated, sameProgram, wordsAddedOrRemoved, equal
+    }
+
     private let old: [Line]
     private let new: [Line]
     /// The index of the new line, by the index of the old one.
@@ -11,7 +16,10 @@ package struct LineTracking {
 
     package init(from old: [Line], to new: [Line]) { (self.old, self.new) = (old, new) }
 
-    /// Pairs lines with the same name or command; prefers the same schedule and variables, then the same file.
+    package var unmatchedNew: [Int] { Set(new.indices).subtracting(successors.values).sorted() }
+    private var unmatchedOld: [Int] { old.indices.filter { successors[$0] == nil } }
+
+    /// Pairs lines with the same name or command; prefers the same schedule and variables, the same file, then the first line.
     package mutating func matchNames(canArrive: (_ new: Int) -> Bool) {
         let (oldKeys, newKeys): ([[String]], [[String]]) = (old.map(Self.key), new.map(Self.key))
         for length in [3, 2, 1] {
@@ -27,34 +35,47 @@ package struct LineTracking {
         }
     }
 
-    /// The remaining lines that a rollout would treat as edits of one job, as indices of new lines by those of old ones.
-    ///
-    /// - Parameter mayRemain: whether an old line may still be in its file, so that only its exact command can match.
-    package func edits(mayRemain: (_ old: Int) -> Bool) -> [Int: Int] {
-        let (olds, news): ([Int], [Int]) = (unmatchedOld, unmatchedNew)
-        var entries: [Crontab.Entry] = olds.map { old[$0].entry } + news.map { new[$0].entry }
+    /// Pairs the remaining lines that a rollout would treat as one job; prefers the most similar, then the same file.
+    package mutating func matchEdits(canMove: (_ old: Int, _ new: Int, Similarity) -> Bool) {
+        var entries: [Crontab.Entry] = unmatchedOld.map { old[$0].entry } + unmatchedNew.map { new[$0].entry }
         Crontab.assignNames(&entries, host: "")
-        let lines: [LineMatching.Line] = zip(entries, olds.map { old[$0].file } + news.map { new[$0].file }).map {
-            LineMatching.Line($0.name, $0.schedule, TaskSource($0, in: $1))
+        var before: Candidates = Self.candidates(unmatchedOld, of: old, named: entries[...])
+        var after: Candidates = Self.candidates(unmatchedNew, of: new, named: entries.dropFirst(unmatchedOld.count))
+        for minimum in [Similarity.equal, .wordsAddedOrRemoved, .sameProgram] {
+            for isMove in [false, true] {
+                let pairs: [LineMatching.Pair] = LineMatching.pairs(after.values.map(\.line), before.values.map(\.line))
+                { pair in
+                    // Two explicit names are independent tasks.
+                    guard (pair.new.program ?? pair.old.program) != nil,
+                        let from = before[pair.old.name]?.index, let to = after[pair.new.name]?.index,
+                        isMove ? canMove(from, to, minimum) : old[from].file == new[to].file
+                    else { return false }
+                    switch minimum {
+                    case .equal: return old[from].entry.command == new[to].entry.command
+                    case .wordsAddedOrRemoved: return pair.new.isCertainlyNested(with: pair.old)
+                    default: return pair.new.isSameJob(as: pair.old)
+                    }
+                }
+                for pair in pairs {
+                    guard let from = before.removeValue(forKey: pair.old.name) else { continue }
+                    successors[from.index] = after.removeValue(forKey: pair.new.name)?.index
+                }
+            }
         }
-        let (before, after): ([LineMatching.Line], [LineMatching.Line]) = (
-            Array(lines[..<olds.count]), Array(lines[olds.count...])
-        )
-        let oldIndices: [String: Int] = Dictionary(zip(before.map(\.name), olds), uniquingKeysWith: min)
-        let newIndices: [String: Int] = Dictionary(zip(after.map(\.name), news), uniquingKeysWith: min)
-        func indices(_ pair: LineMatching.Pair) -> (Int, Int)? {
-            guard (pair.new.program ?? pair.old.program) != nil, pair.new.isSameJob(as: pair.old),
-                let from = oldIndices[pair.old.name], let to = newIndices[pair.new.name],
-                old[from].entry.command == new[to].entry.command || !mayRemain(from)
-            else { return nil }
-            return (from, to)
-        }
-        let pairs: [LineMatching.Pair] = LineMatching.pairs(after, before) { indices($0) != nil }
-        return Dictionary(pairs.compactMap(indices), uniquingKeysWith: min)
     }
 
-    private var unmatchedOld: [Int] { old.indices.filter { successors[$0] == nil } }
-    private var unmatchedNew: [Int] { Set(new.indices).subtracting(successors.values).sorted() }
+    /// Lines by their unique names.
+    private typealias Candidates = [String: (index: Int, line: LineMatching.Line)]
+
+    private static func candidates(_ indices: [Int], of lines: [Line], named entries: ArraySlice<Crontab.Entry>)
+        -> Candidates
+    {
+        var result: Candidates = [:]
+        for (index, entry) in zip(indices, entries) where result[entry.name] == nil {
+            result[entry.name] = (index, .init(entry.name, entry.schedule, TaskSource(entry, in: lines[index].file)))
+        }
+        return result
+    }
 
     private static func key(of line: Line) -> [String] {
         [line.entry.name] + (line.entry.options.name == nil ? Crontab.distinctions.map { $0(line.entry) } : [])

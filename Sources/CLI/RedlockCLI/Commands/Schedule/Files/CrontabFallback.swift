@@ -6,10 +6,12 @@ import TaskScheduling
 struct CrontabLine: Sendable {
     let entry: Crontab.Entry
     let text: Substring
-    /// The absolute path of the file from which it was read.
+    /// The path of the valid file from which it was read.
     let origin: String
     /// The path that has the line now; a directory if it may be in any of its rejected files.
     var path: String
+    /// Whether a valid file has gained a copy of it while its own file was rejected.
+    var isCopied: Bool = false
 }
 
 /// Decides which lines of the previous load continue because their file is rejected.
@@ -45,16 +47,45 @@ struct CrontabFallback {
         guard !rejected.isEmpty, !lines.isEmpty else { return [] }
         let ordered: [CrontabFile] = files.filter { $0.rejection == nil } + files.filter { $0.rejection != nil }
         let new: [LineTracking.Line] = ordered.flatMap { file in file.entries.map { ($0, file.path) } }
-        // A copy that was already rejected must not keep a deleted line running.
-        let copies: Set<[String]> = Set(rejectedBefore.flatMap { file in file.entries.map { [file.path, $0.name] } })
-        var tracking: LineTracking = LineTracking(from: lines.map { ($0.entry, $0.path) }, to: new)
-        tracking.matchNames { rejected[new[$0].file] == nil || !copies.contains([new[$0].file, new[$0].entry.name]) }
-        let edits: [Int: Int] = tracking.edits { rejected[lines[$0].path]?.mayContain(lines[$0]) == true }
+        let tracking: LineTracking = track(lines, in: new, rejectedBefore: rejectedBefore)
+        func validJobs(_ indices: some Sequence<Int>) -> Set<String> {
+            Set(indices.filter { rejected[new[$0].file] == nil }.map { new[$0].entry.commandAndSchedule })
+        }
+        let (valid, added): (Set<String>, Set<String>) = (validJobs(new.indices), validJobs(tracking.unmatchedNew))
         return lines.indices.compactMap { index in
             var line: CrontabLine = lines[index]
-            if let successor = tracking.successors[index] { line.path = new[successor].file }
-            if let edit = edits[index], rejected[new[edit].file] == nil { return nil }
+            line.isCopied = (line.isCopied ? valid : added).contains(line.entry.commandAndSchedule)
+            if let successor = tracking.successors[index] {
+                line.path = new[successor].file
+            } else if line.isCopied, trace(of: line) < .equal {
+                return nil
+            }
             return rejected[line.path]?.disables(line) == false ? line : nil
         }
+    }
+
+    private func track(_ lines: [CrontabLine], in new: [LineTracking.Line], rejectedBefore: [CrontabFile])
+        -> LineTracking
+    {
+        // A copy that was already rejected, and is not in use, must not keep a deleted line running.
+        let unused: Set<[String]> = Set(rejectedBefore.flatMap { file in file.entries.map { [file.path, $0.name] } })
+            .subtracting(lines.map { [$0.path, $0.entry.name] })
+        func isValid(_ index: Int) -> Bool { rejected[new[index].file] == nil }
+        func canArrive(_ index: Int) -> Bool {
+            isValid(index) || !unused.contains([new[index].file, new[index].entry.name])
+        }
+        let traces: [LineTracking.Similarity] = lines.map(trace)
+        var tracking: LineTracking = LineTracking(from: lines.map { ($0.entry, $0.origin) }, to: new)
+        tracking.matchNames(canArrive: canArrive)
+        tracking.matchEdits { from, to, similarity in
+            if lines[from].path == new[to].file { return true }
+            guard similarity == .equal || similarity > traces[from] else { return false }
+            return isValid(to) || similarity > .sameProgram && canArrive(to)
+        }
+        return tracking
+    }
+
+    private func trace(of line: CrontabLine) -> LineTracking.Similarity {
+        rejected[line.path]?.trace(of: line) ?? .unrelated
     }
 }

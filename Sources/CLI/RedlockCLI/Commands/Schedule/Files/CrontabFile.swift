@@ -80,8 +80,8 @@ struct CrontabFile: Sendable {
     var message: String? { rejection.map { $0.syntax?.message ?? $0.message ?? "\(path): \($0.reason)" } }
 
     var lines: [CrontabLine] {
-        let (texts, origin): ([Substring], String) = (Crontab.lines(of: text), CrontabPath.absolute(path))
-        return entries.map { CrontabLine(entry: $0, text: texts[$0.line - 1], origin: origin, path: path) }
+        let texts: [Substring] = Crontab.lines(of: text)
+        return entries.map { CrontabLine(entry: $0, text: texts[$0.line - 1], origin: path, path: path) }
     }
 
     private static func validateEncoding(of contents: [UInt8]) throws {

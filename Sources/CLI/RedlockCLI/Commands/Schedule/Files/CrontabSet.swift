@@ -51,7 +51,7 @@ struct CrontabSet: Sendable {
                     retained.removeValue(forKey: $0) ?? []
                 }
                 addressees[CrontabPath.absolute(file.path)] = ((previousByPath[file.path] ?? kept) + used).lazy.map {
-                    ScheduledCommand($0.entry, in: $0.origin)
+                    ScheduledCommand($0.entry, in: CrontabPath.absolute($0.origin))
                 }.first(where: \.canMail)
                 if !purpose.isCheck { used = kept }
             }
@@ -66,7 +66,7 @@ struct CrontabSet: Sendable {
         usedFiles = Set((previous + lines).map(\.origin))
         var entries: [Crontab.Entry] = lines.map(\.entry)
         Crontab.assignNames(&entries, host: HostIdentity.name)
-        commands = zip(entries, lines).map { ScheduledCommand($0, in: $1.origin) }
+        commands = zip(entries, lines).map { ScheduledCommand($0, in: CrontabPath.absolute($1.origin)) }
     }
 
     /// Returns the path that owns each name; a name stays with the file that had it.
@@ -77,7 +77,8 @@ struct CrontabSet: Sendable {
     ) -> [String: String] {
         var owners: [String: String] = [:]
         for file in files where file.rejection?.kind != .untrusted {
-            let before: [String] = previous[file.path]?.compactMap(\.entry.options.name) ?? []
+            let before: [String] =
+                previous[file.path]?.filter { $0.origin == file.path }.compactMap(\.entry.options.name) ?? []
             for name in Set(file.entries.compactMap(\.options.name)).intersection(before) { owners[name] = file.path }
         }
         for (index, file) in files.enumerated() where file.rejection?.kind != .invalid {
@@ -103,7 +104,7 @@ struct CrontabSet: Sendable {
             paths: paths.map(CrontabPath.absolute),
             rejections: Dictionary(reasons) { first, _ in first },
             namesInComments: namesInComments,
-            usedFiles: usedFiles
+            usedFiles: Set(usedFiles.map(CrontabPath.absolute))
         )
     }
 

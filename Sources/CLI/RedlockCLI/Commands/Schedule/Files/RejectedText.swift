@@ -8,6 +8,7 @@ struct RejectedText {
     private var active: Set<[Substring]> = []
     /// The ends of the active lines that are not valid tasks.
     private var unparsed: Set<[Substring]> = []
+    private let unparsedWords: Set<Substring>
     private let isUnreadable: Bool
 
     init(_ files: [CrontabFile]) {
@@ -24,6 +25,7 @@ struct RejectedText {
                 }
             }
         }
+        unparsedWords = Set(unparsed.joined())
     }
 
     /// Whether the line is commented out.
@@ -31,9 +33,11 @@ struct RejectedText {
         commented.contains(Self.words(line.text.prefix { $0 != "#" })) && !active.contains(Self.words(line.text))
     }
 
-    /// Whether its command may be in a part that could not be read or parsed.
-    func mayContain(_ line: CrontabLine) -> Bool {
-        isUnreadable || unparsed.contains(Self.words(Self.beforeEscapes(line.entry.command.line[...])))
+    /// How much of its command may be in a part that could not be read or parsed.
+    func trace(of line: CrontabLine) -> LineTracking.Similarity {
+        let command: [Substring] = Self.words(Self.beforeEscapes(line.entry.command.line[...]))
+        if isUnreadable || unparsed.contains(command) { return .equal }
+        return command.first.map(unparsedWords.contains) == true ? .sameProgram : .unrelated
     }
 
     /// A parsed command differs from its text from the first `%`.
