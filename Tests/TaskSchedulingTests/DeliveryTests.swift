@@ -126,7 +126,7 @@ struct DeliveryTests {
         var record = task.record
         record.open[0].isCancelRequested = true
         record.end(record.open[0], as: .interrupted(reason: RunRecord.shutdownReason), at: record.open[0].due)
-        #expect(record.last?.state == .cancelled && record.failuresInARow == 0)
+        #expect(record.last?.detail == "an operator cancelled it" && record.failuresInARow == 0)
     }
 
     @Test

@@ -14,6 +14,7 @@ enum RunEnding: Hashable, Sendable {
     /// Its worker was gone before it told the end.
     case lost
 
+    static let shutdown: RunEnding = .interrupted(reason: RunRecord.shutdownReason)
     static let cancelledByOperator: RunEnding = .interrupted(reason: "an operator cancelled it")
 
     fileprivate var state: RunRecord.State {
@@ -76,6 +77,8 @@ extension TaskRecord {
     /// Ends an attempt; another one waits if the rule for the delivery has it.
     mutating func end(_ run: RunRecord, as ending: RunEnding, at now: UnixTime) {
         guard let index = open.firstIndex(of: run) else { return }
+        // The worker may shut down before it reads the request.
+        let ending: RunEnding = ending == .shutdown && run.isCancelRequested == true ? .cancelledByOperator : ending
         var ended = open.remove(at: index)
         ended.state = ending.state
         // Why an operator had it run is told beside the reason of its end.
@@ -85,15 +88,14 @@ extension TaskRecord {
         news.append(.run(ended))
         last = ended
         let isRetried: Bool = ending.isToBeRepeated && hasAttemptsLeft(ended)
-        // A shutdown is routine if another worker repeats the run, or an operator had cancelled it.
-        let isRoutine: Bool =
-            (isRetried || run.isCancelRequested == true) && ending == .interrupted(reason: RunRecord.shutdownReason)
+        // A deploy that passes a run to another worker is routine.
+        let isHandedOver: Bool = isRetried && ending == .shutdown
         if ending == .succeeded {
             failuresInARow = 0
             if ended.occurrence.origin != .backfill {
                 previousSuccess = max(previousSuccess ?? ended.occurrence.time, ended.occurrence.time)
             }
-        } else if ended.needsAttention, !isRoutine {
+        } else if ended.needsAttention, !isHandedOver {
             failuresInARow += 1
         }
         if isRetried {

@@ -60,7 +60,7 @@ extension TaskScheduler {
 
     private func ending(after error: any Error) -> RunEnding {
         if Task.isCancelled, !(error is RunFailure) {
-            return .interrupted(reason: isStopping ? RunRecord.shutdownReason : RunRecord.lockLossReason)
+            return isStopping ? .shutdown : .interrupted(reason: RunRecord.lockLossReason)
         }
         // What Swift prints of other errors is all that is in them, which may be secret.
         let text = (error as Any) is any CustomStringConvertible ? "\(error)" : "\(type(of: error))"
