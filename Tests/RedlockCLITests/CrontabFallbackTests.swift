@@ -46,6 +46,7 @@ struct CrontabFallbackTests {
 
     @Test(arguments: [
         "@daily fetch one;typo", "@dayly fetch one", "@daily fetch one --fast;typo", "@dayly fetch one --fast",
+        "{{ jobs }}",
         "@hourly fetch one --fast;typo",
     ])
     func aSimilarNewLineStopsNothing(rejected: String) async throws {
@@ -66,6 +67,7 @@ struct CrontabFallbackTests {
 
     @Test(arguments: [
         ("", "@daily one"), ("", "#: name=one;@daily one"), ("", "@daily one --fast"), ("#: name=one;", "@daily one"),
+        ("#: name=one;", "@daily one --fast"),
         ("#: name=one;", "#: name=one;@hourly other"),
     ])
     func aMoveIntoARejectedFileCanBeUndone(name: String, moved: String) async throws {
@@ -83,6 +85,20 @@ struct CrontabFallbackTests {
         #expect(try await tasks(after: ["c/a": "@daily one"], copied, deleted) == ["@daily one"])
         // Lines that were both valid are separate jobs.
         #expect(try await tasks(after: ["c/a": "@daily one", "c/b": "@daily one"], copied, deleted).count == 2)
+    }
+
+    @Test(arguments: ["#: name=one;@daily one", "@daily one --fast", "@hourly one"])
+    func aRollbackCanEditTheLine(restored: String) async throws {
+        let broken = "@daily one;typo"
+        let tasks = try await tasks(after: ["c/a": "@daily one"], ["c/b": broken], ["c/a": restored, "c/b": broken])
+        #expect(tasks == [restored.replacing("#: name=one;", with: "")])
+    }
+
+    @Test(arguments: ["c/a", "c/b"], ["@hourly one", "@daily one --fast"])
+    func anEditedLineCanBeCommentedOut(file: String, edited: String) async throws {
+        let (start, edit) = (["c/a": "@daily one"], [file: edited + ";typo"])
+        #expect(try await tasks(after: start, edit, edit) == ["@daily one"])
+        #expect(try await tasks(after: start, edit, [file: "#\(edited);typo"]).isEmpty)
     }
 
     @Test

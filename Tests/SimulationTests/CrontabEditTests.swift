@@ -90,7 +90,7 @@ struct CrontabEditTests {
     func anEditIsPairedWithTheLineOfItsOwnUser() throws {
         func lines(_ text: String) throws -> [LineMatching.Line] {
             try Crontab(text, .init(timeZone: "UTC"), format: .init(dialect: .vixie, hasUserColumn: true)).entries.map {
-                .init($0.name, $0.schedule, TaskSource($0, in: "/tab"))
+                .init($0.name, try $0.scheduled { _ in }.definition, TaskSource($0, in: "/tab"))
             }
         }
         let pairs = try LineMatching.pairs(

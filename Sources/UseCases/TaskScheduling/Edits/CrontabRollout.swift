@@ -131,13 +131,9 @@ struct CrontabRollout {
         }
     }
 
-    private func lines(_ records: [String: TaskRecord]) -> [Line] {
-        records.map { Line($0, $1.definition.schedule, $1.source) }
-    }
+    private func lines(_ records: [String: TaskRecord]) -> [Line] { records.map { Line($0, $1.definition, $1.source) } }
 
-    private func lines(_ tasks: [ScheduledTask]) -> [Line] {
-        tasks.map { Line($0.name, $0.definition.schedule, $0.source) }
-    }
+    private func lines(_ tasks: [ScheduledTask]) -> [Line] { tasks.map { Line($0.name, $0.definition, $0.source) } }
 
     /// Whether a restored line was in the files beside the other one, of which it is therefore no edit.
     private static func haveCoexisted(_ pair: LineMatching.Pair, _ records: [String: TaskRecord]) -> Bool {

@@ -9,8 +9,8 @@ enum LineMatching {
         let schedule: String
         private let words: [UInt8]
 
-        init(_ name: String, _ schedule: Schedule, _ source: TaskSource?) {
-            (self.name, self.source, self.schedule) = (name, source, schedule.inZone("").description)
+        init(_ name: String, _ definition: TaskDefinition, _ source: TaskSource?) {
+            (self.name, self.source, schedule) = (name, source, definition.schedule.inZone("").description)
             words = Array((source?.signature ?? "").utf8)
         }
 

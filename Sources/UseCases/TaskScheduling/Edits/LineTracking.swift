@@ -4,12 +4,11 @@
 package struct LineTracking {
     package typealias Line = (entry: Crontab.Entry, file: String)
 
-    /// How similar two commands are, in ascending order.
-    package enum Similarity: Comparable {
-        case unrelated, sameProgram, wordsAddedOrRemoved, equal
-    }
+    /// A command is compared with this many others, so that the cost stays linear.
+    private static let reach: Int = 64
 
-    private let old: [Line]
+    /// Their files may change between passes; their order may not.
+    package var old: [Line]
     private let new: [Line]
     /// The index of the new line, by the index of the old one.
     package private(set) var successors: [Int: Int] = [:]
@@ -35,46 +34,47 @@ package struct LineTracking {
         }
     }
 
-    /// Pairs the remaining lines that a rollout would treat as one job; prefers the most similar, then the same file.
-    package mutating func matchEdits(canMove: (_ old: Int, _ new: Int, Similarity) -> Bool) {
-        var entries: [Crontab.Entry] = unmatchedOld.map { old[$0].entry } + unmatchedNew.map { new[$0].entry }
-        Crontab.assignNames(&entries, host: "")
-        var before: Candidates = Self.candidates(unmatchedOld, of: old, named: entries[...])
-        var after: Candidates = Self.candidates(unmatchedNew, of: new, named: entries.dropFirst(unmatchedOld.count))
-        for minimum in [Similarity.equal, .wordsAddedOrRemoved, .sameProgram] {
-            for isMove in [false, true] {
-                let pairs: [LineMatching.Pair] = LineMatching.pairs(after.values.map(\.line), before.values.map(\.line))
-                { pair in
-                    // Two explicit names are independent tasks.
-                    guard (pair.new.program ?? pair.old.program) != nil,
-                        let from = before[pair.old.name]?.index, let to = after[pair.new.name]?.index,
-                        isMove ? canMove(from, to, minimum) : old[from].file == new[to].file
-                    else { return false }
-                    switch minimum {
-                    case .equal: return old[from].entry.command == new[to].entry.command
-                    case .wordsAddedOrRemoved: return pair.new.isCertainlyNested(with: pair.old)
-                    default: return pair.new.isSameJob(as: pair.old)
-                    }
-                }
-                for pair in pairs {
-                    guard let from = before.removeValue(forKey: pair.old.name) else { continue }
-                    successors[from.index] = after.removeValue(forKey: pair.new.name)?.index
-                }
-            }
+    /// Pairs the remaining lines of a user whose commands are equal, or differ only by added or only by removed words.
+    ///
+    /// A changed command in another file must also keep its schedule.
+    package mutating func matchEdits(canMove: (_ old: Int, _ new: Int, _ isEqual: Bool) -> Bool) {
+        let before: [Command] = unmatchedOld.map { ($0, old[$0].entry.command.line.split(whereSeparator: \.isBlank)) }
+        let after: [Command] = unmatchedNew.map { ($0, new[$0].entry.command.line.split(whereSeparator: \.isBlank)) }
+        let pairs: [(Command, Command)] =
+            Self.subsequences(before, of: after) + Self.subsequences(after, of: before).map { ($1, $0) }
+        let ranked: [(rank: Int, difference: Int, old: Int, new: Int)] = pairs.compactMap { from, to in
+            let (one, other): (Line, Line) = (old[from.index], new[to.index])
+            let (isEqual, isInPlace): (Bool, Bool) = (from.words == to.words, one.file == other.file)
+            let keepsSchedule: Bool = one.entry.expression == other.entry.expression
+            // Two explicit names are independent tasks.
+            guard one.entry.options.name == nil || other.entry.options.name == nil, one.entry.user == other.entry.user,
+                isInPlace || (isEqual || keepsSchedule) && canMove(from.index, to.index, isEqual)
+            else { return nil }
+            let rank: Int = (isEqual ? 0 : 4) + (keepsSchedule ? 0 : 2) + (isInPlace ? 0 : 1)
+            return (rank, abs(from.words.count - to.words.count), from.index, to.index)
+        }
+        var taken: Set<Int> = []
+        for pair in ranked.sorted(by: { $0 < $1 }) where successors[pair.old] == nil {
+            if taken.insert(pair.new).inserted { successors[pair.old] = pair.new }
         }
     }
 
-    /// Lines by their unique names.
-    private typealias Candidates = [String: (index: Int, line: LineMatching.Line)]
+    private typealias Command = (index: Int, words: [Substring])
 
-    private static func candidates(_ indices: [Int], of lines: [Line], named entries: ArraySlice<Crontab.Entry>)
-        -> Candidates
-    {
-        var result: Candidates = [:]
-        for (index, entry) in zip(indices, entries) where result[entry.name] == nil {
-            result[entry.name] = (index, .init(entry.name, entry.schedule, TaskSource(entry, in: lines[index].file)))
+    /// Pairs each part with the commands that have its words in order, which it finds by its rarest word.
+    private static func subsequences(_ parts: [Command], of commands: [Command]) -> [(Command, Command)] {
+        var byWord: [Substring: [Command]] = [:]
+        for command in commands {
+            for word in Set(command.words) { byWord[word, default: []].append(command) }
         }
-        return result
+        return parts.flatMap { part -> [(Command, Command)] in
+            let candidates: [Command] = part.words.map { byWord[$0] ?? [] }.min { $0.count < $1.count } ?? []
+            return candidates.prefix(reach).compactMap { command in
+                var missing: ArraySlice<Substring> = part.words[...]
+                for word in command.words where word == missing.first { missing.removeFirst() }
+                return missing.isEmpty ? (part, command) : nil
+            }
+        }
     }
 
     private static func key(of line: Line) -> [String] {

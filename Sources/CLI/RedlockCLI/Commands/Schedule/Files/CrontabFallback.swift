@@ -10,6 +10,8 @@ struct CrontabLine: Sendable {
     let origin: String
     /// The path that has the line now; a directory if it may be in any of its rejected files.
     var path: String
+    /// Its latest text in a rejected file.
+    var editedText: Substring?
     /// Whether a valid file has gained a copy of it while its own file was rejected.
     var isCopied: Bool = false
 }
@@ -46,46 +48,45 @@ struct CrontabFallback {
     func retained(_ lines: [CrontabLine], rejectedBefore: [CrontabFile]) -> [CrontabLine] {
         guard !rejected.isEmpty, !lines.isEmpty else { return [] }
         let ordered: [CrontabFile] = files.filter { $0.rejection == nil } + files.filter { $0.rejection != nil }
-        let new: [LineTracking.Line] = ordered.flatMap { file in file.entries.map { ($0, file.path) } }
+        let new: [CrontabLine] = ordered.flatMap(\.lines)
         let tracking: LineTracking = track(lines, in: new, rejectedBefore: rejectedBefore)
         func validJobs(_ indices: some Sequence<Int>) -> Set<String> {
-            Set(indices.filter { rejected[new[$0].file] == nil }.map { new[$0].entry.commandAndSchedule })
+            Set(indices.filter { rejected[new[$0].path] == nil }.map { new[$0].entry.commandAndSchedule })
         }
         let (valid, added): (Set<String>, Set<String>) = (validJobs(new.indices), validJobs(tracking.unmatchedNew))
         return lines.indices.compactMap { index in
             var line: CrontabLine = lines[index]
             line.isCopied = (line.isCopied ? valid : added).contains(line.entry.commandAndSchedule)
             if let successor = tracking.successors[index] {
-                line.path = new[successor].file
-            } else if line.isCopied, trace(of: line) < .equal {
+                (line.path, line.editedText) = (new[successor].path, new[successor].text)
+            } else if line.isCopied, !mayRemain(line) {
                 return nil
             }
             return rejected[line.path]?.disables(line) == false ? line : nil
         }
     }
 
-    private func track(_ lines: [CrontabLine], in new: [LineTracking.Line], rejectedBefore: [CrontabFile])
-        -> LineTracking
-    {
-        // A copy that was already rejected, and is not in use, must not keep a deleted line running.
-        let unused: Set<[String]> = Set(rejectedBefore.flatMap { file in file.entries.map { [file.path, $0.name] } })
-            .subtracting(lines.map { [$0.path, $0.entry.name] })
-        func isValid(_ index: Int) -> Bool { rejected[new[index].file] == nil }
+    private func track(_ lines: [CrontabLine], in new: [CrontabLine], rejectedBefore: [CrontabFile]) -> LineTracking {
+        // A copy that was already rejected must not keep a deleted line running.
+        let copies: Set<[String]> = Set(rejectedBefore.flatMap { file in file.entries.map { [file.path, $0.name] } })
         func canArrive(_ index: Int) -> Bool {
-            isValid(index) || !unused.contains([new[index].file, new[index].entry.name])
+            rejected[new[index].path] == nil || !copies.contains([new[index].path, new[index].entry.name])
         }
-        let traces: [LineTracking.Similarity] = lines.map(trace)
-        var tracking: LineTracking = LineTracking(from: lines.map { ($0.entry, $0.origin) }, to: new)
+        func canMove(_ from: Int, _ to: Int, _ isEqual: Bool) -> Bool {
+            canArrive(to) && (isEqual || !mayRemain(lines[from]))
+        }
+        var tracking: LineTracking = LineTracking(
+            from: lines.map { ($0.entry, $0.origin) },
+            to: new.map { ($0.entry, $0.path) }
+        )
         tracking.matchNames(canArrive: canArrive)
-        tracking.matchEdits { from, to, similarity in
-            if lines[from].path == new[to].file { return true }
-            guard similarity == .equal || similarity > traces[from] else { return false }
-            return isValid(to) || similarity > .sameProgram && canArrive(to)
-        }
+        tracking.matchEdits { lines[$0].path == lines[$0].origin && canMove($0, $1, $2) }
+        // A line that had moved into a rejected file is sought there only now, so that a rollback takes precedence.
+        tracking.old = lines.map { ($0.entry, $0.path) }
+        tracking.matchNames(canArrive: canArrive)
+        tracking.matchEdits(canMove: canMove)
         return tracking
     }
 
-    private func trace(of line: CrontabLine) -> LineTracking.Similarity {
-        rejected[line.path]?.trace(of: line) ?? .unrelated
-    }
+    private func mayRemain(_ line: CrontabLine) -> Bool { rejected[line.path]?.mayContain(line) == true }
 }

@@ -8,7 +8,6 @@ struct RejectedText {
     private var active: Set<[Substring]> = []
     /// The ends of the active lines that are not valid tasks.
     private var unparsed: Set<[Substring]> = []
-    private let unparsedWords: Set<Substring>
     private let isUnreadable: Bool
 
     init(_ files: [CrontabFile]) {
@@ -25,19 +24,18 @@ struct RejectedText {
                 }
             }
         }
-        unparsedWords = Set(unparsed.joined())
     }
 
     /// Whether the line is commented out.
     func disables(_ line: CrontabLine) -> Bool {
-        commented.contains(Self.words(line.text.prefix { $0 != "#" })) && !active.contains(Self.words(line.text))
+        [line.text, line.editedText].compactMap(\.self).contains { text in
+            commented.contains(Self.words(text.prefix { $0 != "#" })) && !active.contains(Self.words(text))
+        }
     }
 
-    /// How much of its command may be in a part that could not be read or parsed.
-    func trace(of line: CrontabLine) -> LineTracking.Similarity {
-        let command: [Substring] = Self.words(Self.beforeEscapes(line.entry.command.line[...]))
-        if isUnreadable || unparsed.contains(command) { return .equal }
-        return command.first.map(unparsedWords.contains) == true ? .sameProgram : .unrelated
+    /// Whether its command may be in a part that could not be read or parsed.
+    func mayContain(_ line: CrontabLine) -> Bool {
+        isUnreadable || unparsed.contains(Self.words(Self.beforeEscapes(line.entry.command.line[...])))
     }
 
     /// A parsed command differs from its text from the first `%`.
