@@ -101,6 +101,22 @@ struct CrontabFallbackTests {
         #expect(try await tasks(after: start, edit, [file: "#\(edited);typo"]).isEmpty)
     }
 
+    @Test(arguments: [
+        ("DB=2;@daily one", 2), ("DB=2;#: name=two;@daily one", 2), ("DB=1;@weekly one", 2), ("DB=1;@daily one", 1),
+    ])
+    func onlyAnIdenticalCopyReplacesAMistypedLine(added: String, count: Int) async throws {
+        let deploy = ["c/a": "DB=1;@dayly one", "c/b": added]
+        #expect(try await tasks(after: ["c/a": "DB=1;@daily one"], deploy, deploy).count == count)
+    }
+
+    @Test
+    func aLineCanLeaveAMistypedOneWithItsCommand() async throws {
+        let deploy = ["c/a": "@weakly one", "c/b": "MAILTO=ops;@daily one"]
+        #expect(
+            try await tasks(after: ["c/a": "@daily one;@weekly one"], deploy, deploy) == ["@daily one", "@weekly one"]
+        )
+    }
+
     @Test
     func aRejectedCopyDoesNotKeepADeletedLine() async throws {
         let (one, both) = ("#: name=one;@daily one", "#: name=one;@daily one;#: name=two;@daily two")

@@ -12,16 +12,18 @@ package struct LineTracking {
     private let new: [Line]
     /// The index of the new line, by the index of the old one.
     package private(set) var successors: [Int: Int] = [:]
+    /// The old lines that later passes must not pair.
+    package var pinned: Set<Int> = []
 
     package init(from old: [Line], to new: [Line]) { (self.old, self.new) = (old, new) }
 
     package var unmatchedNew: [Int] { Set(new.indices).subtracting(successors.values).sorted() }
-    private var unmatchedOld: [Int] { old.indices.filter { successors[$0] == nil } }
+    package var unmatchedOld: [Int] { old.indices.filter { successors[$0] == nil && !pinned.contains($0) } }
 
     /// Pairs lines with the same name or command; prefers the same schedule and variables, the same file, then the first line.
-    package mutating func matchNames(canArrive: (_ new: Int) -> Bool) {
+    package mutating func matchNames(onlyUnchanged: Bool = false, canArrive: (_ new: Int) -> Bool) {
         let (oldKeys, newKeys): ([[String]], [[String]]) = (old.map(Self.key), new.map(Self.key))
-        for length in [3, 2, 1] {
+        for length in onlyUnchanged ? [3] : [3, 2, 1] {
             for isMove in [false, true] {
                 var open: [[String]: [Int]] = Dictionary(
                     grouping: unmatchedNew.reversed().filter { !isMove || canArrive($0) }

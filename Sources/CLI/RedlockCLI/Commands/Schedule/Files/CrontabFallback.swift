@@ -79,6 +79,8 @@ struct CrontabFallback {
             from: lines.map { ($0.entry, $0.origin) },
             to: new.map { ($0.entry, $0.path) }
         )
+        tracking.matchNames(onlyUnchanged: true, canArrive: canArrive)
+        tracking.pinned = mistyped(tracking.unmatchedOld, of: lines)
         tracking.matchNames(canArrive: canArrive)
         tracking.matchEdits { lines[$0].path == lines[$0].origin && canMove($0, $1, $2) }
         // A line that had moved into a rejected file is sought there only now, so that a rollback takes precedence.
@@ -86,6 +88,19 @@ struct CrontabFallback {
         tracking.matchNames(canArrive: canArrive)
         tracking.matchEdits(canMove: canMove)
         return tracking
+    }
+
+    /// The lines that have not left their file, because it has an invalid line with the command of each.
+    private func mistyped(_ indices: [Int], of lines: [CrontabLine]) -> Set<Int> {
+        let groups: [[String]: [Int]] = Dictionary(grouping: indices.filter { lines[$0].path == lines[$0].origin }) {
+            [lines[$0].path, lines[$0].entry.command.line]
+        }
+        return Set(
+            groups.values.filter { group in
+                let line: CrontabLine = lines[group[0]]
+                return group.count <= rejected[line.path]?.invalidLineCount(withCommandOf: line) ?? 0
+            }.joined()
+        )
     }
 
     private func mayRemain(_ line: CrontabLine) -> Bool { rejected[line.path]?.mayContain(line) == true }
