@@ -103,10 +103,11 @@ struct CrontabFallbackTests {
 
     @Test(arguments: [
         ("DB=2;@daily one", 2), ("DB=2;#: name=two;@daily one", 2), ("DB=1;@weekly one", 2), ("DB=1;@daily one", 1),
+        ("@daily one", 1), ("MAILTO=b;@daily one", 1),
     ])
-    func onlyAnIdenticalCopyReplacesAMistypedLine(added: String, count: Int) async throws {
-        let deploy = ["c/a": "DB=1;@dayly one", "c/b": added]
-        #expect(try await tasks(after: ["c/a": "DB=1;@daily one"], deploy, deploy).count == count)
+    func onlyACopyReplacesAMistypedLine(added: String, count: Int) async throws {
+        let deploy = ["c/a": "MAILTO=a;DB=1;@dayly one", "c/b": added]
+        #expect(try await tasks(after: ["c/a": "MAILTO=a;DB=1;@daily one"], deploy, deploy).count == count)
     }
 
     @Test
@@ -115,6 +116,14 @@ struct CrontabFallbackTests {
         #expect(
             try await tasks(after: ["c/a": "@daily one;@weekly one"], deploy, deploy) == ["@daily one", "@weekly one"]
         )
+    }
+
+    @Test(arguments: ["{{ jobs }}", "DB=1;@daily one 9;typo", "DB=1;@dayly one 9"])
+    func anotherTenantIsNoMove(rejected: String) async throws {
+        let (first, second) = ("DB=1;@daily one 7", "DB=2;@daily one 7")
+        let deploy = ["c/a": rejected, "c/b": second]
+        #expect(try await tasks(after: ["c/a": first], deploy).count == 2)
+        #expect(try await tasks(after: ["c/a": first], ["c/a": first + ";typo", "c/b": second], deploy).count == 2)
     }
 
     @Test

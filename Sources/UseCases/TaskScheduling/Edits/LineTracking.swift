@@ -5,41 +5,33 @@ package struct LineTracking {
     package typealias Line = (entry: Crontab.Entry, file: String)
 
     /// A command is compared with this many others, so that the cost stays linear.
-    private static let reach: Int = 64
+    package static let reach: Int = 64
 
     /// Their files may change between passes; their order may not.
     package var old: [Line]
     private let new: [Line]
     /// The index of the new line, by the index of the old one.
     package private(set) var successors: [Int: Int] = [:]
-    /// The old lines that later passes must not pair.
-    package var pinned: Set<Int> = []
 
     package init(from old: [Line], to new: [Line]) { (self.old, self.new) = (old, new) }
 
     package var unmatchedNew: [Int] { Set(new.indices).subtracting(successors.values).sorted() }
-    package var unmatchedOld: [Int] { old.indices.filter { successors[$0] == nil && !pinned.contains($0) } }
+    private var unmatchedOld: [Int] { old.indices.filter { successors[$0] == nil } }
 
-    /// Pairs lines with the same name or command; prefers the same schedule and variables, the same file, then the first line.
-    package mutating func matchNames(onlyUnchanged: Bool = false, canArrive: (_ new: Int) -> Bool) {
-        let (oldKeys, newKeys): ([[String]], [[String]]) = (old.map(Self.key), new.map(Self.key))
-        for length in onlyUnchanged ? [3] : [3, 2, 1] {
-            for isMove in [false, true] {
-                var open: [[String]: [Int]] = Dictionary(
-                    grouping: unmatchedNew.reversed().filter { !isMove || canArrive($0) }
-                ) { Array(newKeys[$0].prefix(length)) + (isMove ? [] : [new[$0].file]) }
-                for index in unmatchedOld {
-                    let key: [String] = Array(oldKeys[index].prefix(length)) + (isMove ? [] : [old[index].file])
-                    successors[index] = open[key]?.popLast()
-                }
-            }
+    /// Pairs lines with the same explicit name, or the same command, schedule and variables; prefers the same file.
+    package mutating func matchNames(canArrive: (_ new: Int) -> Bool) {
+        for isMove in [false, true] {
+            func key(_ line: Line) -> [String] { Self.key(of: line) + (isMove ? [] : [line.file]) }
+            let candidates: [Int] = unmatchedNew.reversed().filter { !isMove || canArrive($0) }
+            var open: [[String]: [Int]] = Dictionary(grouping: candidates) { key(new[$0]) }
+            for index in unmatchedOld { successors[index] = open[key(old[index])]?.popLast() }
         }
     }
 
     /// Pairs the remaining lines of a user whose commands are equal, or differ only by added or only by removed words.
     ///
-    /// A changed command in another file must also keep its schedule.
-    package mutating func matchEdits(canMove: (_ old: Int, _ new: Int, _ isEqual: Bool) -> Bool) {
+    /// A line in another file must keep its command or its schedule, and have no conflicting variable.
+    package mutating func matchEdits(canMove: (_ old: Int, _ new: Int) -> Bool) {
         let before: [Command] = unmatchedOld.map { ($0, old[$0].entry.command.line.split(whereSeparator: \.isBlank)) }
         let after: [Command] = unmatchedNew.map { ($0, new[$0].entry.command.line.split(whereSeparator: \.isBlank)) }
         let pairs: [(Command, Command)] =
@@ -48,11 +40,12 @@ package struct LineTracking {
             let (one, other): (Line, Line) = (old[from.index], new[to.index])
             let (isEqual, isInPlace): (Bool, Bool) = (from.words == to.words, one.file == other.file)
             let keepsSchedule: Bool = one.entry.expression == other.entry.expression
+            let conflicts: Bool = one.entry.conflicts(with: other.entry)
             // Two explicit names are independent tasks.
             guard one.entry.options.name == nil || other.entry.options.name == nil, one.entry.user == other.entry.user,
-                isInPlace || (isEqual || keepsSchedule) && canMove(from.index, to.index, isEqual)
+                isInPlace || (isEqual || keepsSchedule) && !conflicts && canMove(from.index, to.index)
             else { return nil }
-            let rank: Int = (isEqual ? 0 : 4) + (keepsSchedule ? 0 : 2) + (isInPlace ? 0 : 1)
+            let rank: Int = [conflicts, !isEqual, !keepsSchedule, !isInPlace].reduce(0) { $0 * 2 + ($1 ? 1 : 0) }
             return (rank, abs(from.words.count - to.words.count), from.index, to.index)
         }
         var taken: Set<Int> = []
@@ -81,5 +74,18 @@ package struct LineTracking {
 
     private static func key(of line: Line) -> [String] {
         [line.entry.name] + (line.entry.options.name == nil ? Crontab.distinctions.map { $0(line.entry) } : [])
+    }
+}
+
+extension Crontab.Entry {
+    /// Files commonly differ in these without changing what a job does.
+    private static let fileSettings: Set<String> = ["SHELL", "PATH", "MAILTO", "MAILFROM"]
+
+    /// Whether their input differs, or both set a variable to different values, as for two tenants.
+    package func conflicts(with other: Crontab.Entry) -> Bool {
+        command.input != other.command.input
+            || variables.contains {
+                !Self.fileSettings.contains($0.key) && other.value(of: $0.key) ?? $0.value != $0.value
+            }
     }
 }

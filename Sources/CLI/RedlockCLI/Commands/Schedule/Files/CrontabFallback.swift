@@ -50,13 +50,18 @@ struct CrontabFallback {
         let ordered: [CrontabFile] = files.filter { $0.rejection == nil } + files.filter { $0.rejection != nil }
         let new: [CrontabLine] = ordered.flatMap(\.lines)
         let tracking: LineTracking = track(lines, in: new, rejectedBefore: rejectedBefore)
-        func validJobs(_ indices: some Sequence<Int>) -> Set<String> {
-            Set(indices.filter { rejected[new[$0].path] == nil }.map { new[$0].entry.commandAndSchedule })
+        typealias Jobs = [String: [Crontab.Entry]]
+        func validJobs(_ indices: some Sequence<Int>) -> Jobs {
+            Dictionary(
+                grouping: indices.filter { rejected[new[$0].path] == nil }.map { new[$0].entry },
+                by: \.commandAndSchedule
+            )
         }
-        let (valid, added): (Set<String>, Set<String>) = (validJobs(new.indices), validJobs(tracking.unmatchedNew))
+        let (valid, added): (Jobs, Jobs) = (validJobs(new.indices), validJobs(tracking.unmatchedNew))
         return lines.indices.compactMap { index in
             var line: CrontabLine = lines[index]
-            line.isCopied = (line.isCopied ? valid : added).contains(line.entry.commandAndSchedule)
+            let copies: [Crontab.Entry] = (line.isCopied ? valid : added)[line.entry.commandAndSchedule] ?? []
+            line.isCopied = copies.prefix(LineTracking.reach).contains { !$0.conflicts(with: line.entry) }
             if let successor = tracking.successors[index] {
                 (line.path, line.editedText) = (new[successor].path, new[successor].text)
             } else if line.isCopied, !mayRemain(line) {
@@ -72,35 +77,21 @@ struct CrontabFallback {
         func canArrive(_ index: Int) -> Bool {
             rejected[new[index].path] == nil || !copies.contains([new[index].path, new[index].entry.name])
         }
-        func canMove(_ from: Int, _ to: Int, _ isEqual: Bool) -> Bool {
-            canArrive(to) && (isEqual || !mayRemain(lines[from]))
+        func canMove(_ from: Int, _ to: Int) -> Bool {
+            canArrive(to)
+                && (lines[from].entry.commandAndSchedule == new[to].entry.commandAndSchedule || !mayRemain(lines[from]))
         }
         var tracking: LineTracking = LineTracking(
             from: lines.map { ($0.entry, $0.origin) },
             to: new.map { ($0.entry, $0.path) }
         )
-        tracking.matchNames(onlyUnchanged: true, canArrive: canArrive)
-        tracking.pinned = mistyped(tracking.unmatchedOld, of: lines)
         tracking.matchNames(canArrive: canArrive)
-        tracking.matchEdits { lines[$0].path == lines[$0].origin && canMove($0, $1, $2) }
+        tracking.matchEdits { lines[$0].path == lines[$0].origin && canMove($0, $1) }
         // A line that had moved into a rejected file is sought there only now, so that a rollback takes precedence.
         tracking.old = lines.map { ($0.entry, $0.path) }
         tracking.matchNames(canArrive: canArrive)
         tracking.matchEdits(canMove: canMove)
         return tracking
-    }
-
-    /// The lines that have not left their file, because it has an invalid line with the command of each.
-    private func mistyped(_ indices: [Int], of lines: [CrontabLine]) -> Set<Int> {
-        let groups: [[String]: [Int]] = Dictionary(grouping: indices.filter { lines[$0].path == lines[$0].origin }) {
-            [lines[$0].path, lines[$0].entry.command.line]
-        }
-        return Set(
-            groups.values.filter { group in
-                let line: CrontabLine = lines[group[0]]
-                return group.count <= rejected[line.path]?.invalidLineCount(withCommandOf: line) ?? 0
-            }.joined()
-        )
     }
 
     private func mayRemain(_ line: CrontabLine) -> Bool { rejected[line.path]?.mayContain(line) == true }

@@ -6,8 +6,8 @@ import TaskScheduling
 struct RejectedText {
     private var commented: Set<[Substring]> = []
     private var active: Set<[Substring]> = []
-    /// The ends of the active lines that are not valid tasks, with their counts.
-    private var unparsed: [[Substring]: Int] = [:]
+    /// The ends of the active lines that are not valid tasks.
+    private var unparsed: Set<[Substring]> = []
     private let isUnreadable: Bool
 
     init(_ files: [CrontabFile]) {
@@ -20,8 +20,7 @@ struct RejectedText {
                     commented.formUnion(line.split(separator: "#").flatMap(Self.suffixes))
                 } else {
                     active.insert(Self.words(line))
-                    guard !parsed.contains(number) else { continue }
-                    for suffix in Self.suffixes(Self.beforeEscapes(line)) { unparsed[suffix, default: 0] += 1 }
+                    if !parsed.contains(number) { unparsed.formUnion(Self.suffixes(Self.beforeEscapes(line))) }
                 }
             }
         }
@@ -35,10 +34,8 @@ struct RejectedText {
     }
 
     /// Whether its command may be in a part that could not be read or parsed.
-    func mayContain(_ line: CrontabLine) -> Bool { isUnreadable || invalidLineCount(withCommandOf: line) > 0 }
-
-    func invalidLineCount(withCommandOf line: CrontabLine) -> Int {
-        unparsed[Self.words(Self.beforeEscapes(line.entry.command.line[...]))] ?? 0
+    func mayContain(_ line: CrontabLine) -> Bool {
+        isUnreadable || unparsed.contains(Self.words(Self.beforeEscapes(line.entry.command.line[...])))
     }
 
     /// A parsed command differs from its text from the first `%`.
