@@ -71,7 +71,7 @@ struct CrontabFallbackTests {
         ("#: name=one;", "#: name=one;@hourly other"),
     ])
     func aMoveIntoARejectedFileCanBeUndone(name: String, moved: String) async throws {
-        let (start, move) = (["c/a": name + "@daily one"], ["c/a": "", "c/b": moved + ";typo"])
+        let (start, move) = (["c/a": name + "@daily one"], ["c/b": moved + ";typo"])
         #expect(try await tasks(after: start, move, move) == ["@daily one"])
         let restored = ["c/a": name + "@daily one;@weekly new", "c/b": moved + ";typo"]
         #expect(try await tasks(after: start, move, restored) == ["@daily one", "@weekly new"])
@@ -124,6 +124,22 @@ struct CrontabFallbackTests {
         let deploy = ["c/a": rejected, "c/b": second]
         #expect(try await tasks(after: ["c/a": first], deploy).count == 2)
         #expect(try await tasks(after: ["c/a": first], ["c/a": first + ";typo", "c/b": second], deploy).count == 2)
+    }
+
+    @Test(arguments: [
+        ("V=2;@daily one", "@weekly one;typo", ["@daily one"]),
+        ("V=2;@daily one;typo", "@weekly one", ["@daily one", "@weekly one"]),
+        ("V=2;@weekly other;typo", "V=2;@daily one", ["@daily one"]),
+    ])
+    func aDeployCanChangeAVariable(first: String, second: String, expected: [String]) async throws {
+        let deploy = ["c/a": first, "c/b": second]
+        #expect(try await tasks(after: ["c/a": "V=1;@daily one"], deploy, deploy) == expected)
+    }
+
+    @Test(arguments: [("@daily one 9", "@weekly one 7", "@daily one 9"), ("", "@daily one 7", "@daily one 7")])
+    func onlyAnUnchangedLineLeavesAValidFileForARejectedOne(valid: String, added: String, expected: String) async throws
+    {
+        #expect(try await tasks(after: ["c/a": "@daily one 7"], ["c/a": valid, "c/b": added + ";typo"]) == [expected])
     }
 
     @Test

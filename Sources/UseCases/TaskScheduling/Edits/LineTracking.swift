@@ -36,16 +36,21 @@ package struct LineTracking {
         let after: [Command] = unmatchedNew.map { ($0, new[$0].entry.command.line.split(whereSeparator: \.isBlank)) }
         let pairs: [(Command, Command)] =
             Self.subsequences(before, of: after) + Self.subsequences(after, of: before).map { ($1, $0) }
+        let neighbours: [String: Crontab.Entry] = Dictionary(new.map { ($0.file, $0.entry) }) { first, _ in first }
         let ranked: [(rank: Int, difference: Int, old: Int, new: Int)] = pairs.compactMap { from, to in
             let (one, other): (Line, Line) = (old[from.index], new[to.index])
             let (isEqual, isInPlace): (Bool, Bool) = (from.words == to.words, one.file == other.file)
             let keepsSchedule: Bool = one.entry.expression == other.entry.expression
-            let conflicts: Bool = one.entry.conflicts(with: other.entry)
+            let conflicts: Bool = one.entry.conflicts(
+                with: other.entry,
+                neighbour: isInPlace ? nil : neighbours[one.file]
+            )
             // Two explicit names are independent tasks.
             guard one.entry.options.name == nil || other.entry.options.name == nil, one.entry.user == other.entry.user,
                 isInPlace || (isEqual || keepsSchedule) && !conflicts && canMove(from.index, to.index)
             else { return nil }
-            let rank: Int = [conflicts, !isEqual, !keepsSchedule, !isInPlace].reduce(0) { $0 * 2 + ($1 ? 1 : 0) }
+            let preferences: [Bool] = [isEqual && keepsSchedule, isInPlace, isEqual, keepsSchedule, !conflicts]
+            let rank: Int = preferences.reduce(0) { $0 * 2 + ($1 ? 0 : 1) }
             return (rank, abs(from.words.count - to.words.count), from.index, to.index)
         }
         var taken: Set<Int> = []
@@ -82,10 +87,13 @@ extension Crontab.Entry {
     private static let fileSettings: Set<String> = ["SHELL", "PATH", "MAILTO", "MAILFROM"]
 
     /// Whether their input differs, or both set a variable to different values, as for two tenants.
-    package func conflicts(with other: Crontab.Entry) -> Bool {
+    ///
+    /// The neighbour is a line that this one's file has now. A value that it shares with the other line has changed in both files.
+    package func conflicts(with other: Crontab.Entry, neighbour: Crontab.Entry?) -> Bool {
         command.input != other.command.input
-            || variables.contains {
-                !Self.fileSettings.contains($0.key) && other.value(of: $0.key) ?? $0.value != $0.value
+            || variables.contains { name, value in
+                !Self.fileSettings.contains(name)
+                    && ![nil, value, neighbour?.value(of: name)].contains(other.value(of: name))
             }
     }
 }

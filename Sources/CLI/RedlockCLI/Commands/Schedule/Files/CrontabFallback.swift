@@ -61,7 +61,9 @@ struct CrontabFallback {
         return lines.indices.compactMap { index in
             var line: CrontabLine = lines[index]
             let copies: [Crontab.Entry] = (line.isCopied ? valid : added)[line.entry.commandAndSchedule] ?? []
-            line.isCopied = copies.prefix(LineTracking.reach).contains { !$0.conflicts(with: line.entry) }
+            line.isCopied = copies.prefix(LineTracking.reach).contains {
+                !line.entry.conflicts(with: $0, neighbour: byPath[line.path]?.first?.entries.first)
+            }
             if let successor = tracking.successors[index] {
                 (line.path, line.editedText) = (new[successor].path, new[successor].text)
             } else if line.isCopied, !mayRemain(line) {
@@ -78,8 +80,10 @@ struct CrontabFallback {
             rejected[new[index].path] == nil || !copies.contains([new[index].path, new[index].entry.name])
         }
         func canMove(_ from: Int, _ to: Int) -> Bool {
-            canArrive(to)
-                && (lines[from].entry.commandAndSchedule == new[to].entry.commandAndSchedule || !mayRemain(lines[from]))
+            guard lines[from].entry.commandAndSchedule != new[to].entry.commandAndSchedule else { return canArrive(to) }
+            // A valid file may have its own edit of the line, which the previous version must not duplicate.
+            let isFromValidFile: Bool = byPath[lines[from].path] != nil && rejected[lines[from].path] == nil
+            return canArrive(to) && !mayRemain(lines[from]) && !(isFromValidFile && rejected[new[to].path] != nil)
         }
         var tracking: LineTracking = LineTracking(
             from: lines.map { ($0.entry, $0.origin) },
