@@ -129,6 +129,9 @@ struct CrontabFallbackTests {
     @Test(arguments: [
         ("V=2;@daily one", "@weekly one;typo", ["@daily one"]),
         ("V=2;@daily one;typo", "@weekly one", ["@daily one", "@weekly one"]),
+        ("V=2;@dayly one", "V=2;@daily one", ["@daily one"]),
+        ("V=2;@weekly other;V=1;@dayly one", "V=2;@daily one", ["@daily one", "@daily one"]),
+        ("V=1;@daily one --full", "DB=2;@daily one;typo", ["@daily one --full"]),
         ("V=2;@weekly other;typo", "V=2;@daily one", ["@daily one"]),
     ])
     func aDeployCanChangeAVariable(first: String, second: String, expected: [String]) async throws {
@@ -140,6 +143,12 @@ struct CrontabFallbackTests {
     func onlyAnUnchangedLineLeavesAValidFileForARejectedOne(valid: String, added: String, expected: String) async throws
     {
         #expect(try await tasks(after: ["c/a": "@daily one 7"], ["c/a": valid, "c/b": added + ";typo"]) == [expected])
+    }
+
+    @Test(arguments: [(";typo", ""), ("", ";typo")])
+    func aTenantCanMoveWhileASharedVariableChanges(first: String, second: String) async throws {
+        let deploy = ["c/a": "V=2;DB=2;@daily one" + first, "c/b": "V=2;DB=1;@daily one" + second]
+        #expect(try await tasks(after: ["c/a": "V=1;DB=1;@daily one;DB=2;@daily one"], deploy, deploy).count == 2)
     }
 
     @Test

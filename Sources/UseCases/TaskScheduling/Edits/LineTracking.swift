@@ -30,28 +30,27 @@ package struct LineTracking {
 
     /// Pairs the remaining lines of a user whose commands are equal, or differ only by added or only by removed words.
     ///
-    /// A line in another file must keep its command or its schedule, and have no conflicting variable.
+    /// A line in another file must keep its command or its schedule.
     package mutating func matchEdits(canMove: (_ old: Int, _ new: Int) -> Bool) {
         let before: [Command] = unmatchedOld.map { ($0, old[$0].entry.command.line.split(whereSeparator: \.isBlank)) }
         let after: [Command] = unmatchedNew.map { ($0, new[$0].entry.command.line.split(whereSeparator: \.isBlank)) }
         let pairs: [(Command, Command)] =
             Self.subsequences(before, of: after) + Self.subsequences(after, of: before).map { ($1, $0) }
-        let neighbours: [String: Crontab.Entry] = Dictionary(new.map { ($0.file, $0.entry) }) { first, _ in first }
         let ranked: [(rank: Int, difference: Int, old: Int, new: Int)] = pairs.compactMap { from, to in
             let (one, other): (Line, Line) = (old[from.index], new[to.index])
             let (isEqual, isInPlace): (Bool, Bool) = (from.words == to.words, one.file == other.file)
             let keepsSchedule: Bool = one.entry.expression == other.entry.expression
-            let conflicts: Bool = one.entry.conflicts(
-                with: other.entry,
-                neighbour: isInPlace ? nil : neighbours[one.file]
-            )
             // Two explicit names are independent tasks.
             guard one.entry.options.name == nil || other.entry.options.name == nil, one.entry.user == other.entry.user,
-                isInPlace || (isEqual || keepsSchedule) && !conflicts && canMove(from.index, to.index)
+                isInPlace || (isEqual || keepsSchedule) && canMove(from.index, to.index)
             else { return nil }
-            let preferences: [Bool] = [isEqual && keepsSchedule, isInPlace, isEqual, keepsSchedule, !conflicts]
+            let preferences: [Bool] = [
+                isEqual && keepsSchedule, isInPlace, isEqual, keepsSchedule,
+                one.entry.command.input == other.entry.command.input,
+            ]
             let rank: Int = preferences.reduce(0) { $0 * 2 + ($1 ? 0 : 1) }
-            return (rank, abs(from.words.count - to.words.count), from.index, to.index)
+            let changes: Int = FileVariables.differences(one.entry, other.entry).count
+            return (rank, changes + abs(from.words.count - to.words.count), from.index, to.index)
         }
         var taken: Set<Int> = []
         for pair in ranked.sorted(by: { $0 < $1 }) where successors[pair.old] == nil {
@@ -79,21 +78,5 @@ package struct LineTracking {
 
     private static func key(of line: Line) -> [String] {
         [line.entry.name] + (line.entry.options.name == nil ? Crontab.distinctions.map { $0(line.entry) } : [])
-    }
-}
-
-extension Crontab.Entry {
-    /// Files commonly differ in these without changing what a job does.
-    private static let fileSettings: Set<String> = ["SHELL", "PATH", "MAILTO", "MAILFROM"]
-
-    /// Whether their input differs, or both set a variable to different values, as for two tenants.
-    ///
-    /// The neighbour is a line that this one's file has now. A value that it shares with the other line has changed in both files.
-    package func conflicts(with other: Crontab.Entry, neighbour: Crontab.Entry?) -> Bool {
-        command.input != other.command.input
-            || variables.contains { name, value in
-                !Self.fileSettings.contains(name)
-                    && ![nil, value, neighbour?.value(of: name)].contains(other.value(of: name))
-            }
     }
 }

@@ -22,6 +22,7 @@ struct CrontabFallback {
     private let byPath: [String: [CrontabFile]]
     /// The rejected files that can keep lines, by their path and by that of their directory.
     private let rejected: [String: RejectedText]
+    private let variables: [String: FileVariables]
 
     init(_ files: [CrontabFile]) {
         self.files = files
@@ -30,6 +31,7 @@ struct CrontabFallback {
         rejected = Dictionary(grouping: keeping, by: \.path)
             .merging(Dictionary(grouping: keeping) { Self.parent(of: $0.path) }) { file, _ in file }
             .mapValues(RejectedText.init)
+        variables = rejected.isEmpty ? [:] : byPath.mapValues { FileVariables($0[0].text) }
     }
 
     static func parent(of path: String) -> String { String(path[..<(path.lastIndex(of: "/") ?? path.startIndex)]) }
@@ -61,9 +63,7 @@ struct CrontabFallback {
         return lines.indices.compactMap { index in
             var line: CrontabLine = lines[index]
             let copies: [Crontab.Entry] = (line.isCopied ? valid : added)[line.entry.commandAndSchedule] ?? []
-            line.isCopied = copies.prefix(LineTracking.reach).contains {
-                !line.entry.conflicts(with: $0, neighbour: byPath[line.path]?.first?.entries.first)
-            }
+            line.isCopied = copies.prefix(LineTracking.reach).contains { variablesAllowMove(of: line, to: $0) }
             if let successor = tracking.successors[index] {
                 (line.path, line.editedText) = (new[successor].path, new[successor].text)
             } else if line.isCopied, !mayRemain(line) {
@@ -79,23 +79,30 @@ struct CrontabFallback {
         func canArrive(_ index: Int) -> Bool {
             rejected[new[index].path] == nil || !copies.contains([new[index].path, new[index].entry.name])
         }
+        // A valid file may have its own edit of the line, which the previous version must not duplicate.
+        func becomesRejected(_ from: Int, _ to: Int) -> Bool {
+            byPath[lines[from].path] != nil && rejected[lines[from].path] == nil && rejected[new[to].path] != nil
+        }
         func canMove(_ from: Int, _ to: Int) -> Bool {
-            guard lines[from].entry.commandAndSchedule != new[to].entry.commandAndSchedule else { return canArrive(to) }
-            // A valid file may have its own edit of the line, which the previous version must not duplicate.
-            let isFromValidFile: Bool = byPath[lines[from].path] != nil && rejected[lines[from].path] == nil
-            return canArrive(to) && !mayRemain(lines[from]) && !(isFromValidFile && rejected[new[to].path] != nil)
+            guard canArrive(to), variablesAllowMove(of: lines[from], to: new[to].entry) else { return false }
+            return lines[from].entry.commandAndSchedule == new[to].entry.commandAndSchedule
+                || !mayRemain(lines[from]) && !becomesRejected(from, to)
         }
         var tracking: LineTracking = LineTracking(
             from: lines.map { ($0.entry, $0.origin) },
             to: new.map { ($0.entry, $0.path) }
         )
         tracking.matchNames(canArrive: canArrive)
-        tracking.matchEdits { lines[$0].path == lines[$0].origin && canMove($0, $1) }
-        // A line that had moved into a rejected file is sought there only now, so that a rollback takes precedence.
+        tracking.matchEdits { lines[$0].path == lines[$0].origin && !becomesRejected($0, $1) && canMove($0, $1) }
+        // Rollbacks and edits in a valid file take precedence over moves into a rejected one.
         tracking.old = lines.map { ($0.entry, $0.path) }
         tracking.matchNames(canArrive: canArrive)
         tracking.matchEdits(canMove: canMove)
         return tracking
+    }
+
+    private func variablesAllowMove(of line: CrontabLine, to entry: Crontab.Entry) -> Bool {
+        (variables[line.path] ?? FileVariables()).allowsMove(of: line.entry, to: entry)
     }
 
     private func mayRemain(_ line: CrontabLine) -> Bool { rejected[line.path]?.mayContain(line) == true }
