@@ -30,6 +30,48 @@ struct ScheduleOperatorTests {
         }
     }
 
+    @Test
+    func triggersAndBackfillsFollowAnEdit() async throws {
+        try await withScheduleSite { site in
+            let line = "17 3 29 2 * echo $REDLOCK_OCCURRENCE >>runs\n"
+            let old = try await site.worker(line)
+            let name = try #require(try await site.schedule("list").output.firstMatch(of: /echo~\w+/)).0.description
+            let range = ["--from", "2024-01-01", "--to", "2025-01-01"]
+            #expect(try await site.schedule("trigger", name, "--key", "done", "--wait").exitCode == 0)
+            #expect(try await site.schedule(["backfill", name, "--key", "past"] + range).exitCode == 0)
+            try await eventually("the backfill runs") { site.text("runs").contains("past") }
+            old.send(SIGTERM)
+            _ = try await old.result()
+
+            async let queued = site.schedule("trigger", name, "--key", "queued", "--wait")
+            try await eventually("the run is queued") { try await site.schedule("list").output.contains("1 run waits") }
+            let new = try await site.worker("#: name=new\n" + line)
+            let result = try await queued
+            #expect(result.exitCode == 0, "\(result)")
+            for task in [name, "new"] {
+                #expect(try await site.schedule("trigger", task, "--key", "done").output.contains("not run again"))
+                #expect(
+                    try await site.schedule(["backfill", task, "--key", "past"] + range).output.contains("already")
+                )
+                #expect(try await site.schedule("trigger", task, "--key", "later", "--wait").exitCode == 0)
+            }
+            #expect(site.text("runs") == "trigger/done\nbackfill/past/1\ntrigger/queued\ntrigger/later\n")
+            new.send(SIGTERM)
+            _ = try await new.result()
+
+            // Another line takes the old name, and only its later keys are its own.
+            let both = try await site.worker("#: name=new\n" + line + line)
+            #expect(try await site.schedule("trigger", "new", "--key", "done").output.contains("not run again"))
+            #expect(try await site.schedule(["backfill", "new", "--key", "past"] + range).output.contains("already"))
+            for task in [name, "new"] {
+                #expect(try await site.schedule("trigger", task, "--key", "each", "--wait").exitCode == 0)
+            }
+            #expect(site.text("runs").hasSuffix("trigger/later\ntrigger/each\ntrigger/each\n"))
+            both.send(SIGTERM)
+            _ = try await both.result()
+        }
+    }
+
     /// The account itself gets them with the end of the pause.
     @Test
     func theTimesOfAPauseAreToldWhileItLasts() async throws {

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Redlock
+
 /// Follows a crontab line through the names that edits have given it.
 extension ScheduleLedger {
     package func currentName(of task: String, in scheduler: String) async throws -> String {
@@ -20,5 +22,23 @@ extension ScheduleLedger {
         let former: [String] =
             try await storage.tasks(of: scheduler, named: [current]).records[current]?.formerNames ?? []
         return (task == current || former.contains(task) ? [] : [task]) + former + [current]
+    }
+
+    /// The name under which a trigger or backfill used the key, so that an edit does not repeat it; otherwise the current name.
+    package func name(of task: String, in scheduler: String, forKey key: String, isBackfill: Bool = false) async throws
+        -> String
+    {
+        let names: [String] = try await names(of: task, in: scheduler)
+        guard names.count > 1, let current = names.last else { return task }
+        let identifier: String = isBackfill ? TaskRecord.backfillIdentifier(key) : TaskRecord.triggerIdentifier(key)
+        let renameTimes: [String: UnixTime] =
+            try await storage.tasks(of: scheduler, named: [current]).records[current]?.renameTimes ?? [:]
+        for name in names.reversed() {
+            guard let run = try await run(identifier, of: name, in: scheduler) else { continue }
+            // Later runs belong to another line, which has taken the name.
+            if let renamed = renameTimes[name], run.endTime.map({ $0 > renamed }) ?? true { continue }
+            return name
+        }
+        return current
     }
 }

@@ -28,6 +28,11 @@ extension TaskRecord {
     var currentName: String? { retirement?.successor.flatMap { $0.isSameJob ? $0.name : nil } }
     var operatorPause: Pause? { pause?.note == Self.retirementNote ? nil : pause }
 
+    /// Includes a run that a rename is passing to the successor.
+    func unfinishedRun(_ identifier: String) -> RunRecord? {
+        (open + (retirement?.pendingRuns ?? [])).first { $0.occurrence.identifier == identifier }
+    }
+
     mutating func retire(for successor: Successor? = nil, at now: UnixTime) {
         guard !isRetired, successor == nil || !isRunning else { return }
         retirement = Retirement(
@@ -65,9 +70,12 @@ extension TaskRecord {
         new.open = (existing?.open.filter { $0.state == .running } ?? []) + runs
         if successor.isSameJob {
             new.pause = operatorPause
-            new.formerNames = ((formerNames ?? []).filter { $0 != successor.name } + [name]).suffix(10)
+            let names: [String] = ((formerNames ?? []).filter { $0 != successor.name } + [name]).suffix(10)
+            (new.formerNames, new.renameTimes) = (names, (renameTimes ?? [:]).filter { names.contains($0.key) })
+            new.renameTimes?[name] = retirement.time
         } else {
             (new.pause, new.formerNames, new.backfills) = (existing?.operatorPause, existing?.formerNames, [])
+            new.renameTimes = existing?.renameTimes
             (new.last, new.previousSuccess, new.failuresInARow) = (existing?.last, existing?.previousSuccess, 0)
         }
         return new

@@ -6,12 +6,16 @@ extension ScheduleLedger {
     /// - Returns: its newest attempt; nil if the ledger has none, or no longer.
     /// - Throws: `StorageError`.
     public func triggeredRun(of task: String, in scheduler: String, key: String) async throws -> RunRecord? {
-        let identifier = TaskRecord.triggerIdentifier(key)
-        return try await storage.decide(
+        try await run(TaskRecord.triggerIdentifier(key), of: task, in: scheduler)
+    }
+
+    /// The newest attempt of an occurrence.
+    func run(_ identifier: String, of task: String, in scheduler: String) async throws -> RunRecord? {
+        try await storage.decide(
             about: TaskKey(scheduler: scheduler, task: task),
             lookingUp: identifier
         ) { record, reading in
-            record?.open.first { $0.occurrence.identifier == identifier } ?? reading.former
+            record?.unfinishedRun(identifier) ?? reading.former
         }
     }
 }

@@ -23,7 +23,7 @@ extension TaskRecord {
     /// - Parameter former: what the account has under the identifier of the key.
     mutating func trigger(key: String, note: String?, former: RunRecord?, at now: UnixTime) -> TriggerAnswer {
         let occurrence = Occurrence(Self.triggerIdentifier(key), .trigger, now)
-        if let known = open.first(where: { $0.occurrence.identifier == occurrence.identifier }) ?? former {
+        if let known = unfinishedRun(occurrence.identifier) ?? former {
             return .repeated(known)
         }
         let others = open.filter { !isHeldBack($0) }

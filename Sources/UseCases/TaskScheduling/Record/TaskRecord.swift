@@ -61,6 +61,8 @@ package struct TaskRecord: Hashable, Sendable, Codable {
     var retirement: Retirement?
     /// The names that its line had before, which have the earlier history.
     var formerNames: [String]?
+    /// When its line left each former name, which another line may have taken since.
+    var renameTimes: [String: UnixTime]?
     var incidents: [ScheduleIncident]?
 
     /// What the changes since the ledger read the record add to the account; not a part of what it keeps.
@@ -69,7 +71,7 @@ package struct TaskRecord: Hashable, Sendable, Codable {
     private enum CodingKeys: String, CodingKey {
         case definition, revision, adoptionWish, cursor, open, tokens, pause, backfills, previousSuccess
         case boxedLast = "last"
-        case failuresInARow, source, retirement, formerNames, incidents
+        case failuresInARow, source, retirement, formerNames, renameTimes, incidents
     }
 
     /// A task that no worker knew before: nothing of its past is due.

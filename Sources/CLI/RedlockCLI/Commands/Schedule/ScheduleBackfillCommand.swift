@@ -80,6 +80,7 @@ struct ScheduleBackfillCommand: ResourceCommand {
         let (task, pace) = (task, pace ?? .zero)
         guard let from else {
             try common.change(task) { ledger in
+                let task: String = try await ledger.currentName(of: task)
                 let count = try await ledger.ask { try await $0.endBackfills(of: task, in: $1) }
                 return ChangeAnswer(
                     text: count == 0
@@ -96,6 +97,9 @@ struct ScheduleBackfillCommand: ResourceCommand {
         let range = "\(ClockText.text(of: from, seenAt: now)) to \(ClockText.text(of: end, seenAt: now))"
         let key = key ?? TriggerKey.random()
         try common.change(task) { ledger in
+            let task: String = try await ledger.ask {
+                try await $0.name(of: task, in: $1, forKey: key, isBackfill: true)
+            }
             let count = try await ledger.ask {
                 try await $0.backfill(task, in: $1, key: key, from: from, through: end, pace: pace)
             }

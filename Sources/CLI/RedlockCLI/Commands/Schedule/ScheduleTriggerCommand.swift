@@ -51,6 +51,7 @@ struct ScheduleTriggerCommand: ResourceCommand {
         let (task, note, isWaiting, printsJSON) = (task, note, wait, common.output.json)
         let (key, reporter) = (key ?? TriggerKey.random(), common.output.reporter(resource: task))
         try common.run(about: task) { ledger in
+            let task: String = try await ledger.ask { try await $0.name(of: task, in: $1, forKey: key) }
             let answer = try await ledger.ask { try await $0.trigger(task, in: $1, key: key, note: note) }
             var text = ScheduleTriggerText(task: task, scheduler: ledger.scheduler, answer: answer)
             if case .accepted = answer, try await !ledger.hasWorker(for: task) {
@@ -79,11 +80,19 @@ extension OpenLedger {
     /// - Throws: `CommandFailure` if the task was deleted meanwhile.
     fileprivate func end(of task: String, triggeredWith key: String) async throws -> RunRecord {
         var pause = Duration.milliseconds(50)
-        while let run = try await ask({ try await $0.triggeredRun(of: task, in: $1, key: key) }) {
-            if run.ended != nil { return run }
+        func poll() async throws -> RunRecord? {
+            try await ask { try await $0.triggeredRun(of: task, in: $1, key: key) }
+        }
+        var run: RunRecord? = try await poll()
+        while run != nil, run?.ended == nil {
             try await Task.sleep(for: pause)
             pause = min(pause * 2, .seconds(1))
+            run = try await poll()
         }
+        // An edit passes a waiting attempt to the new name.
+        let name: String = try await ask { try await $0.name(of: task, in: $1, forKey: key) }
+        if name != task { return try await end(of: name, triggeredWith: key) }
+        if let run { return run }
         throw CommandFailure(
             exitCode: ExitStatus.conflict,
             code: "unknownTask",
