@@ -131,6 +131,26 @@
             }
         }
 
+        @Test(arguments: [true, false]) func aShutdownReportsUnrecordedResults(isLedgerDown: Bool) async throws {
+            try await withLocalRedis(nodes: 1, options: LocalRedisOptions(persistence: .appendOnlyAlways)) { store in
+                try await withScheduleSite { (site) async throws in
+                    let ledger = "--ledger=\(store[0].url)"
+                    let job = "echo $$ >pid; until [ -e go ]; do sleep 0.1; done"
+                    let worker = try await site.worker(scheduledTask("work", job), ledger, "--ttl=5s")
+                    #expect(try await site.schedule("trigger", "work", "--key", "k", ledger).exitCode == 0)
+                    try await eventually { site.text("pid").hasSuffix("\n") }
+                    if isLedgerDown { await store[0].kill() }
+                    try Data().write(to: site.folder.appending(path: "go"))
+                    let process = try #require(pid_t(site.text("pid").dropLast()))
+                    try await eventually { kill(process, 0) != 0 }
+                    worker.send(SIGTERM)
+                    let result = try await worker.result()
+                    #expect(result.exitCode == (isLedgerDown ? 69 : 0), "\(result)")
+                    #expect(result.errors.contains("work trigger/k (succeeded)") == isLedgerDown, "\(result)")
+                }
+            }
+        }
+
         @Test func rebootTaskRunsOnceForEachBoot() async throws {
             try await withScheduleSite { site in
                 // The second task is triggered after the first, and is new at each start.

@@ -79,6 +79,20 @@ struct CrontabEditTests {
         #expect(lines.value == running)
     }
 
+    @Test(arguments: [false, true])
+    func anEditWaitsOnlyForAKilledWorker(isKilled: Bool) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        fleet.exitsImmediately = true
+        try fleet.load("@yearly tool x", on: 0)
+        fleet.wait(5)
+        fleet.stop(0, isKilled: isKilled)
+        fleet.wait(1)
+        try fleet.load("@every 1s tool x -v", on: 0)
+        fleet.wait(5)
+        #expect(fleet.starts.isEmpty == isKilled)
+    }
+
     @Test
     func aSignatureThatMatchesByChancePassesNoPauseOn() throws {
         let signature = CrontabCommand("backup").signature

@@ -20,6 +20,8 @@ final class CrontabFleet: @unchecked Sendable {
     let ledger: ScheduleLedger
     /// The control: workers know nothing of their files.
     var hidesFiles = false
+    /// Whether a process ends as soon as its scheduler returns.
+    var exitsImmediately = false
     var zones = ["UTC", "UTC", "UTC"]
     var rejections: [String: String] = [:]
     var runSeconds: ClosedRange<Int64> = 1...25
@@ -118,6 +120,7 @@ final class CrontabFleet: @unchecked Sendable {
         let task = client.run {
             try? await scheduler.run()
             listener.cancel()
+            if self.exitsImmediately { return client.kill() }
             await client.redlock.shutdown()
         }
         workers[number] = (client, scheduler, task)

@@ -17,7 +17,7 @@ enum RunEnding: Hashable, Sendable {
     static let shutdown: RunEnding = .interrupted(reason: RunRecord.shutdownReason)
     static let cancelledByOperator: RunEnding = .interrupted(reason: "an operator cancelled it")
 
-    fileprivate var state: RunRecord.State {
+    var state: RunRecord.State {
         switch self {
         case .succeeded: .succeeded
         case .failed: .failed

@@ -106,6 +106,15 @@ extension TaskScheduler {
         }
     }
 
+    /// Keeps the other workers from waiting for a drained one until its heartbeat expires.
+    ///
+    /// The heartbeat that `drain()` starts can be overwritten by an earlier one, or be lost when the process exits.
+    func sendFinalHeartbeat() async {
+        await Task(executorPreference: runtime.executor) { [self] in
+            _ = try? await runtime.withTimeLimit(.seconds(1), throwing: CancellationError()) { try await self.report() }
+        }.value
+    }
+
     /// - Parameter recent: all records, if they were read a moment ago.
     func report(after recent: [String: TaskRecord]? = nil) async throws {
         // As they were before the workers are asked: a worker tells what its code has before it has that adopted. Of a definition

@@ -324,7 +324,7 @@ extension TaskScheduler {
                             "reason": "\(error)",
                         ]
                     )
-                    return
+                    return noteUnrecorded(run, of: task.name, as: ending)
                 }
             }
         }.value

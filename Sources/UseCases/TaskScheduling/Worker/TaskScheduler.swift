@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import FencedStorage
 public import Logging
 public import Redlock
 import Synchronization
@@ -53,6 +54,7 @@ public final class TaskScheduler: Sendable {
         /// What waits for a lock, and is to be cancelled when nothing begins any more.
         var waiting: [Int: Task<Void, any Error>] = [:]
         var lastWaiting = 0
+        var unrecordedRuns: [String] = []
     }
 
     private let state = Mutex(State())
@@ -115,12 +117,19 @@ public final class TaskScheduler: Sendable {
             guard !state.isRunning else { return false }
             state.isRunning = true
             state.isStopping = false
+            state.unrecordedRuns = []
             return true
         }
         guard isFree else {
             throw ScheduleError(.runsAlready, "the scheduler \"\(name)\" runs already on \"\(worker)\"")
         }
         defer { state.withLock { $0.isRunning = false } }
+        let outcome: Result<Void, any Error> = await Result(awaiting: runLoops)
+        if isDraining { await sendFinalHeartbeat() }
+        try outcome.get()
+    }
+
+    private func runLoops() async throws {
         let heartbeats: AsyncStream<Heartbeat> = heartbeats.listen(keepingNewest: 1)
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await self.watchForIncidents(heartbeats) }
@@ -148,6 +157,17 @@ public final class TaskScheduler: Sendable {
         guard isRunning else { return }
         // The others take its tasks over at once; if they do not hear of it, they do so with the next report.
         Task(executorPreference: runtime.executor) { [self] in try? await report() }
+    }
+
+    /// The runs whose results the ledger did not confirm during the shutdown, with those results.
+    package var unrecordedRuns: [String] { state.withLock { $0.unrecordedRuns } }
+
+    func noteUnrecorded(_ run: RunRecord, of task: String, as ending: RunEnding) {
+        state.withLock { state in
+            // Otherwise this worker stays, and the run is reported as lost.
+            guard state.isDraining || state.isStopping else { return }
+            state.unrecordedRuns.append("\(task) \(run.occurrence) (\(ending.state.rawValue))")
+        }
     }
 
     var isDraining: Bool { state.withLock { $0.isDraining } }

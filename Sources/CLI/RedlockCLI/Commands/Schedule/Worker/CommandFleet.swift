@@ -107,13 +107,7 @@ final class CommandFleet {
             }
             supervisors.fireTimers()
             if let ending, .now >= ending.time {
-                if ending.isStopping {
-                    return CommandFailure(
-                        exitCode: ExitStatus.unavailable,
-                        code: "ledgerUnavailable",
-                        "the outcome of some runs was not recorded: they will count as lost"
-                    )
-                }
+                if ending.isStopping { return CommandFailure(unrecordedRuns: []) }
                 stop(because: ending.signal)
             }
         }
@@ -181,5 +175,17 @@ final class CommandFleet {
         case nil, SIGINT?, SIGTERM?: ExitCode(ExitStatus.success)
         case let signal?: DeathBySignal(signal) ?? ExitCode(ExitStatus.killed(by: signal))
         }
+    }
+}
+
+extension CommandFailure {
+    /// A shutdown that has left runs open in the ledger; the list is empty if they are unknown.
+    init(unrecordedRuns runs: [String]) {
+        self.init(
+            exitCode: ExitStatus.unavailable,
+            code: "ledgerUnavailable",
+            "the outcome of some runs was not recorded: they will count as lost"
+                + (runs.isEmpty ? "" : ": \(runs.joined(separator: ", "))")
+        )
     }
 }

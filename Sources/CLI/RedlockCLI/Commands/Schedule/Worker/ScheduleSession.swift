@@ -52,6 +52,9 @@ final class ScheduleSession: Sendable {
             let isWanted = state.withLock { $0.isDraining } || Task.isCancelled
             failure = isWanted ? nil : CommandFailure(error, nodesAreDefault: options.settings.nodesAreDefault)
         }
+        if let runs = state.withLock({ $0.scheduler })?.unrecordedRuns, !runs.isEmpty {
+            failure = failure ?? CommandFailure(unrecordedRuns: runs)
+        }
         // Once the locks are gone from slower nodes as well: the process ends with this.
         await client.shutdown()
         notifier.finish()
