@@ -79,6 +79,25 @@ struct CrontabEditTests {
         #expect(lines.value == running)
     }
 
+    @Test(arguments: ["", "@monthly tool x -a", "@monthly tool x -a\n@monthly tool x -a -c"])
+    func anOldNameFollowsItsLinePastAnIntermediateName(versionsOfAnotherLine: String) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        let versions = ["@yearly tool x", "@yearly tool x -a", "@yearly tool x -a -b"]
+        let names = try versions.map { try fleet.entries($0)[0].name }
+        for text in versions + versionsOfAnotherLine.split(separator: "\n").map({ "\(versions[2])\n\($0)" }) {
+            try fleet.load(text, on: 0)
+            fleet.wait(20)
+        }
+        let current = Shared("")
+        fleet.operate {
+            if versionsOfAnotherLine.isEmpty { _ = try await fleet.ledger.forget(names[1], in: "s") }
+            let name = try await fleet.ledger.currentName(of: names[0], in: "s")
+            current.change { $0 = name }
+        }
+        #expect(current.value == names[2])
+    }
+
     @Test(arguments: [false, true])
     func anEditWaitsOnlyForAKilledWorker(isKilled: Bool) throws {
         let fleet = CrontabFleet(seed: 1)

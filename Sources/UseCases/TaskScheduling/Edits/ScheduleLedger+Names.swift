@@ -5,11 +5,20 @@ import Redlock
 /// Follows a crontab line through the names that edits have given it.
 extension ScheduleLedger {
     package func currentName(of task: String, in scheduler: String) async throws -> String {
+        guard let old = try await storage.tasks(of: scheduler, named: [task]).records[task], old.currentName != nil,
+            let renamed = old.retirement?.time
+        else { return task }
+        let records: [String: TaskRecord] = try await storage.tasks(of: scheduler, named: nil).records
+        // An intermediate name may be deleted, or taken by another line, which then leaves it later or never.
+        let heirs: [(name: String, renames: [Int64])] = records.compactMap { name, record in
+            guard !record.isRetired, let times = record.renameTimes, times[task] == renamed else { return nil }
+            return (name, times.values.filter { $0 >= renamed }.map(\.milliseconds).sorted() + [.max])
+        }
+        if let heir = heirs.min(by: { $0.renames.lexicographicallyPrecedes($1.renames) }) { return heir.name }
+        // The line is removed, or has had too many names since.
         var names: [String] = []
         var next: String? = task
-        while let name = next, !names.contains(name),
-            let record = try await storage.tasks(of: scheduler, named: [name]).records[name]
-        {
+        while let name = next, !names.contains(name), let record = records[name] {
             names.append(name)
             next = record.currentName
         }
