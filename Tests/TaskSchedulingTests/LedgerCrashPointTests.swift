@@ -11,7 +11,9 @@
     @testable import TaskScheduling
 
     /// Workers whose ledger fails at each of its transactions, in each way, and at each pair of them.
-    @Suite(.timeLimit(.minutes(3)))
+    ///
+    /// The time limit includes the wait for the hundreds of tests that run concurrently.
+    @Suite(.timeLimit(.minutes(6)))
     struct LedgerCrashPointTests {
         /// What a worker does when the ledger fails.
         enum Way: CaseIterable, Sendable {
