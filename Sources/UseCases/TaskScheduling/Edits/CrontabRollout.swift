@@ -141,7 +141,7 @@ struct CrontabRollout {
             let retirement = restored.retirement, retirement.successor == nil, let created = pair.old.source?.created
         else { return false }
         let names: [String] = [pair.old.name] + (records[pair.old.name]?.formerNames ?? [])
-        return created < retirement.time && Set(names).isDisjoint(with: [pair.new.name] + (restored.formerNames ?? []))
+        return created < retirement.time && Set(names).isDisjoint(with: [pair.new.name] + restored.formerNames)
     }
 }
 

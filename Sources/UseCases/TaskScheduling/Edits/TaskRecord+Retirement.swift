@@ -21,11 +21,14 @@ extension TaskRecord {
     }
 
     static let retirementNote: String = "no longer in the crontab"
+    private static let formerNameLimit: Int = 10
 
     var isRetired: Bool { retirement != nil || pause?.note == Self.retirementNote }
     var isRunning: Bool { open.contains { $0.state == .running } }
     /// The name that the same job has after an edit.
     var currentName: String? { retirement?.successor.flatMap { $0.isSameJob ? $0.name : nil } }
+    /// The names that its line had before, which have the earlier history; oldest first.
+    var formerNames: [String] { (renameTimes ?? [:]).sorted { ($0.value, $0.key) < ($1.value, $1.key) }.map(\.key) }
     var operatorPause: Pause? { pause?.note == Self.retirementNote ? nil : pause }
 
     /// Includes a run that a rename is passing to the successor.
@@ -70,12 +73,11 @@ extension TaskRecord {
         new.open = (existing?.open.filter { $0.state == .running } ?? []) + runs
         if successor.isSameJob {
             new.pause = operatorPause
-            let names: [String] = ((formerNames ?? []).filter { $0 != successor.name } + [name]).suffix(10)
-            (new.formerNames, new.renameTimes) = (names, (renameTimes ?? [:]).filter { names.contains($0.key) })
+            let kept: [String] = formerNames.filter { $0 != successor.name }.suffix(Self.formerNameLimit - 1)
+            new.renameTimes = (renameTimes ?? [:]).filter { kept.contains($0.key) }
             new.renameTimes?[name] = retirement.time
         } else {
-            (new.pause, new.formerNames, new.backfills) = (existing?.operatorPause, existing?.formerNames, [])
-            new.renameTimes = existing?.renameTimes
+            (new.pause, new.renameTimes, new.backfills) = (existing?.operatorPause, existing?.renameTimes, [])
             (new.last, new.previousSuccess, new.failuresInARow) = (existing?.last, existing?.previousSuccess, 0)
         }
         return new

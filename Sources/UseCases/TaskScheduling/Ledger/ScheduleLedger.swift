@@ -80,8 +80,10 @@ extension ScheduleLedger {
     /// - Throws: `StorageError`.
     public func status(of scheduler: String) async throws -> [TaskStatus] {
         let tasks = try await storage.tasks(of: scheduler, named: nil)
+        let renames = TaskRenames(tasks.records)
         return tasks.records.filter { $0.key != WorkerProblem.recordName }.map { name, record in
-            TaskStatus(name, record, at: tasks.now, by: try? timetables.timetable(of: name, by: record.definition))
+            let timetable: Timetable? = try? timetables.timetable(of: name, by: record.definition)
+            return TaskStatus(name, record, at: tasks.now, by: timetable, successor: renames.successor(of: name))
         }.sorted { $0.name < $1.name }
     }
 
@@ -158,9 +160,7 @@ extension ScheduleLedger {
         let identifier: String = TaskRecord.triggerIdentifier(key)
         try await decide(task, scheduler, lookingUp: identifier) { record, reading, _ in
             guard record.last?.occurrence.identifier != identifier else { return }
-            guard reading.former == nil, !record.open.contains(where: { $0.occurrence.identifier == identifier }) else {
-                return
-            }
+            guard reading.former == nil, record.unfinishedRun(identifier) == nil else { return }
             // Queued even behind an open run, whose worker may have died in a reboot.
             record.open.append(RunRecord(Occurrence(identifier, .trigger, reading.now), due: reading.now))
         }

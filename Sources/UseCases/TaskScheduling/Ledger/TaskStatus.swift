@@ -49,12 +49,12 @@ public struct TaskStatus: Hashable, Sendable {
     package let source: TaskSource?
     /// Whether its crontab line is gone.
     package let isRetired: Bool
-    /// The name that the line has now.
+    /// The task that continues its line after an edit.
     package let successor: String?
 
-    init(_ name: String, _ record: TaskRecord, at now: UnixTime, by timetable: Timetable?) {
+    init(_ name: String, _ record: TaskRecord, at now: UnixTime, by timetable: Timetable?, successor: String? = nil) {
         self.name = name
-        (source, isRetired, successor) = (record.source, record.isRetired, record.currentName)
+        (source, isRetired, self.successor) = (record.source, record.isRetired, successor)
         schedule = record.definition.schedule
         revision = record.revision
         doneThrough = record.cursor.time.date

@@ -59,8 +59,6 @@ package struct TaskRecord: Hashable, Sendable, Codable {
     // Versions up to 0.3.0 drop these when they write the record.
     var source: TaskSource?
     var retirement: Retirement?
-    /// The names that its line had before, which have the earlier history.
-    var formerNames: [String]?
     /// When its line left each former name, which another line may have taken since.
     var renameTimes: [String: UnixTime]?
     var incidents: [ScheduleIncident]?
@@ -71,7 +69,7 @@ package struct TaskRecord: Hashable, Sendable, Codable {
     private enum CodingKeys: String, CodingKey {
         case definition, revision, adoptionWish, cursor, open, tokens, pause, backfills, previousSuccess
         case boxedLast = "last"
-        case failuresInARow, source, retirement, formerNames, renameTimes, incidents
+        case failuresInARow, source, retirement, renameTimes, incidents
     }
 
     /// A task that no worker knew before: nothing of its past is due.
