@@ -79,46 +79,6 @@ struct CrontabEditTests {
         #expect(lines.value == running)
     }
 
-    @Test(arguments: ["", "@monthly tool x -a", "@monthly tool x -a\n@monthly tool x -a -c"])
-    func anOldNameFollowsItsLinePastAnIntermediateName(versionsOfAnotherLine: String) throws {
-        let fleet = CrontabFleet(seed: 1)
-        defer { fleet.end() }
-        let versions = ["@yearly tool x", "@yearly tool x -a", "@yearly tool x -a -b"]
-        let names = try versions.map { try fleet.entries($0)[0].name }
-        for text in versions + versionsOfAnotherLine.split(separator: "\n").map({ "\(versions[2])\n\($0)" }) {
-            try fleet.load(text, on: 0)
-            fleet.wait(20)
-        }
-        let current = Shared<[String?]>([])
-        fleet.operate {
-            if versionsOfAnotherLine.isEmpty { _ = try await fleet.ledger.forget(names[1], in: "s") }
-            let name = try await fleet.ledger.currentName(of: names[0], in: "s")
-            let listed = try await fleet.ledger.status(of: "s").first { $0.name == names[0] }?.successor
-            current.change { $0 = [name, listed] }
-        }
-        #expect(current.value == [names[2], names[2]])
-    }
-
-    @Test
-    func aTaskKeepsItsLastTenNames() throws {
-        let fleet = CrontabFleet(seed: 1)
-        defer { fleet.end() }
-        let versions = (0...12).map { "@yearly tool x --build \($0)" }
-        let names = try versions.map { try fleet.entries($0)[0].name }
-        for text in versions {
-            try fleet.load(text, on: 0)
-            fleet.wait(20)
-        }
-        let found = Shared<[[String]]>([])
-        fleet.operate {
-            for name in [names[12], names[0]] {
-                let history = try await fleet.ledger.names(of: name, in: "s")
-                found.change { $0.append(history) }
-            }
-        }
-        #expect(found.value == [Array(names[2...]), [names[0]] + names[2...]])
-    }
-
     @Test(arguments: [false, true])
     func anEditWaitsOnlyForAKilledWorker(isKilled: Bool) throws {
         let fleet = CrontabFleet(seed: 1)

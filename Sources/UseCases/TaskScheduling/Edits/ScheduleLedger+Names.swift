@@ -17,17 +17,23 @@ extension ScheduleLedger {
     package func name(of task: String, in scheduler: String, forKey key: String, isBackfill: Bool = false) async throws
         -> String
     {
+        let identifier: String = isBackfill ? TaskRecord.backfillIdentifier(key) : TaskRecord.triggerIdentifier(key)
+        return try await name(of: task, in: scheduler, withRun: identifier)
+    }
+
+    /// The name that has the latest attempt of an occurrence; otherwise the current name.
+    func name(of task: String, in scheduler: String, withRun identifier: String?) async throws -> String {
         let renames: TaskRenames = try await renames(of: task, in: scheduler)
         let (names, times) = (renames.names(of: task), renames.times(of: task))
-        guard names.count > 1, let current = names.last else { return task }
-        let identifier: String = isBackfill ? TaskRecord.backfillIdentifier(key) : TaskRecord.triggerIdentifier(key)
+        var latest: (name: String, attempt: Int) = (renames.currentName(of: task), 0)
+        guard names.count > 1, let identifier else { return latest.name }
         for name in names.reversed() {
             guard let run = try await run(identifier, of: name, in: scheduler) else { continue }
             // Later runs belong to another line, which has taken the name.
             if let renamed = times[name], run.endTime.map({ $0 > renamed }) ?? true { continue }
-            return name
+            if run.attempt > latest.attempt { latest = (name, run.attempt) }
         }
-        return current
+        return latest.name
     }
 
     /// Reads the other tasks only if this one was renamed.

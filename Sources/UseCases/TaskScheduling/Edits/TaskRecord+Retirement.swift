@@ -4,7 +4,7 @@ import Redlock
 
 /// A task whose line is gone is retired, which is a pause, so that all versions respect it.
 ///
-/// A ledger changes one record at a time, so a rename has three steps, which any worker can repeat: the old record names its
+/// A ledger changes one record at a time, so a rename has three steps, which any client can repeat: the old record names its
 /// successor, the successor copies it, and the old record notes the completion.
 extension TaskRecord {
     struct Successor: Hashable, Sendable, Codable {
@@ -84,9 +84,12 @@ extension TaskRecord {
     }
 
     mutating func completeRename(_ begun: Retirement?) {
-        guard retirement == begun else { return }
+        guard retirement == begun, begun?.pendingRuns != nil else { return }
         retirement?.pendingRuns = nil
         backfills = []
+        guard currentName != nil, let time = begun?.time else { return }
+        // These have moved with the line, so another line that takes this name must not inherit them.
+        (pause, renameTimes, failuresInARow) = (Pause(since: time, note: Self.retirementNote), nil, 0)
     }
 
     /// Ends the retirement, and skips what was due before the line returned; a successor may have run it until now.

@@ -5,26 +5,24 @@ import Redlock
 /// Follows a crontab line through the names that edits have given it.
 struct TaskRenames {
     private let records: [String: TaskRecord]
-    /// The live task that each former name refers to, with the times of its renames since it left that name.
-    private var heirs: [String: (name: String, renames: [Int64])] = [:]
+    /// The task that has taken over from each former name.
+    private var heirs: [String: String] = [:]
 
     init(_ records: [String: TaskRecord]) {
         self.records = records
-        for (name, record) in records where !record.isRetired {
-            guard let times = record.renameTimes else { continue }
-            for (former, renamed) in times where records[former]?.retirement?.time == renamed {
-                // An intermediate name may be taken by another line, which then leaves it later or never.
-                let renames: [Int64] = times.values.filter { $0 >= renamed }.map(\.milliseconds).sorted() + [.max]
-                if heirs[former]?.renames.lexicographicallyPrecedes(renames) == true { continue }
-                heirs[former] = (name, renames)
+        for (name, record) in records {
+            // The time identifies the line, because another one may have taken and left the same name since.
+            for (former, renamed) in record.renameTimes ?? [:] where records[former]?.retirement?.time == renamed {
+                // During a rename, both records have the former names.
+                if heirs[former] == nil || record.currentName == nil { heirs[former] = name }
             }
         }
     }
 
-    /// The live task of its line; or the next name, if the line is removed or has had too many names since.
+    /// The task that continues its line; only the next one if the line has had too many names since.
     func successor(of task: String) -> String? {
         guard let next = records[task]?.currentName else { return nil }
-        return heirs[task]?.name ?? (records[next] == nil ? nil : next)
+        return heirs[task] ?? (records[next] == nil ? nil : next)
     }
 
     /// The last name of the task's line.

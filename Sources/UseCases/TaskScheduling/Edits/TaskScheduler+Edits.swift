@@ -94,13 +94,7 @@ extension TaskScheduler {
 
     private func completeRename(of name: String, _ old: TaskRecord) async throws {
         guard let successor = old.retirement?.successor, old.retirement?.pendingRuns != nil else { return }
-        do {
-            try await storage.decide(about: key(of: successor.name), lookingUp: nil) { record, _ in
-                record = old.renamed(from: name, replacing: record)
-            }
-        } catch let error as ScheduleError where error.code == .newerSchema {
-            // A newer worker has registered the successor.
-        }
+        try await storage.createSuccessor(of: key(of: name), old)
         _ = try await decide(about: name) { record, _, _ in record.completeRename(old.retirement) }
         logger.notice("an edited task has a new name", metadata: ["task": "\(name)", "name": "\(successor.name)"])
     }

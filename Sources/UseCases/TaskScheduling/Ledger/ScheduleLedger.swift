@@ -152,7 +152,7 @@ extension ScheduleLedger {
     /// - Throws: ``ScheduleError`` with `unknownTask`; `StorageError`.
     @discardableResult
     public func cancel(_ task: String, in scheduler: String, occurrence: String? = nil) async throws -> [RunRecord] {
-        try await decide(task, scheduler) { record, reading, _ in record.cancel(occurrence, at: reading.now) }
+        try await change(task, scheduler) { record, reading, _ in record.cancel(occurrence, at: reading.now) }
     }
 
     /// Triggers a task, unless its last run has the key; unlike the history, that is never purged.
@@ -182,7 +182,7 @@ extension ScheduleLedger {
         note: String? = nil
     ) async throws -> TriggerAnswer {
         try TaskDefinition.validate(key, "the key of a trigger")
-        return try await decide(task, scheduler, lookingUp: TaskRecord.triggerIdentifier(key)) { record, reading, _ in
+        return try await change(task, scheduler, lookingUp: TaskRecord.triggerIdentifier(key)) { record, reading, _ in
             record.trigger(key: key, note: note, former: reading.former, at: reading.now)
         }
     }
@@ -193,7 +193,7 @@ extension ScheduleLedger {
     ///
     /// - Throws: ``ScheduleError`` with `unknownTask`; `StorageError`.
     public func pause(_ task: String, in scheduler: String, note: String? = nil) async throws {
-        try await decide(task, scheduler) { record, reading, _ in record.pause(note: note, at: reading.now) }
+        try await change(task, scheduler) { record, reading, _ in record.pause(note: note, at: reading.now) }
     }
 
     /// Has a task start again.
@@ -205,7 +205,7 @@ extension ScheduleLedger {
     ///     left out.
     /// - Throws: ``ScheduleError`` with `unknownTask`; `StorageError`.
     public func resume(_ task: String, in scheduler: String, isCatchingUp: Bool = false) async throws {
-        try await decide(task, scheduler) { record, reading, timetable in
+        try await change(task, scheduler) { record, reading, timetable in
             record.resume(isCatchingUp: isCatchingUp, at: reading.now, by: try timetable())
         }
     }
@@ -219,7 +219,7 @@ extension ScheduleLedger {
     ///
     /// - Throws: ``ScheduleError`` with `unknownTask`; `StorageError`.
     public func adopt(_ task: String, in scheduler: String) async throws {
-        try await decide(task, scheduler) { record, reading, _ in record.adoptDefinitionOfWorkers(at: reading.now) }
+        try await change(task, scheduler) { record, reading, _ in record.adoptDefinitionOfWorkers(at: reading.now) }
     }
 
     /// Has the times of a range run again, one after the other, while nothing else of the task is due.
@@ -249,7 +249,7 @@ extension ScheduleLedger {
             throw ScheduleError(.invalidArgument, "a backfill range must not end before it begins")
         }
         let identifier = TaskRecord.backfillIdentifier(key)
-        return try await decide(task, scheduler, lookingUp: identifier) { record, reading, timetable in
+        return try await change(task, scheduler, lookingUp: identifier) { record, reading, timetable in
             let timetable = try timetable()
             guard range.end <= reading.now else {
                 throw ScheduleError(.invalidArgument, "a backfill range must be in the past: it ends at \(range.end)")
@@ -278,7 +278,7 @@ extension ScheduleLedger {
     /// - Throws: ``ScheduleError`` with `unknownTask`; `StorageError`.
     @discardableResult
     public func endBackfills(of task: String, in scheduler: String) async throws -> Int {
-        try await decide(task, scheduler) { record, _, timetable in
+        try await change(task, scheduler) { record, _, timetable in
             let timetable = try timetable()
             defer { record.backfills = [] }
             return record.backfillCount(by: timetable)

@@ -81,6 +81,17 @@ struct OpenLedger: Sendable {
         try await ask { try await $0.currentName(of: task, in: $1) }
     }
 
+    /// The task that continues a line after its edits.
+    func status(of task: String) async throws -> TaskStatus? {
+        let name: String = try await currentName(of: task)
+        return try await tasks().first { $0.name == name }
+    }
+
     /// The tasks of the scheduler, as the ledger has them.
     func tasks() async throws -> [TaskStatus] { try await ask { try await $0.status(of: $1) } }
+}
+
+extension TaskStatus {
+    /// Qualifies the confirmation of a change that no worker will act on.
+    var absenceClause: String { isRetired ? ", but no crontab has it" : "" }
 }

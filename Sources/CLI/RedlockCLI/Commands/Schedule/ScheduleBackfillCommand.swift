@@ -100,11 +100,12 @@ struct ScheduleBackfillCommand: ResourceCommand {
             let task: String = try await ledger.ask {
                 try await $0.name(of: task, in: $1, forKey: key, isBackfill: true)
             }
+            let absence: String = try await ledger.status(of: task)?.absenceClause ?? ""
             let count = try await ledger.ask {
                 try await $0.backfill(task, in: $1, key: key, from: from, through: end, pace: pace)
             }
             return ChangeAnswer(
-                text: count.map { "\(task) runs again for \(Self.text(of: $0)), \(range)" }
+                text: count.map { "\(task) runs again for \(Self.text(of: $0)), \(range)" + absence }
                     ?? "\(task) was already requested with this key, and does not run again",
                 fields: [("count", .optional(count))]
             )

@@ -19,7 +19,8 @@ struct ScheduleListCommand: ParsableCommand {
             "revision", "nextMilliseconds", \
             "pausedSinceMilliseconds", "pauseNote", "running": [runs], "waiting": [runs], "backfillCount", "last": \
             run, "omission", "previousSuccessMilliseconds", "failuresInARow"}], "workers": [{"name", "isThere", \
-            "seenMilliseconds", "clockOffsetMilliseconds"}]}; workers of the last day.
+            "seenMilliseconds", "clockOffsetMilliseconds"}]}; workers of the last day. "successor" is the task \
+            that continues an edited line under a new name, and otherwise null.
 
             EXAMPLES
               redlock schedule list

@@ -37,8 +37,9 @@ struct SchedulePauseCommand: ResourceCommand {
         try common.change(task) { ledger in
             let task: String = try await ledger.currentName(of: task)
             try await ledger.ask { try await $0.pause(task, in: $1, note: note) }
+            let absence: String = try await ledger.status(of: task)?.absenceClause ?? ""
             return ChangeAnswer(
-                text: "\(task) is paused until `redlock schedule resume \(task)`",
+                text: "\(task) is paused until `redlock schedule resume \(task)`" + absence,
                 fields: [("paused", .boolean(true))]
             )
         }
@@ -74,11 +75,11 @@ struct ScheduleResumeCommand: ResourceCommand {
         let (task, catchUp) = (task, catchUp)
         try common.change(task) { ledger in
             let task: String = try await ledger.currentName(of: task)
-            func status() async throws -> TaskStatus? { try await ledger.tasks().first { $0.name == task } }
-            let wasPaused = try await status()?.pausedSince != nil
+            let wasPaused = try await ledger.status(of: task)?.pausedSince != nil
             try await ledger.ask { try await $0.resume(task, in: $1, isCatchingUp: catchUp) }
-            let next = try await status()?.next.map { "; next is \(ClockText.brief(of: $0, seenAt: Date()))" } ?? ""
-            let absence: String = try await status()?.isRetired == true ? ", but no crontab has it" : ""
+            let status: TaskStatus? = try await ledger.status(of: task)
+            let next = status?.next.map { "; next is \(ClockText.brief(of: $0, seenAt: Date()))" } ?? ""
+            let absence: String = status?.absenceClause ?? ""
             return ChangeAnswer(
                 text: (wasPaused ? "\(task) is resumed" : "\(task) was not paused") + absence + next,
                 fields: [("paused", .boolean(false))]
@@ -111,6 +112,7 @@ struct ScheduleAdoptCommand: ResourceCommand {
     func run() throws {
         let task = task
         try common.change(task) { ledger in
+            let task: String = try await ledger.currentName(of: task)
             try await ledger.ask { try await $0.adopt(task, in: $1) }
             return ChangeAnswer(
                 text: "\(task) adopts the definition of the workers as soon as they all agree",
@@ -127,7 +129,7 @@ struct ScheduleForgetCommand: ResourceCommand {
         abstract: "Delete a task and its run history.",
         discussion: """
             Asks for confirmation on a terminal. Remove the task from all crontabs and restart the workers first, \
-            or they add it again.
+            or they add it again. Each former name of an edited task is deleted separately.
 
             EXAMPLES
               redlock schedule forget old-report

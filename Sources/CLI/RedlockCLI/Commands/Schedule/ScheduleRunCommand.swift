@@ -26,7 +26,7 @@ struct ScheduleRunCommand: ParsableCommand {
             cannot be renewed, a command gets --signal and then KILL before another worker can start it.
 
             INT, TERM and HUP drain the worker: running commands have --grace to finish, unless a second signal \
-            arrives. The exit code is 69 if the ledger could not record a result by then. USR2 reloads the files. \
+            arrives. The exit code is 69 if the ledger has not recorded every result. USR2 reloads the files. \
             A file with an error is skipped at startup (exit code 64 if no task remains and no directory is \
             watched), and keeps its previous tasks at a reload.
 

@@ -54,7 +54,7 @@ struct ScheduleTriggerCommand: ResourceCommand {
             let task: String = try await ledger.ask { try await $0.name(of: task, in: $1, forKey: key) }
             let answer = try await ledger.ask { try await $0.trigger(task, in: $1, key: key, note: note) }
             var text = ScheduleTriggerText(task: task, scheduler: ledger.scheduler, answer: answer)
-            if case .accepted = answer, try await !ledger.hasWorker(for: task) {
+            if case .accepted = answer, try await !ledger.hasWorker(for: ledger.currentName(of: task)) {
                 reporter.report(.warning("no running worker defines \(task): it runs when one starts"))
             }
             if isWaiting, text.occurrence != nil { text.ended = try await ledger.end(of: task, triggeredWith: key) }

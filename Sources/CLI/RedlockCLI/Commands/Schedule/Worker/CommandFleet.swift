@@ -184,7 +184,7 @@ extension CommandFailure {
         self.init(
             exitCode: ExitStatus.unavailable,
             code: "ledgerUnavailable",
-            "the outcome of some runs was not recorded: they will count as lost"
+            "some results were not recorded, so their runs will count as lost"
                 + (runs.isEmpty ? "" : ": \(runs.joined(separator: ", "))")
         )
     }

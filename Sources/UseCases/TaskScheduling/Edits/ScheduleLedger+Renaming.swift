@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Redlock
+
+/// Keeps an operator's change from being lost in a concurrent rename.
+extension ScheduleLedger {
+    private struct Renamed: Error {
+        let record: TaskRecord
+    }
+
+    /// As `decide`, but for the task that continues the line.
+    ///
+    /// The transaction of the decision also checks that the task has not been renamed.
+    ///
+    /// - Parameter identifier: of an occurrence; a former name that has its run gets the decision instead.
+    @discardableResult
+    func change<Answer: Sendable>(
+        _ task: String,
+        _ scheduler: String,
+        lookingUp identifier: String? = nil,
+        _ decision: @escaping @Sendable (inout TaskRecord, LedgerReading, () throws -> Timetable) throws -> Answer
+    ) async throws -> Answer {
+        var name: String = task
+        // A rename that is seen again leads nowhere: its successor was deleted.
+        var followed: [String: UnixTime] = [:]
+        while true {
+            do {
+                return try await decide(name, scheduler, lookingUp: identifier) {
+                    [seen = followed[name]] record, reading, timetable in
+                    if record.currentName != nil, let retirement = record.retirement,
+                        retirement.pendingRuns != nil || reading.former == nil && retirement.time != seen
+                    {
+                        throw Renamed(record: record)
+                    }
+                    return try decision(&record, reading, timetable)
+                }
+            } catch let renamed as Renamed {
+                let retirement: TaskRecord.Retirement? = renamed.record.retirement
+                if retirement?.pendingRuns != nil {
+                    // The worker that began the rename may have died.
+                    try await storage.createSuccessor(of: TaskKey(scheduler: scheduler, task: name), renamed.record)
+                    try await decide(name, scheduler) { record, _, _ in record.completeRename(retirement) }
+                }
+                followed[name] = retirement?.time
+                name = try await self.name(of: name, in: scheduler, withRun: identifier)
+            }
+        }
+    }
+}
+
+extension LedgerStorage {
+    /// The second step of a rename, which is idempotent.
+    func createSuccessor(of task: TaskKey, _ old: TaskRecord) async throws {
+        guard let successor = old.retirement?.successor else { return }
+        do {
+            try await decide(about: TaskKey(scheduler: task.scheduler, task: successor.name), lookingUp: nil) {
+                record,
+                _ in
+                record = old.renamed(from: task.task, replacing: record)
+            }
+        } catch let error as ScheduleError where error.code == .newerSchema {
+            // A newer worker has registered the successor.
+        }
+    }
+}

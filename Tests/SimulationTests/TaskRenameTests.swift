@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import Redlock
+import RedlockTesting
+import TestSupport
+import Testing
+
+@testable import TaskScheduling
+
+/// Operators' commands on a crontab line whose edits have changed its name.
+@Suite(.serialized)
+struct TaskRenameTests {
+    private static let a = "@yearly tool x"
+    private static let b = "@yearly tool x -a"
+    private static let c = "@yearly tool x -a -b"
+
+    @Test(arguments: [
+        [],
+        ["\(c)\n@monthly tool x -a"],
+        ["\(c)\n@monthly tool x -a", "\(c)\n@monthly tool x -a -c"],
+        ["\(c)\n@monthly tool x -a", "#\(c)\n@monthly tool x -a"],
+    ])
+    func anOldNameFollowsItsLinePastAnIntermediateName(laterVersions: [String]) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        let names = try fleet.deploy([Self.a, Self.b, Self.c] + laterVersions)
+        let found = try fleet.ask { ledger in
+            if laterVersions.isEmpty { try await ledger.forget(names[1], in: "s") }
+            let listed = try await ledger.status(of: "s").first { $0.name == names[0] }?.successor
+            return [try await ledger.currentName(of: names[0], in: "s"), listed]
+        }
+        #expect(found == [names[2], names[2]])
+    }
+
+    @Test
+    func aTaskKeepsItsTenPreviousNames() throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        let names = try fleet.deploy((0...12).map { "@yearly tool x --build \($0)" })
+        #expect(try fleet.ask { try await $0.names(of: names[12], in: "s") } == Array(names[2...]))
+        #expect(try fleet.ask { try await $0.names(of: names[0], in: "s") } == [names[0]] + names[2...])
+    }
+
+    /// The worker has stopped after that many of the three steps.
+    @Test(arguments: 1...3, [false, true])
+    func changesDuringARenameReachTheSuccessor(steps: Int, isRollback: Bool) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        let old = try #require(try fleet.deploy(isRollback ? [Self.b, Self.a] : [Self.a]).last)
+        let new = try fleet.entries(Self.b)[0].name
+        fleet.stop(0)
+        fleet.wait(20)
+        let tasks = try fleet.ask { ledger in
+            let retired = try await ledger.decide(old, "s") { record, reading, _ in
+                record.retire(for: .init(name: new, isSameJob: true), at: reading.now)
+                return record
+            }
+            if steps > 1 { try await ledger.storage.createSuccessor(of: TaskKey(scheduler: "s", task: old), retired) }
+            if steps > 2 {
+                try await ledger.decide(old, "s") { record, _, _ in record.completeRename(retired.retirement) }
+            }
+            try await ledger.trigger(old, in: "s", key: "k")
+            try await ledger.pause(old, in: "s", note: "disk")
+            return try await ledger.status(of: "s")
+        }
+        #expect(tasks.filter { $0.pauseNote == "disk" }.map(\.name) == [new])
+        #expect(tasks.filter { !$0.waiting.isEmpty }.map(\.name) == [new])
+        _ = try fleet.deploy([Self.b, "\(Self.b)\n@monthly tool x"])
+        #expect(fleet.starts.map(\.occurrence.identifier) == ["trigger/k"])
+    }
+
+    @Test
+    func aChangeEndsAtANameWhoseSuccessorIsDeleted() throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        let names = try fleet.deploy([Self.a, Self.b])
+        fleet.stop(0)
+        fleet.wait(20)
+        let notes = try fleet.ask { ledger in
+            try await ledger.forget(names[1], in: "s")
+            try await ledger.pause(names[0], in: "s", note: "disk")
+            return try await ledger.status(of: "s").map(\.pauseNote)
+        }
+        #expect(notes == ["disk"])
+    }
+
+    @Test(arguments: [["\(b)\n@monthly tool x"], ["#\(b)", a]])
+    func aLiftedPauseDoesNotReturnWithAFormerName(laterVersions: [String]) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        let name = try fleet.deploy([Self.a])[0]
+        try fleet.ask { try await $0.pause(name, in: "s") }
+        _ = try fleet.deploy([Self.b])
+        try fleet.ask { try await $0.resume(name, in: "s") }
+        _ = try fleet.deploy(laterVersions)
+        let task = try #require(try fleet.ask { try await $0.status(of: "s") }.first { $0.name == name })
+        #expect(task.pausedSince == nil)
+    }
+
+    @Test
+    func aKeyHasTheResultOfItsLatestAttemptAfterARollback() throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        let (old, new) = ("#: at-least-once=3\n\(Self.a)", "#: at-least-once=3\n\(Self.b)")
+        let name = try fleet.deploy([old])[0]
+        fleet.runSeconds = 100...100
+        try fleet.ask { try await $0.trigger(name, in: "s", key: "k") }
+        fleet.wait(10)
+        fleet.stop(0, isKilled: true)
+        fleet.runSeconds = 1...1
+        _ = try fleet.deploy([new, new, new, new, old])
+        let run = try fleet.ask { ledger in
+            try await ledger.triggeredRun(of: ledger.name(of: name, in: "s", forKey: "k"), in: "s", key: "k")
+        }
+        #expect(run?.attempt == 2 && run?.state == .succeeded)
+    }
+}
+
+extension CrontabFleet {
+    /// Loads each version in turn, and returns the names of their first tasks.
+    fileprivate func deploy(_ versions: [String]) throws -> [String] {
+        try versions.compactMap { text in
+            try load(text, on: 0)
+            wait(20)
+            return try entries(text).first?.name
+        }
+    }
+
+    @discardableResult
+    fileprivate func ask<Value: Sendable>(_ body: @escaping @Sendable (ScheduleLedger) async throws -> Value) throws
+        -> Value
+    {
+        let answer = Shared<Value?>(nil)
+        operate {
+            let value = try await body(self.ledger)
+            answer.change { $0 = value }
+        }
+        guard let value = answer.value else { throw ScheduleError(.invalidArgument, "\(violations)") }
+        return value
+    }
+}
