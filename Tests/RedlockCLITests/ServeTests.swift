@@ -227,6 +227,27 @@
         }
 
         @Test
+        func anActionOnAFormerNameReportsTheRenamedTask() async throws {
+            try await withScheduleSite { schedule in
+                let (path, line) = (schedule.folder.path + "/ledger.db", "17 3 29 2 * true\n")
+                let old = try await schedule.worker(line)
+                let name = try #require(try await schedule.schedule("list").output.firstMatch(of: /true~\w+/)).0
+                old.send(SIGTERM)
+                _ = try await old.result()
+                let new = try await schedule.worker("#: name=new\n" + line)
+                let site = try await Site(["--allow-actions", "--store", "sqlite:\(path)"], redis: schedule.redis.urls)
+                let page = try await site.waitFor("continues as new", at: "/")
+                #expect(page.contains("kind=pause") && !page.contains("kind=resume"))
+                _ = try await schedule.schedule("pause", "new", "--note", "corrupts data")
+                let form = "kind=resume&name=\(name)&group=default&store=\(path)"
+                #expect(try await site.get("/action?\(form)").body.contains("corrupts data"))
+                #expect(try await site.act(form).body.contains("new is not paused"))
+                new.send(SIGTERM)
+                _ = try await new.result()
+            }
+        }
+
+        @Test
         func storeThatCannotBeReadIsNotTakenForEmpty() async throws {
             try await withPostgreSQL(settings: []) { postgres in
                 try await withFolder { folder in

@@ -162,7 +162,8 @@ extension Action {
             let (ledger, scheduler) = (try await ledger(in: sources), group ?? "")
             try await kind == .pause
                 ? ledger.pause(name, in: scheduler, note: note) : ledger.resume(name, in: scheduler)
-            return try await task(in: sources).pausedSince == nil ? "\(name) is not paused" : "\(name) is paused"
+            let task: TaskStatus = try await task(in: sources)
+            return task.pausedSince == nil ? "\(task.name) is not paused" : "\(task.name) is paused"
         case .retry:
             let saga = try await sagaLog(in: sources).retry(
                 found(SagaID(name)),
@@ -215,7 +216,7 @@ extension Action {
     }
 
     private func task(in sources: Sources) async throws -> TaskStatus {
-        try found(await ledger(in: sources).status(of: group ?? "").first { $0.name == name })
+        try found(await ledger(in: sources).status(of: name, in: group ?? ""))
     }
 
     private func sagaLog(in sources: Sources) async throws -> SagaLog {

@@ -142,11 +142,13 @@ struct SchedulePanel: Panel {
             return [
                 .html("\(Markup.name(task.name))<small>\(String(describing: task.schedule))</small>"),
                 strips[task.name]?.markup ?? "", lastRun(of: task),
-                isPaused
+                isPaused && task.successor == nil
                     ? .state("paused", .doubtful)
                     : .brief(task.next.map { ClockText.brief(of: $0, seenAt: list.time) }),
                 .prose(list.remarks(on: task).joined(separator: "; ")),
-                viewer.link(to: Action(isPaused ? .resume : .pause, task.name, of: list.scheduler, in: store)),
+                task.successor != nil
+                    ? ""
+                    : viewer.link(to: Action(isPaused ? .resume : .pause, task.name, of: list.scheduler, in: store)),
             ]
         }
         return .html("<p>\(workers.lines.joined(separator: "; "))</p>\(table)\(selection.remark)\(TaskStrip.legend)")

@@ -81,10 +81,20 @@ extension ScheduleLedger {
     public func status(of scheduler: String) async throws -> [TaskStatus] {
         let tasks = try await storage.tasks(of: scheduler, named: nil)
         let renames = TaskRenames(tasks.records)
-        return tasks.records.filter { $0.key != WorkerProblem.recordName }.map { name, record in
-            let timetable: Timetable? = try? timetables.timetable(of: name, by: record.definition)
-            return TaskStatus(name, record, at: tasks.now, by: timetable, successor: renames.successor(of: name))
-        }.sorted { $0.name < $1.name }
+        return tasks.records.keys.sorted().compactMap { status(of: $0, among: tasks, renames) }
+    }
+
+    /// The task that continues a line after its edits.
+    package func status(of task: String, in scheduler: String) async throws -> TaskStatus? {
+        let tasks = try await storage.tasks(of: scheduler, named: nil)
+        let renames = TaskRenames(tasks.records)
+        return status(of: renames.currentName(of: task), among: tasks, renames)
+    }
+
+    private func status(of name: String, among tasks: LedgerTasks, _ renames: TaskRenames) -> TaskStatus? {
+        guard name != WorkerProblem.recordName, let record = tasks.records[name] else { return nil }
+        let timetable: Timetable? = try? timetables.timetable(of: name, by: record.definition)
+        return TaskStatus(name, record, at: tasks.now, by: timetable, successor: renames.successor(of: name))
     }
 
     /// Why this version cannot read what the ledger has of some tasks, by their names: a newer one wrote it.

@@ -83,8 +83,7 @@ struct OpenLedger: Sendable {
 
     /// The task that continues a line after its edits.
     func status(of task: String) async throws -> TaskStatus? {
-        let name: String = try await currentName(of: task)
-        return try await tasks().first { $0.name == name }
+        try await ask { try await $0.status(of: task, in: $1) }
     }
 
     /// The tasks of the scheduler, as the ledger has them.
@@ -93,5 +92,7 @@ struct OpenLedger: Sendable {
 
 extension TaskStatus {
     /// Qualifies the confirmation of a change that no worker will act on.
-    var absenceClause: String { isRetired ? ", but no crontab has it" : "" }
+    var absenceClause: String {
+        isRetired && successor == nil ? "; it is in no crontab, so nothing runs until its line returns" : ""
+    }
 }

@@ -20,7 +20,7 @@ struct ScheduleListCommand: ParsableCommand {
             "pausedSinceMilliseconds", "pauseNote", "running": [runs], "waiting": [runs], "backfillCount", "last": \
             run, "omission", "previousSuccessMilliseconds", "failuresInARow"}], "workers": [{"name", "isThere", \
             "seenMilliseconds", "clockOffsetMilliseconds"}]}; workers of the last day. "successor" is the task \
-            that continues an edited line under a new name, and otherwise null.
+            that continues an edited line under a new name, which may have a successor itself; otherwise null.
 
             EXAMPLES
               redlock schedule list

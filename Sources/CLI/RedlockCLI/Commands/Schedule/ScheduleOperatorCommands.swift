@@ -129,7 +129,7 @@ struct ScheduleForgetCommand: ResourceCommand {
         abstract: "Delete a task and its run history.",
         discussion: """
             Asks for confirmation on a terminal. Remove the task from all crontabs and restart the workers first, \
-            or they add it again. Each former name of an edited task is deleted separately.
+            or they add it again. Former names of an edited task are not deleted: forget each one separately.
 
             EXAMPLES
               redlock schedule forget old-report
