@@ -98,6 +98,44 @@ struct TaskRenameTests {
         #expect(task.pausedSince == nil)
     }
 
+    @Test(arguments: [[], ["#\(c)"], ["@yearly report y"], ["@yearly tool z", "\n@monthly nice tool z"]])
+    func aRollbackKeepsThePauseAndTheKeys(versionsBetween: [String]) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        fleet.runSeconds = 1...1
+        let first = try fleet.deploy([Self.a])[0]
+        try fleet.ask { try await $0.trigger(first, in: "s", key: "k") }
+        try fleet.ask { try await $0.pause(first, in: "s", note: "disk") }
+        fleet.wait(10)
+        let last = try #require(try fleet.deploy([Self.b, Self.c] + versionsBetween + [Self.b]).last)
+        let task = try #require(try fleet.ask { try await $0.status(of: first, in: "s") })
+        #expect(task.name == last && task.pauseNote == "disk" && !task.isRetired)
+        #expect(try fleet.ask { try await $0.name(of: last, in: "s", forKey: "k") } == first)
+    }
+
+    @Test
+    func requestsForAReplacedLineWaitForItsReturn() throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        fleet.runSeconds = 1...1
+        let name = try fleet.deploy([Self.a])[0]
+        let now = Date(timeIntervalSince1970: Double(fleet.second))
+        let count = try fleet.ask {
+            try await $0.backfill(name, in: "s", key: "b", from: now - 1e8, through: now - 5, pace: .seconds(60))
+        }
+        #expect(count == 4)
+        fleet.wait(10)
+        _ = try fleet.deploy(["@yearly report y"])
+        #expect(try fleet.ask { try await $0.status(of: name, in: "s") }?.backfillCount == 3)
+        try fleet.ask { try await $0.trigger(name, in: "s", key: "k") }
+        _ = try fleet.deploy([Self.a])
+        fleet.wait(200)
+        #expect(
+            fleet.starts.map { "\($0.job) \($0.occurrence.identifier)" }.sorted()
+                == ["x backfill/b/1", "x backfill/b/2", "x backfill/b/3", "x backfill/b/4", "x trigger/k"]
+        )
+    }
+
     @Test
     func aKeyHasTheResultOfItsLatestAttemptAfterARollback() throws {
         let fleet = CrontabFleet(seed: 1)

@@ -54,7 +54,10 @@ struct CrontabRollout {
                         || Crontab.isDerived(name) && scope?.mayHide(record.source) != true)
             }
         )
-        let pairs: [LineMatching.Pair] = Self.pairs(lines(new), candidates, records, where: isPossible)
+        let earlier = TaskRenames(records)
+        let pairs: [LineMatching.Pair] = Self.pairs(lines(new), candidates, where: isPossible) {
+            earlier.successor(of: $0) ?? records[$0]?.retirement?.successor?.name
+        }
         for (new, old) in pairs {
             gone.remove(old.name)
             if let other = holder(of: old.name) {
@@ -63,7 +66,8 @@ struct CrontabRollout {
             } else if records[old.name]?.isRunning == true {
                 obstacles[new.name] = .run(of: old.name)
             } else {
-                let isSameJob: Bool = (new.program ?? old.program) != nil && new.isSameJob(as: old)
+                let isRollback: Bool = earlier.currentName(of: new.name) == old.name
+                let isSameJob: Bool = isRollback || (new.program ?? old.program) != nil && new.isSameJob(as: old)
                 let successor: TaskRecord.Successor? =
                     isSameJob || new.schedule == old.schedule ? .init(name: new.name, isSameJob: isSameJob) : nil
                 renames.append(Rename(old: old.name, new: new.name, successor: successor))
@@ -93,15 +97,15 @@ struct CrontabRollout {
     private static func pairs(
         _ new: [Line],
         _ old: [Line],
-        _ records: [String: TaskRecord],
-        where isPossible: (LineMatching.Pair) -> Bool
+        where isPossible: (LineMatching.Pair) -> Bool,
+        successorName: (String) -> String?
     ) -> [LineMatching.Pair] {
         var open: [String: Line] = Dictionary(uniqueKeysWithValues: old.map { ($0.name, $0) })
         var pairs: [LineMatching.Pair] = LineMatching.pairs(new, old, where: isPossible)
         for pair in pairs { open[pair.old.name] = nil }
         let paired: Set<String> = Set(pairs.map(\.new.name))
         for line in new where !paired.contains(line.name) {
-            guard let name = records[line.name]?.retirement?.successor?.name,
+            guard let name = successorName(line.name),
                 let successor = open.removeValue(forKey: name), isPossible((line, successor))
             else { continue }
             pairs.append((line, successor))

@@ -8,7 +8,7 @@ extension ScheduleLedger {
         try await renames(of: task, in: scheduler).currentName(of: task)
     }
 
-    /// The tasks that have its history, oldest first.
+    /// The names under which the task's history is stored, oldest first.
     package func names(of task: String, in scheduler: String) async throws -> [String] {
         try await renames(of: task, in: scheduler).names(of: task)
     }

@@ -21,7 +21,7 @@ extension ScheduleLedger {
         _ decision: @escaping @Sendable (inout TaskRecord, LedgerReading, () throws -> Timetable) throws -> Answer
     ) async throws -> Answer {
         var name: String = task
-        // A rename that is seen again leads nowhere: its successor was deleted.
+        // If the same rename is encountered twice, its successor was deleted, so the change applies to the old name.
         var followed: [String: UnixTime] = [:]
         while true {
             do {

@@ -66,30 +66,50 @@ extension TaskRecord {
             }
         }
         var new: TaskRecord = self
-        (new.retirement, new.revision, new.news) = (nil, nil, [])
+        (new.retirement, new.revision) = (nil, nil)
         new.source?.loaded = UnixTime(milliseconds: 0)
         // Each name has its own lock.
         (new.tokens, new.incidents) = (existing?.tokens ?? [:], existing?.incidents)
-        new.open = (existing?.open.filter { $0.state == .running } ?? []) + runs
+        var previous: TaskRecord? = existing
+        for run in existing?.open ?? [] where existing?.isHeldBack(run) == true {
+            previous?.giveUp(run, because: .superseded, at: retirement.time)
+        }
+        // What an operator has queued under the successor's name still runs.
+        let moved: Set<String> = Set(runs.map(\.occurrence.identifier))
+        new.open =
+            (previous?.open ?? []).filter { $0.state == .running || !moved.contains($0.occurrence.identifier) } + runs
+        (new.news, new.backfills) = (previous?.news ?? [], existing?.backfills ?? [])
         if successor.isSameJob {
+            new.backfills = new.backfills.filter { own in !backfills.contains { $0.key == own.key } } + backfills
             new.pause = operatorPause
-            let kept: [String] = formerNames.filter { $0 != successor.name }.suffix(Self.formerNameLimit - 1)
-            new.renameTimes = (renameTimes ?? [:]).filter { kept.contains($0.key) }
-            new.renameTimes?[name] = retirement.time
+            new.renameTimes = renameTimes(leaving: name, for: successor.name, at: retirement.time)
         } else {
-            (new.pause, new.renameTimes, new.backfills) = (existing?.operatorPause, existing?.renameTimes, [])
+            (new.pause, new.renameTimes) = (existing?.operatorPause, existing?.renameTimes)
             (new.last, new.previousSuccess, new.failuresInARow) = (existing?.last, existing?.previousSuccess, 0)
         }
         return new
     }
 
+    private func renameTimes(leaving name: String, for successor: String, at time: UnixTime) -> [String: UnixTime] {
+        let kept: [String] = formerNames.filter { $0 != successor }.suffix(Self.formerNameLimit - 1)
+        return (renameTimes ?? [:]).filter { kept.contains($0.key) }.merging([name: time]) { $1 }
+    }
+
     mutating func completeRename(_ begun: Retirement?) {
-        guard retirement == begun, begun?.pendingRuns != nil else { return }
+        guard retirement == begun, let begun, begun.pendingRuns != nil else { return }
         retirement?.pendingRuns = nil
-        backfills = []
-        guard currentName != nil, let time = begun?.time else { return }
+        guard currentName != nil else { return }
         // These have moved with the line, so another line that takes this name must not inherit them.
-        (pause, renameTimes, failuresInARow) = (Pause(since: time, note: Self.retirementNote), nil, 0)
+        pause = Pause(since: begun.time, note: Self.retirementNote)
+        (backfills, renameTimes, failuresInARow) = ([], nil, 0)
+    }
+
+    /// Takes back the pause and the former names when a line is restored after its edited version was removed.
+    mutating func restore(_ name: String, from heir: (name: String, record: TaskRecord), at now: UnixTime) {
+        // The successor remains, because it may have run the schedule until recently.
+        retirement?.successor = Successor(name: heir.name, isSameJob: false)
+        pause = heir.record.operatorPause ?? pause
+        renameTimes = heir.record.renameTimes(leaving: heir.name, for: name, at: now)
     }
 
     /// Ends the retirement, and skips what was due before the line returned; a successor may have run it until now.

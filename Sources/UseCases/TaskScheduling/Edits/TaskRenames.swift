@@ -5,35 +5,43 @@ import Redlock
 /// Follows a crontab line through the names that edits have given it.
 struct TaskRenames {
     private let records: [String: TaskRecord]
-    /// The task that has taken over from each former name.
-    private var heirs: [String: String] = [:]
+    /// The task that has taken over from each former name, and the time of its latest rename.
+    private var heirs: [String: (name: String, renamed: UnixTime)] = [:]
 
     init(_ records: [String: TaskRecord]) {
         self.records = records
         for (name, record) in records {
+            guard let times = record.renameTimes, let latest = times.values.max() else { continue }
             // The time identifies the line, because another one may have taken and left the same name since.
-            for (former, renamed) in record.renameTimes ?? [:] where records[former]?.retirement?.time == renamed {
-                // During a rename, both records have the former names.
-                if heirs[former] == nil || record.currentName == nil { heirs[former] = name }
+            for (former, renamed) in times where records[former]?.retirement?.time == renamed {
+                // During a rename, and after a restore, two records have the same former names.
+                if heirs[former].map({ $0.renamed < latest }) ?? true { heirs[former] = (name, latest) }
             }
         }
     }
 
-    /// The task that continues its line; only the next one if the line has had too many names since.
+    /// The task that continues the line; beyond the limit of former names, the next name in the chain.
     func successor(of task: String) -> String? {
-        guard let next = records[task]?.currentName else { return nil }
-        return heirs[task] ?? (records[next] == nil ? nil : next)
+        guard let record = records[task], let next = record.currentName else { return nil }
+        return heirs[task]?.name ?? (records[next] != nil || record.retirement?.pendingRuns != nil ? next : nil)
     }
 
-    /// The last name of the task's line.
+    /// The last name of the task's line that has a record.
     func currentName(of task: String) -> String {
         var visited: Set<String> = [task]
         var name: String = task
-        while let next = successor(of: name), visited.insert(next).inserted { name = next }
+        while let next = successor(of: name), records[next] != nil, visited.insert(next).inserted { name = next }
         return name
     }
 
-    /// The tasks that have its history, oldest first.
+    /// The task that took over from a former name, if its line has been removed or replaced since.
+    func removedHeir(of task: String) -> String? {
+        let name: String = currentName(of: task)
+        guard name != task, let heir = records[name], heir.isRetired, heir.currentName == nil else { return nil }
+        return name
+    }
+
+    /// The names under which the task's history is stored, oldest first.
     func names(of task: String) -> [String] {
         let current: String = currentName(of: task)
         let former: [String] = records[current]?.formerNames ?? []

@@ -48,6 +48,10 @@ extension TaskScheduler {
             taskSet.changes.tell(())
             return rollout.arriving
         }
+        if try await restoreRevertedTasks(of: rollout, heartbeat) {
+            taskSet.changes.tell(())
+            return rollout.arriving
+        }
         // After a stall of this process, the heartbeat no longer shows what the other workers have.
         let deadline: UnixTime = heartbeat.workers.now + configuration.reportInterval
         var hasRenamed: Bool = false
@@ -79,6 +83,28 @@ extension TaskScheduler {
             }
         }
         return waiting
+    }
+
+    /// Returns whether any record has changed.
+    private func restoreRevertedTasks(of rollout: CrontabRollout, _ heartbeat: Heartbeat) async throws -> Bool {
+        let returning: [String] = rollout.arriving.sorted().filter {
+            heartbeat.records[$0]?.currentName != nil && rollout.obstacles[$0] == nil
+        }
+        guard !returning.isEmpty else { return false }
+        let renames = TaskRenames(heartbeat.records)
+        var hasChanged: Bool = false
+        for name in returning {
+            // If both versions return, they are different lines.
+            guard let heir = renames.removedHeir(of: name), !rollout.arriving.contains(heir),
+                let removed = heartbeat.records[heir]
+            else { continue }
+            _ = try await decide(about: name) { record, now, _ in
+                guard record.retirement == heartbeat.records[name]?.retirement else { return }
+                record.restore(name, from: (heir, removed), at: now)
+            }
+            hasChanged = true
+        }
+        return hasChanged
     }
 
     private func noteBlockedTasks(of rollout: CrontabRollout, _ heartbeat: Heartbeat) {
