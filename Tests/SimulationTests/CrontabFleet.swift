@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Foundation
 import Redlock
 import RedlockSimulation
 
@@ -11,6 +12,7 @@ final class CrontabFleet: @unchecked Sendable {
     struct Start {
         let job: String
         let occurrence: Occurrence
+        let previousSuccess: Date?
         let client: SimulatedClient
         var isRunning = true
     }
@@ -139,7 +141,7 @@ final class CrontabFleet: @unchecked Sendable {
             }
         }
         let index = starts.count
-        starts.append(Start(job: job, occurrence: run.occurrence, client: client))
+        starts.append(Start(job: job, occurrence: run.occurrence, previousSuccess: run.previousSuccess, client: client))
         defer { starts[index].isRunning = false }
         try await client.process.sleep(nanoseconds: world.number(in: runSeconds) * .second)
     }

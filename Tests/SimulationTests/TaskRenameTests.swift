@@ -113,6 +113,41 @@ struct TaskRenameTests {
         #expect(try fleet.ask { try await $0.name(of: last, in: "s", forKey: "k") } == first)
     }
 
+    @Test(arguments: ["#\(b)", "@yearly report y"])
+    func aRollbackAfterARemovalIsARename(versionBetween: String) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        fleet.runSeconds = 1...1
+        let names = try fleet.deploy([Self.a, Self.b])
+        try fleet.ask { try await $0.trigger(names[0], in: "s", key: "before") }
+        fleet.wait(10)
+        _ = try fleet.deploy([versionBetween])
+        try fleet.ask { try await $0.trigger(names[0], in: "s", key: "queued") }
+        let success = try fleet.ask { try await $0.status(of: names[0], in: "s") }?.previousSuccess
+        _ = try fleet.deploy([Self.a])
+        #expect(fleet.starts.map(\.occurrence.identifier) == ["trigger/before", "trigger/queued"])
+        #expect(success != nil && fleet.starts.last?.previousSuccess == success)
+        #expect(try fleet.ask { try await $0.currentName(of: names[1], in: "s") } == names[0])
+        _ = try fleet.deploy([versionBetween, Self.b])
+        #expect(try fleet.ask { try await $0.currentName(of: names[0], in: "s") } == names[1])
+        #expect(fleet.starts.count == 2)
+    }
+
+    @Test(arguments: ["* * * * *", "0 0 1 1 *"])
+    func aRollbackAfterARemovalSkipsTheAbsence(editedSchedule: String) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        fleet.runSeconds = 1...1
+        let (old, edited) = ("* * * * * tool x", "\(editedSchedule) tool x -a")
+        _ = try fleet.deploy([old, edited, "#" + edited])
+        fleet.wait(300)
+        let (count, restored) = (fleet.starts.count, fleet.second)
+        _ = try fleet.deploy([old])
+        fleet.wait(120)
+        let times = fleet.starts.dropFirst(count).map { $0.occurrence.time.milliseconds / 1_000 }
+        #expect(times == (restored + 1..<fleet.second).filter { $0 % 60 == 0 })
+    }
+
     @Test
     func requestsForAReplacedLineWaitForItsReturn() throws {
         let fleet = CrontabFleet(seed: 1)

@@ -160,3 +160,10 @@ package struct ScheduleListText {
         ])
     }
 }
+
+extension TaskStatus {
+    /// Qualifies the confirmation of a change that no worker will act on.
+    package var absenceClause: String {
+        isRetired && successor == nil ? "; it is not in any crontab, and will not run until its line is restored" : ""
+    }
+}

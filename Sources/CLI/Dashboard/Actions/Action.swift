@@ -163,7 +163,7 @@ extension Action {
             try await kind == .pause
                 ? ledger.pause(name, in: scheduler, note: note) : ledger.resume(name, in: scheduler)
             let task: TaskStatus = try await task(in: sources)
-            return task.pausedSince == nil ? "\(task.name) is not paused" : "\(task.name) is paused"
+            return "\(task.name) is \(task.pausedSince == nil ? "not paused" : "paused")" + task.absenceClause
         case .retry:
             let saga = try await sagaLog(in: sources).retry(
                 found(SagaID(name)),

@@ -16,7 +16,9 @@ struct CrontabRollout {
         let old: String
         let new: String
         /// Nil for another job with another schedule, which takes over nothing.
-        let successor: TaskRecord.Successor?
+        var successor: TaskRecord.Successor?
+        /// Whether a restored line replaces another one, which may have run its occurrences until now.
+        var skipsUntilNow: Bool = false
     }
 
     /// The tasks of this worker that the ledger lacks or has retired.
@@ -91,6 +93,34 @@ struct CrontabRollout {
             }
         }
         for other in others where !candidates.isEmpty { compare(tasks, with: other, candidates, paired: paired) }
+        for name in arriving.sorted() where obstacles[name] == nil {
+            // If both versions return, they are different lines.
+            guard let heir = earlier.removedHeir(of: name), !own.contains(heir), holder(of: heir) == nil else {
+                continue
+            }
+            restore(name, from: heir, isRunning: records[heir]?.isRunning == true)
+        }
+    }
+
+    /// Renames a removed task to the former name under which its line has returned.
+    private mutating func restore(_ name: String, from heir: String, isRunning: Bool) {
+        guard !renames.contains(where: { $0.old == heir || $0.new == name && $0.successor?.isSameJob == true }) else {
+            return
+        }
+        let replaced: Int? = renames.firstIndex { $0.new == name }
+        if let replaced { renames[replaced].successor = nil }
+        if isRunning {
+            obstacles[name] = .run(of: heir)
+        } else {
+            renames.append(
+                Rename(
+                    old: heir,
+                    new: name,
+                    successor: .init(name: name, isSameJob: true),
+                    skipsUntilNow: replaced != nil
+                )
+            )
+        }
     }
 
     /// Matches lines by similarity, and then each line that is rolled back with its own successor.

@@ -21,7 +21,7 @@ extension ScheduleLedger {
         return try await name(of: task, in: scheduler, withRun: identifier)
     }
 
-    /// The name that has the latest attempt of an occurrence; otherwise the current name.
+    /// The name under which the latest attempt of an occurrence is recorded; otherwise the current name.
     func name(of task: String, in scheduler: String, withRun identifier: String?) async throws -> String {
         let renames: TaskRenames = try await renames(of: task, in: scheduler)
         let (names, times) = (renames.names(of: task), renames.times(of: task))

@@ -12,7 +12,7 @@ extension ScheduleLedger {
     ///
     /// The transaction of the decision also checks that the task has not been renamed.
     ///
-    /// - Parameter identifier: of an occurrence; a former name that has its run gets the decision instead.
+    /// - Parameter identifier: of an occurrence; if its run is recorded under a former name, the decision applies there.
     @discardableResult
     func change<Answer: Sendable>(
         _ task: String,

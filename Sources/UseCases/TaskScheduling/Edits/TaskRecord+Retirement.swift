@@ -82,17 +82,14 @@ extension TaskRecord {
         if successor.isSameJob {
             new.backfills = new.backfills.filter { own in !backfills.contains { $0.key == own.key } } + backfills
             new.pause = operatorPause
-            new.renameTimes = renameTimes(leaving: name, for: successor.name, at: retirement.time)
+            let kept: [String] = formerNames.filter { $0 != successor.name }.suffix(Self.formerNameLimit - 1)
+            new.renameTimes = (renameTimes ?? [:]).filter { kept.contains($0.key) }
+            new.renameTimes?[name] = retirement.time
         } else {
             (new.pause, new.renameTimes) = (existing?.operatorPause, existing?.renameTimes)
             (new.last, new.previousSuccess, new.failuresInARow) = (existing?.last, existing?.previousSuccess, 0)
         }
         return new
-    }
-
-    private func renameTimes(leaving name: String, for successor: String, at time: UnixTime) -> [String: UnixTime] {
-        let kept: [String] = formerNames.filter { $0 != successor }.suffix(Self.formerNameLimit - 1)
-        return (renameTimes ?? [:]).filter { kept.contains($0.key) }.merging([name: time]) { $1 }
     }
 
     mutating func completeRename(_ begun: Retirement?) {
@@ -102,14 +99,6 @@ extension TaskRecord {
         // These have moved with the line, so another line that takes this name must not inherit them.
         pause = Pause(since: begun.time, note: Self.retirementNote)
         (backfills, renameTimes, failuresInARow) = ([], nil, 0)
-    }
-
-    /// Takes back the pause and the former names when a line is restored after its edited version was removed.
-    mutating func restore(_ name: String, from heir: (name: String, record: TaskRecord), at now: UnixTime) {
-        // The successor remains, because it may have run the schedule until recently.
-        retirement?.successor = Successor(name: heir.name, isSameJob: false)
-        pause = heir.record.operatorPause ?? pause
-        renameTimes = heir.record.renameTimes(leaving: heir.name, for: name, at: now)
     }
 
     /// Ends the retirement, and skips what was due before the line returned; a successor may have run it until now.

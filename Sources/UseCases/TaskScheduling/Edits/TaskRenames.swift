@@ -14,7 +14,7 @@ struct TaskRenames {
             guard let times = record.renameTimes, let latest = times.values.max() else { continue }
             // The time identifies the line, because another one may have taken and left the same name since.
             for (former, renamed) in times where records[former]?.retirement?.time == renamed {
-                // During a rename, and after a restore, two records have the same former names.
+                // During a rename, two records have the same former names.
                 if heirs[former].map({ $0.renamed < latest }) ?? true { heirs[former] = (name, latest) }
             }
         }

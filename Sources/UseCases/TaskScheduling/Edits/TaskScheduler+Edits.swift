@@ -48,10 +48,6 @@ extension TaskScheduler {
             taskSet.changes.tell(())
             return rollout.arriving
         }
-        if try await restoreRevertedTasks(of: rollout, heartbeat) {
-            taskSet.changes.tell(())
-            return rollout.arriving
-        }
         // After a stall of this process, the heartbeat no longer shows what the other workers have.
         let deadline: UnixTime = heartbeat.workers.now + configuration.reportInterval
         var hasRenamed: Bool = false
@@ -61,8 +57,14 @@ extension TaskScheduler {
             let loaded: UnixTime? = rename.flatMap {
                 $0.successor?.isSameJob == true ? nil : taskSet[$0.new]?.scheduledSince
             }
+            let restored: UnixTime? = rename.flatMap { $0.skipsUntilNow ? nil : taskSet[$0.new]?.scheduledSince }
             let retired: TaskRecord? = try await decide(about: name) { record, now, timetable in
                 guard now <= deadline else { return record }
+                // A removed line that returns under a former name skips its absence, and is then renamed as usual.
+                if let seen = heartbeat.records[name], seen.isRetired {
+                    guard record.retirement == seen.retirement, !record.isRunning else { return record }
+                    record.reinstate(loaded: restored, at: now, by: try timetable())
+                }
                 if let loaded, let timetable = try? timetable() {
                     record.discardDue(until: loaded, at: now, by: timetable)
                 }
@@ -83,28 +85,6 @@ extension TaskScheduler {
             }
         }
         return waiting
-    }
-
-    /// Returns whether any record has changed.
-    private func restoreRevertedTasks(of rollout: CrontabRollout, _ heartbeat: Heartbeat) async throws -> Bool {
-        let returning: [String] = rollout.arriving.sorted().filter {
-            heartbeat.records[$0]?.currentName != nil && rollout.obstacles[$0] == nil
-        }
-        guard !returning.isEmpty else { return false }
-        let renames = TaskRenames(heartbeat.records)
-        var hasChanged: Bool = false
-        for name in returning {
-            // If both versions return, they are different lines.
-            guard let heir = renames.removedHeir(of: name), !rollout.arriving.contains(heir),
-                let removed = heartbeat.records[heir]
-            else { continue }
-            _ = try await decide(about: name) { record, now, _ in
-                guard record.retirement == heartbeat.records[name]?.retirement else { return }
-                record.restore(name, from: (heir, removed), at: now)
-            }
-            hasChanged = true
-        }
-        return hasChanged
     }
 
     private func noteBlockedTasks(of rollout: CrontabRollout, _ heartbeat: Heartbeat) {

@@ -89,10 +89,3 @@ struct OpenLedger: Sendable {
     /// The tasks of the scheduler, as the ledger has them.
     func tasks() async throws -> [TaskStatus] { try await ask { try await $0.status(of: $1) } }
 }
-
-extension TaskStatus {
-    /// Qualifies the confirmation of a change that no worker will act on.
-    var absenceClause: String {
-        isRetired && successor == nil ? "; it is in no crontab, so nothing runs until its line returns" : ""
-    }
-}

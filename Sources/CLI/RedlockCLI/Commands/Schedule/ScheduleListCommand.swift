@@ -19,8 +19,8 @@ struct ScheduleListCommand: ParsableCommand {
             "revision", "nextMilliseconds", \
             "pausedSinceMilliseconds", "pauseNote", "running": [runs], "waiting": [runs], "backfillCount", "last": \
             run, "omission", "previousSuccessMilliseconds", "failuresInARow"}], "workers": [{"name", "isThere", \
-            "seenMilliseconds", "clockOffsetMilliseconds"}]}; workers of the last day. "successor" is the task \
-            that continues an edited line under a new name, which may have a successor itself; otherwise null.
+            "seenMilliseconds", "clockOffsetMilliseconds"}]}; workers of the last day. "successor" is the \
+            task's new name after an edit, or null; after more than ten edits, it may have a successor itself.
 
             EXAMPLES
               redlock schedule list
