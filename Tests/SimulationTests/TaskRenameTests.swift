@@ -14,6 +14,8 @@ struct TaskRenameTests {
     private static let a = "@yearly tool x"
     private static let b = "@yearly tool x -a"
     private static let c = "@yearly tool x -a -b"
+    private static let full = "0 3 1 1 * tool x --mode full"
+    private static let quick = "0 5 1 1 * tool x --mode quick"
 
     @Test(arguments: [
         [],
@@ -146,6 +148,23 @@ struct TaskRenameTests {
         fleet.wait(120)
         let times = fleet.starts.dropFirst(count).map { $0.occurrence.time.milliseconds / 1_000 }
         #expect(times == (restored + 1..<fleet.second).filter { $0 % 60 == 0 })
+    }
+
+    /// The other line is present beside each version, and the rollback removes it.
+    @Test(arguments: [[quick], [quick, "#"], [full, "0 3 1 1 * report x"]])
+    func aRollbackDoesNotInheritFromAnotherLine(versions: [String]) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        let (old, other) = (Self.full, "0 3 1 1 * tool y")
+        let name = try fleet.deploy([old])[0]
+        try fleet.ask { try await $0.pause(name, in: "s", note: "own") }
+        _ = try fleet.deploy([versions[0]] + versions.map { "\($0)\n\(other)" })
+        let otherName = try fleet.entries(other)[0].name
+        try fleet.ask { try await $0.pause(otherName, in: "s", note: "other") }
+        _ = try fleet.deploy([old])
+        let task = try #require(try fleet.ask { try await $0.status(of: name, in: "s") })
+        #expect(task.name == name && task.pauseNote == "own" && !task.isRetired)
+        #expect(try fleet.ask { try await $0.currentName(of: otherName, in: "s") } == otherName)
     }
 
     @Test

@@ -42,11 +42,14 @@ struct CrontabRollout {
         var gone: Set<String> = Set(
             foreign.filter { !$1.isRetired && holder(of: $0) == nil && scope?.hasRemoved($0, $1.source) == true }.keys
         )
+        let earlier = TaskRenames(records)
         let isPossible: (LineMatching.Pair) -> Bool = { [gone] pair in
+            let latest: String = earlier.currentName(of: pair.new.name)
             // Two explicit names are independent tasks while both are in use.
-            ((pair.new.program ?? pair.old.program) != nil || gone.contains(pair.old.name)
+            return
+                ((pair.new.program ?? pair.old.program) != nil || gone.contains(pair.old.name)
                 || foreign[pair.old.name]?.isRetired == true)
-                && !Self.haveCoexisted(pair, records)
+                && !Self.haveCoexisted(pair, lastNamed: own.contains(latest) ? pair.new.name : latest, records)
         }
         let candidates: [Line] = lines(
             foreign.filter { name, record in
@@ -56,7 +59,6 @@ struct CrontabRollout {
                         || Crontab.isDerived(name) && scope?.mayHide(record.source) != true)
             }
         )
-        let earlier = TaskRenames(records)
         let pairs: [LineMatching.Pair] = Self.pairs(lines(new), candidates, where: isPossible) {
             earlier.successor(of: $0) ?? records[$0]?.retirement?.successor?.name
         }
@@ -169,13 +171,20 @@ struct CrontabRollout {
 
     private func lines(_ tasks: [ScheduledTask]) -> [Line] { tasks.map { Line($0.name, $0.definition, $0.source) } }
 
-    /// Whether a restored line was in the files beside the other one, of which it is therefore no edit.
-    private static func haveCoexisted(_ pair: LineMatching.Pair, _ records: [String: TaskRecord]) -> Bool {
-        guard pair.new.command != pair.old.command, let restored = records[pair.new.name],
-            let retirement = restored.retirement, retirement.successor == nil, let created = pair.old.source?.created
+    /// Whether a restored line, under its latest name, was in the files beside the other one, of which it is therefore no edit.
+    private static func haveCoexisted(
+        _ pair: LineMatching.Pair,
+        lastNamed name: String,
+        _ records: [String: TaskRecord]
+    ) -> Bool {
+        guard pair.new.command != pair.old.command, let restored = records[name], restored.currentName == nil,
+            let created = pair.old.source?.created,
+            restored.retirement.map({ created < $0.time }) ?? !restored.isRetired
         else { return false }
-        let names: [String] = [pair.old.name] + (records[pair.old.name]?.formerNames ?? [])
-        return created < retirement.time && Set(names).isDisjoint(with: [pair.new.name] + restored.formerNames)
+        let names: Set<String?> = Set([pair.old.name] + (records[pair.old.name]?.formerNames ?? []))
+        return names.isDisjoint(
+            with: [pair.new.name, name, restored.retirement?.successor?.name] + restored.formerNames
+        )
     }
 }
 

@@ -20,7 +20,7 @@ struct ScheduleListCommand: ParsableCommand {
             "pausedSinceMilliseconds", "pauseNote", "running": [runs], "waiting": [runs], "backfillCount", "last": \
             run, "omission", "previousSuccessMilliseconds", "failuresInARow"}], "workers": [{"name", "isThere", \
             "seenMilliseconds", "clockOffsetMilliseconds"}]}; workers of the last day. "successor" is the \
-            task's new name after an edit, or null; after more than ten edits, it may have a successor itself.
+            task's new name after an edit, or null; after more than ten edits, that task may have its own successor.
 
             EXAMPLES
               redlock schedule list
