@@ -168,6 +168,17 @@ struct TaskRenameTests {
     }
 
     @Test
+    func linesThatCoexistedStayDistinctAfterAReplacement() throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        let (eu, us) = ("@yearly sync eu", "@yearly sync us")
+        let name = try fleet.deploy([eu])[0]
+        try fleet.ask { try await $0.pause(name, in: "s", note: "own") }
+        _ = try fleet.deploy(["\(eu)\n\(us)", us, "@yearly report y", us, eu])
+        #expect(try fleet.ask { try await $0.status(of: name, in: "s") }?.pauseNote == "own")
+    }
+
+    @Test
     func requestsForAReplacedLineWaitForItsReturn() throws {
         let fleet = CrontabFleet(seed: 1)
         defer { fleet.end() }

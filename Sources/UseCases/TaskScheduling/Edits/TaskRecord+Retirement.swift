@@ -86,7 +86,7 @@ extension TaskRecord {
             new.renameTimes = (renameTimes ?? [:]).filter { kept.contains($0.key) }
             new.renameTimes?[name] = retirement.time
         } else {
-            new.source?.created = retirement.time
+            new.source?.created = existing?.source?.created ?? retirement.time
             (new.pause, new.renameTimes) = (existing?.operatorPause, existing?.renameTimes)
             (new.last, new.previousSuccess, new.failuresInARow) = (existing?.last, existing?.previousSuccess, 0)
         }
