@@ -13,12 +13,9 @@ extension ScheduleLedger {
         try await renames(of: task, in: scheduler).names(of: task)
     }
 
-    /// The name under which a trigger or backfill used the key, so that an edit does not repeat it; otherwise the current name.
-    package func name(of task: String, in scheduler: String, forKey key: String, isBackfill: Bool = false) async throws
-        -> String
-    {
-        let identifier: String = isBackfill ? TaskRecord.backfillIdentifier(key) : TaskRecord.triggerIdentifier(key)
-        return try await name(of: task, in: scheduler, withRun: identifier)
+    /// The name under which a trigger used the key; otherwise the current name.
+    package func name(of task: String, in scheduler: String, forKey key: String) async throws -> String {
+        try await name(of: task, in: scheduler, withRun: TaskRecord.triggerIdentifier(key))
     }
 
     /// The name under which the latest attempt of an occurrence is recorded; otherwise the current name.
@@ -36,10 +33,13 @@ extension ScheduleLedger {
         return latest.name
     }
 
-    /// Reads the other tasks only if this one was renamed.
     private func renames(of task: String, in scheduler: String) async throws -> TaskRenames {
-        let records: [String: TaskRecord] = try await storage.tasks(of: scheduler, named: [task]).records
-        guard records[task]?.currentName != nil else { return TaskRenames(records) }
-        return TaskRenames(try await storage.tasks(of: scheduler, named: nil).records)
+        TaskRenames(try await tasks(following: task, in: scheduler).records)
+    }
+
+    /// Reads the task, and the other tasks only if it was renamed.
+    func tasks(following task: String, in scheduler: String) async throws -> LedgerTasks {
+        let tasks: LedgerTasks = try await storage.tasks(of: scheduler, named: [task])
+        return tasks.records[task]?.currentName == nil ? tasks : try await storage.tasks(of: scheduler, named: nil)
     }
 }

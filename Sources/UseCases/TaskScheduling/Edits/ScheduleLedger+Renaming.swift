@@ -23,10 +23,12 @@ extension ScheduleLedger {
         var name: String = task
         // If the same rename is encountered twice, its successor was deleted, so the change applies to the old name.
         var followed: [String: UnixTime] = [:]
+        var mustSearch: Bool = identifier != nil
         while true {
             do {
                 return try await decide(name, scheduler, lookingUp: identifier) {
-                    [seen = followed[name]] record, reading, timetable in
+                    [seen = followed[name], mustSearch] record, reading, timetable in
+                    if mustSearch, record.renameTimes != nil { throw Renamed(record: record) }
                     if record.currentName != nil, let retirement = record.retirement,
                         retirement.pendingRuns != nil || reading.former == nil && retirement.time != seen
                     {
@@ -41,7 +43,7 @@ extension ScheduleLedger {
                     try await storage.createSuccessor(of: TaskKey(scheduler: scheduler, task: name), renamed.record)
                     try await decide(name, scheduler) { record, _, _ in record.completeRename(retirement) }
                 }
-                followed[name] = retirement?.time
+                (followed[name], mustSearch) = (retirement?.time, false)
                 name = try await self.name(of: name, in: scheduler, withRun: identifier)
             }
         }

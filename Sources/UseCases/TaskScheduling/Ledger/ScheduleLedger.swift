@@ -86,7 +86,7 @@ extension ScheduleLedger {
 
     /// The task that continues a line after its edits.
     package func status(of task: String, in scheduler: String) async throws -> TaskStatus? {
-        let tasks = try await storage.tasks(of: scheduler, named: nil)
+        let tasks = try await tasks(following: task, in: scheduler)
         let renames = TaskRenames(tasks.records)
         return status(of: renames.currentName(of: task), among: tasks, renames)
     }

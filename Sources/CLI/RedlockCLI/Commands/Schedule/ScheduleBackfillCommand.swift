@@ -97,16 +97,14 @@ struct ScheduleBackfillCommand: ResourceCommand {
         let range = "\(ClockText.text(of: from, seenAt: now)) to \(ClockText.text(of: end, seenAt: now))"
         let key = key ?? TriggerKey.random()
         try common.change(task) { ledger in
-            let task: String = try await ledger.ask {
-                try await $0.name(of: task, in: $1, forKey: key, isBackfill: true)
-            }
-            let absence: String = try await ledger.status(of: task)?.absenceClause ?? ""
+            let status: TaskStatus? = try await ledger.status(of: task)
+            let (name, absence): (String, String) = (status?.name ?? task, status?.absenceClause ?? "")
             let count = try await ledger.ask {
                 try await $0.backfill(task, in: $1, key: key, from: from, through: end, pace: pace)
             }
             return ChangeAnswer(
-                text: count.map { "\(task) runs again for \(Self.text(of: $0)), \(range)" + absence }
-                    ?? "\(task) was already requested with this key, and does not run again",
+                text: count.map { "\(name) runs again for \(Self.text(of: $0)), \(range)" + absence }
+                    ?? "\(name) was already requested with this key, and does not run again",
                 fields: [("count", .optional(count))]
             )
         }
