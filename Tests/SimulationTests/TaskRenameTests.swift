@@ -2,6 +2,7 @@
 
 import Foundation
 import Redlock
+import RedlockSimulation
 import RedlockTesting
 import TestSupport
 import Testing
@@ -165,6 +166,110 @@ struct TaskRenameTests {
         let task = try #require(try fleet.ask { try await $0.status(of: name, in: "s") })
         #expect(task.name == name && task.pauseNote == "own" && !task.isRetired)
         #expect(try fleet.ask { try await $0.currentName(of: otherName, in: "s") } == otherName)
+    }
+
+    /// The last version before the removal has the state, and an independent task runs until the rollback.
+    @Test(arguments: [[a], [a, b], [b, a]])
+    func aRollbackOverALaterVersionKeepsTheStateOfBoth(versions: [String]) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        fleet.runSeconds = 1...1
+        var names: [String] = []
+        for version in versions + [Self.c] {
+            if version == Self.c {
+                _ = try fleet.deploy(["#"])
+                try fleet.ask { [names] in try await $0.pause(names[0], in: "s", note: "disk") }
+                try fleet.ask { [names] in try await $0.trigger(names[0], in: "s", key: "queued") }
+            }
+            let name = try fleet.deploy([version])[0]
+            try fleet.ask { try await $0.trigger(name, in: "s", key: name) }
+            fleet.wait(10)
+            names.append(name)
+        }
+        let restored = try fleet.deploy([Self.a])[0]
+        for name in names {
+            let task = try #require(try fleet.ask { try await $0.status(of: name, in: "s") })
+            #expect(task.name == restored && task.pauseNote == "disk" && !task.isRetired)
+            try fleet.ask { try await $0.trigger(restored, in: "s", key: name) }
+            fleet.wait(10)
+        }
+        #expect(fleet.starts.map(\.occurrence.identifier) == (names + ["queued"]).map { "trigger/\($0)" })
+    }
+
+    @Test(arguments: [[], [quick]])
+    func anotherJobThatTakesTheScheduleDoesNotTakeTheLine(earlierVersions: [String]) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        let old = try #require(try fleet.deploy(earlierVersions + [Self.full]).last)
+        try fleet.ask { try await $0.pause(old, in: "s", note: "disk") }
+        let new = try fleet.deploy(["\(Self.quick)\n0 3 1 1 * report y"])
+        #expect(try fleet.ask { try await $0.status(of: "s") }.filter { $0.pauseNote == "disk" }.map(\.name) == new)
+    }
+
+    /// The run delays the rename until the first line is retired.
+    @Test
+    func theSecondLineOfACommandDoesNotInheritFromTheFirst() throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        fleet.runSeconds = 30...30
+        let second = "0 5 1 1 * tool x"
+        let names = try fleet.deploy([Self.a, "\(second)\n\(Self.a)"])
+        try fleet.ask { try await $0.pause(names[0], in: "s") }
+        try fleet.ask { try await $0.trigger(names[1], in: "s", key: "k") }
+        fleet.wait(5)
+        _ = try fleet.deploy([second, second, second])
+        let task = try #require(try fleet.ask { try await $0.status(of: names[1], in: "s") })
+        #expect(task.name == names[0] && task.pausedSince == nil)
+    }
+
+    /// Two jobs are edited, removed and rolled back at random, on two workers.
+    @Test(arguments: 1...60 as ClosedRange<UInt64>)
+    func noDeployLiftsAPauseOrRepeatsAKey(seed: UInt64) throws {
+        let fleet = CrontabFleet(seed: seed)
+        defer { fleet.end() }
+        fleet.runSeconds = 1...1
+        func choose(_ values: [String]) -> String { values[Int(fleet.world.number(in: 0...Int64(values.count - 1)))] }
+        let jobs = [
+            [Self.a, Self.b, Self.c, Self.full, Self.quick, "#", "#"],
+            ["@yearly report y", "0 3 1 1 * report y --all", "#"],
+        ]
+        var (paused, used, history): (Set<String>, Set<String>, [String]) = ([], [], [])
+        for _ in 1...14 {
+            let text = jobs.map(choose).joined(separator: "\n")
+            history.append(text)
+            for worker in 0...1 {
+                if choose(["reload", "reload", "restart"]) == "restart" { fleet.stop(worker) }
+                try fleet.load(text, on: worker)
+                fleet.wait(fleet.world.number(in: 0...3))
+            }
+            fleet.wait(30)
+            let live = try fleet.entries(text).map(\.name)
+            used.formUnion(live)
+            let tasks = try fleet.ask { [used] ledger in
+                var tasks: [String: TaskStatus] = [:]
+                for name in used.sorted() {
+                    try await ledger.trigger(name, in: "s", key: name)
+                    tasks[name] = try await ledger.status(of: name, in: "s")
+                }
+                return tasks
+            }
+            fleet.wait(10)
+            try #require(live.allSatisfy { tasks[$0]?.isRetired == false }, "\(history)")
+            let found = Set(tasks.values.filter { $0.pauseNote == "disk" }.map(\.name))
+            try #require(found == Set(paused.compactMap { tasks[$0]?.name }), "\(history)")
+            let keys = fleet.starts.map(\.occurrence.identifier).sorted()
+            try #require(keys == used.sorted().map { "trigger/\($0)" }, "\(history)")
+            guard !used.isEmpty else { continue }
+            let (name, command) = (choose(used.sorted()), choose(["pause", "resume"]))
+            history.append("\(command) \(name)")
+            if command == "pause" {
+                try fleet.ask { try await $0.pause(name, in: "s", note: "disk") }
+                paused.insert(name)
+            } else {
+                try fleet.ask { try await $0.resume(name, in: "s") }
+                paused = paused.filter { tasks[$0]?.name != tasks[name]?.name }
+            }
+        }
     }
 
     @Test

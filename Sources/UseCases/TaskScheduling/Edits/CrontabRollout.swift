@@ -42,14 +42,18 @@ struct CrontabRollout {
         var gone: Set<String> = Set(
             foreign.filter { !$1.isRetired && holder(of: $0) == nil && scope?.hasRemoved($0, $1.source) == true }.keys
         )
-        let earlier = TaskRenames(records)
+        let history = TaskRenames(new.isEmpty ? [:] : records)
+        let restored: [String: RestoredLine] = arriving.reduce(into: [:]) {
+            $0[$1] = RestoredLine($1, records, history, loaded: own)
+        }
         let isPossible: (LineMatching.Pair) -> Bool = { [gone] pair in
-            let latest: String = earlier.currentName(of: pair.new.name)
+            let (new, old): LineMatching.Pair = pair
+            if new.command != old.command, restored[new.name]?.hasCoexisted(with: old.name, records[old.name]) == true {
+                return false
+            }
             // Two explicit names are independent tasks while both are in use.
-            return
-                ((pair.new.program ?? pair.old.program) != nil || gone.contains(pair.old.name)
-                || foreign[pair.old.name]?.isRetired == true)
-                && !Self.haveCoexisted(pair, lastNamed: own.contains(latest) ? pair.new.name : latest, records)
+            return (new.program ?? old.program) != nil || gone.contains(old.name)
+                || foreign[old.name]?.isRetired == true
         }
         let candidates: [Line] = lines(
             foreign.filter { name, record in
@@ -59,9 +63,7 @@ struct CrontabRollout {
                         || Crontab.isDerived(name) && scope?.mayHide(record.source) != true)
             }
         )
-        let pairs: [LineMatching.Pair] = Self.pairs(lines(new), candidates, where: isPossible) {
-            earlier.successor(of: $0) ?? records[$0]?.retirement?.successor?.name
-        }
+        let pairs: [LineMatching.Pair] = Self.pairs(lines(new), candidates, restored, where: isPossible)
         for (new, old) in pairs {
             gone.remove(old.name)
             if let other = holder(of: old.name) {
@@ -70,7 +72,7 @@ struct CrontabRollout {
             } else if records[old.name]?.isRunning == true {
                 obstacles[new.name] = .run(of: old.name)
             } else {
-                let isRollback: Bool = earlier.currentName(of: new.name) == old.name
+                let isRollback: Bool = restored[new.name]?.latestName == old.name
                 let isSameJob: Bool = isRollback || (new.program ?? old.program) != nil && new.isSameJob(as: old)
                 let successor: TaskRecord.Successor? =
                     isSameJob || new.schedule == old.schedule ? .init(name: new.name, isSameJob: isSameJob) : nil
@@ -95,54 +97,57 @@ struct CrontabRollout {
             }
         }
         for other in others where !candidates.isEmpty { compare(tasks, with: other, candidates, paired: paired) }
-        for name in arriving.sorted() where obstacles[name] == nil {
-            // If both versions return, they are different lines.
-            guard let heir = earlier.removedHeir(of: name), !own.contains(heir), holder(of: heir) == nil else {
-                continue
-            }
+        // Of two lines with one command, the remaining line takes the plain name, which the other may have had.
+        let survivors: Set<String> = Set(
+            pairs.filter { $0.command == $1.command && restored[$0.name]?.overlaps(records[$1.name]) == true }
+                .map(\.new.name)
+        )
+        for name in arriving.subtracting(survivors).sorted() where obstacles[name] == nil {
+            guard let heir = restored[name]?.removedHeir, holder(of: heir) == nil else { continue }
             restore(name, from: heir, isRunning: records[heir]?.isRunning == true)
         }
     }
 
-    /// Renames a removed task to the former name under which its line has returned.
+    /// Passes the state of a removed task to the former name under which its line has returned.
     private mutating func restore(_ name: String, from heir: String, isRunning: Bool) {
-        guard !renames.contains(where: { $0.old == heir || $0.new == name && $0.successor?.isSameJob == true }) else {
-            return
+        guard !renames.contains(where: { $0.old == heir }) else { return }
+        var rename = Rename(old: heir, new: name, successor: .init(name: name, isSameJob: true))
+        if let replaced = renames.firstIndex(where: { $0.new == name }) {
+            rename.skipsUntilNow = true
+            if renames[replaced].successor?.isSameJob == true {
+                // The line continues two tasks. They are merged first, so that it never starts with half of its state.
+                rename.successor = .init(name: renames.remove(at: replaced).old, isSameJob: true, isMerge: true)
+            } else {
+                renames[replaced].successor = nil
+            }
         }
-        let replaced: Int? = renames.firstIndex { $0.new == name }
-        if let replaced { renames[replaced].successor = nil }
-        if isRunning {
-            obstacles[name] = .run(of: heir)
-        } else {
-            renames.append(
-                Rename(
-                    old: heir,
-                    new: name,
-                    successor: .init(name: name, isSameJob: true),
-                    skipsUntilNow: replaced != nil
-                )
-            )
-        }
+        if isRunning { obstacles[name] = .run(of: heir) } else { renames.append(rename) }
     }
 
-    /// Matches lines by similarity, and then each line that is rolled back with its own successor.
+    /// Matches the versions of each job first, so that another job cannot take a line by taking its schedule.
     private static func pairs(
         _ new: [Line],
         _ old: [Line],
-        where isPossible: (LineMatching.Pair) -> Bool,
-        successorName: (String) -> String?
+        _ restored: [String: RestoredLine],
+        where isPossible: (LineMatching.Pair) -> Bool
     ) -> [LineMatching.Pair] {
         var open: [String: Line] = Dictionary(uniqueKeysWithValues: old.map { ($0.name, $0) })
-        var pairs: [LineMatching.Pair] = LineMatching.pairs(new, old, where: isPossible)
-        for pair in pairs { open[pair.old.name] = nil }
-        let paired: Set<String> = Set(pairs.map(\.new.name))
-        for line in new where !paired.contains(line.name) {
-            guard let name = successorName(line.name),
-                let successor = open.removeValue(forKey: name), isPossible((line, successor))
-            else { continue }
-            pairs.append((line, successor))
+        var pairs: [String: LineMatching.Pair] = [:]
+        for isSameJob in [true, false] {
+            let similar: [LineMatching.Pair] = LineMatching.pairs(
+                new.filter { pairs[$0.name] == nil },
+                Array(open.values),
+                where: { isPossible($0) && (!isSameJob || $0.new.isSameJob(as: $0.old)) }
+            )
+            for pair in similar { (pairs[pair.new.name], open[pair.old.name]) = (pair, nil) }
+            for line in new where pairs[line.name] == nil {
+                guard let name = isSameJob ? restored[line.name]?.latestName : restored[line.name]?.replacementName,
+                    let later = open[name], isPossible((line, later))
+                else { continue }
+                (pairs[line.name], open[name]) = ((line, later), nil)
+            }
         }
-        return pairs
+        return pairs.values.sorted { $0.new.name < $1.new.name }
     }
 
     /// Handles the unpaired tasks that another worker lacks.
@@ -170,22 +175,6 @@ struct CrontabRollout {
     private func lines(_ records: [String: TaskRecord]) -> [Line] { records.map { Line($0, $1.definition, $1.source) } }
 
     private func lines(_ tasks: [ScheduledTask]) -> [Line] { tasks.map { Line($0.name, $0.definition, $0.source) } }
-
-    /// Whether a restored line, under its latest name, was in the files beside the other one, of which it is therefore no edit.
-    private static func haveCoexisted(
-        _ pair: LineMatching.Pair,
-        lastNamed name: String,
-        _ records: [String: TaskRecord]
-    ) -> Bool {
-        guard pair.new.command != pair.old.command, let restored = records[name], restored.currentName == nil,
-            let created = pair.old.source?.created,
-            restored.retirement.map({ created < $0.time }) ?? !restored.isRetired
-        else { return false }
-        let names: Set<String?> = Set([pair.old.name] + (records[pair.old.name]?.formerNames ?? []))
-        return names.isDisjoint(
-            with: [pair.new.name, name, restored.retirement?.successor?.name] + restored.formerNames
-        )
-    }
 }
 
 extension CrontabRollout.Obstacle: CustomStringConvertible {

@@ -11,6 +11,8 @@ extension TaskRecord {
         let name: String
         /// Whether the pause and the history carry over, besides the position in the schedule.
         let isSameJob: Bool
+        /// True if the successor exists already, and keeps its own definition and position in the schedule.
+        var isMerge: Bool?
     }
 
     struct Retirement: Hashable, Sendable, Codable {
@@ -59,6 +61,12 @@ extension TaskRecord {
         guard let retirement, let successor = retirement.successor, let runs = retirement.pendingRuns else {
             return existing
         }
+        if successor.isMerge == true, var merged = existing, merged.currentName == nil {
+            guard merged.renameTimes?[name] != retirement.time else { return existing }
+            merged.open += runs.filter { merged.unfinishedRun($0.occurrence.identifier) == nil }
+            merged.inherit(from: self, renaming: name, to: successor.name, at: retirement.time)
+            return merged
+        }
         if let existing {
             // Otherwise this step is done, and may have been followed by another retirement.
             guard existing.isRetired, existing.retirement.map({ $0.time < retirement.time }) ?? true else {
@@ -79,18 +87,27 @@ extension TaskRecord {
         new.open =
             (previous?.open ?? []).filter { $0.state == .running || !moved.contains($0.occurrence.identifier) } + runs
         (new.news, new.backfills) = (previous?.news ?? [], existing?.backfills ?? [])
+        (new.pause, new.renameTimes) = (existing?.operatorPause, existing?.renameTimes)
         if successor.isSameJob {
-            new.backfills = new.backfills.filter { own in !backfills.contains { $0.key == own.key } } + backfills
-            new.pause = operatorPause
-            let kept: [String] = formerNames.filter { $0 != successor.name }.suffix(Self.formerNameLimit - 1)
-            new.renameTimes = (renameTimes ?? [:]).filter { kept.contains($0.key) }
-            new.renameTimes?[name] = retirement.time
+            new.inherit(from: self, renaming: name, to: successor.name, at: retirement.time)
         } else {
             new.source?.created = existing?.source?.created ?? retirement.time
-            (new.pause, new.renameTimes) = (existing?.operatorPause, existing?.renameTimes)
             (new.last, new.previousSuccess, new.failuresInARow) = (existing?.last, existing?.previousSuccess, 0)
         }
         return new
+    }
+
+    /// Adds the pause, the backfills and the names of another version of the line to those of this one.
+    private mutating func inherit(from other: TaskRecord, renaming old: String, to new: String, at time: UnixTime) {
+        // Of two pauses, the later one has the current reason.
+        if let inherited = other.operatorPause, operatorPause.map({ $0.since <= inherited.since }) ?? true {
+            pause(note: inherited.note, at: inherited.since)
+        }
+        backfills = backfills.filter { own in !other.backfills.contains { $0.key == own.key } } + other.backfills
+        renameTimes = (renameTimes ?? [:]).merging(other.renameTimes ?? [:], uniquingKeysWith: max)
+        renameTimes?[old] = time
+        renameTimes?[new] = nil
+        for name in formerNames.filter({ $0 != old }).dropLast(Self.formerNameLimit - 1) { renameTimes?[name] = nil }
     }
 
     mutating func completeRename(_ begun: Retirement?) {

@@ -34,13 +34,6 @@ struct TaskRenames {
         return name
     }
 
-    /// The task that took over from a former name, if its line has been removed or replaced since.
-    func removedHeir(of task: String) -> String? {
-        let name: String = currentName(of: task)
-        guard name != task, let heir = records[name], heir.isRetired, heir.currentName == nil else { return nil }
-        return name
-    }
-
     /// The names under which the task's history is stored, oldest first.
     func names(of task: String) -> [String] {
         let current: String = currentName(of: task)
