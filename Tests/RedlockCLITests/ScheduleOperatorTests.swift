@@ -72,6 +72,21 @@ struct ScheduleOperatorTests {
         }
     }
 
+    @Test
+    func aWorkerWarnsOfAnInheritedPause() async throws {
+        try await withScheduleSite { site in
+            let line = "17 3 29 2 * echo report\n"
+            let old = try await site.worker("#: name=report\n" + line)
+            #expect(try await site.schedule("pause", "report", "--note", "disk").exitCode == 0)
+            old.send(SIGTERM)
+            #expect(try await !old.result().errors.contains("keeps the pause"))
+            let new = try await site.worker(line)
+            try await new.waitFor(#"keeps the pause of an earlier version of its line ("disk")"#)
+            new.send(SIGTERM)
+            _ = try await new.result()
+        }
+    }
+
     /// The account itself gets them with the end of the pause.
     @Test
     func theTimesOfAPauseAreToldWhileItLasts() async throws {

@@ -10,6 +10,8 @@ extension TaskScheduler {
         var scope: CrontabScope?
         /// The tasks that a reload has added, until they have a record or must wait; only the ledger delays them.
         var unregistered: Set<String> = []
+        /// The tasks that the ledger lacked, or had retired, at the previous heartbeat.
+        var arriving: Set<String> = []
         /// The tasks that wait for their predecessors: since when, and the problem once that has lasted too long.
         var blocked: [String: (since: UnixTime, problem: WorkerProblem?)] = [:]
 
@@ -36,6 +38,7 @@ extension TaskScheduler {
     func apply(_ rollout: CrontabRollout, _ heartbeat: Heartbeat) async throws -> Set<String> {
         guard !isDraining else { return rollout.arriving }
         noteBlockedTasks(of: rollout, heartbeat)
+        reportPausedArrivals(of: rollout, heartbeat)
         crontabs.withLock {
             $0.unregistered = $0.unregistered.filter { heartbeat.records[$0] == nil && rollout.obstacles[$0] == nil }
         }
@@ -95,6 +98,15 @@ extension TaskScheduler {
                 let since: UnixTime = known[task.name]?.since ?? heartbeat.workers.now
                 state.blocked[task.name] = (since, obstacle.problem(of: task, since: since, heartbeat))
             }
+        }
+    }
+
+    /// The author of an edit may not know that an earlier version of the line was paused.
+    private func reportPausedArrivals(of rollout: CrontabRollout, _ heartbeat: Heartbeat) {
+        let previous: Set<String> = crontabs.withLock { exchange(&$0.arriving, with: rollout.arriving) }
+        for name in previous.sorted() {
+            guard let record = heartbeat.records[name], !record.isRetired, record.pause != nil else { continue }
+            pausedArrivals.tell(TaskStatus(name, record, at: heartbeat.workers.now, by: nil))
         }
     }
 

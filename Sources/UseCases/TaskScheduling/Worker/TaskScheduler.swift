@@ -39,6 +39,8 @@ public final class TaskScheduler: Sendable {
     let metrics: ScheduleMetrics
     package let eventHub = EventHub<ScheduleEvent>()
     package let incidentHub: EventHub<ScheduleIncident> = EventHub()
+    /// The edited or restored crontab lines that have inherited a pause.
+    package let pausedArrivals: EventHub<TaskStatus> = EventHub()
     let heartbeats: EventHub<Heartbeat> = EventHub()
     let crontabs: Mutex<CrontabState> = Mutex(CrontabState())
     let runLimit: RunLimit

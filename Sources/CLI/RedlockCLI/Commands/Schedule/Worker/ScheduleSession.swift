@@ -95,10 +95,12 @@ final class ScheduleSession: Sendable {
         guard !isDraining else { return }
         let events: AsyncStream<ScheduleEvent> = scheduler.eventHub.listen(keepingNewest: .max)
         let incidents: AsyncStream<ScheduleIncident> = scheduler.incidentHub.listen(keepingNewest: .max)
+        let paused: AsyncStream<TaskStatus> = scheduler.pausedArrivals.listen(keepingNewest: .max)
         let lockEvents: AsyncStream<RedlockEvent> = client.events.subscribe()
         // Unstructured: it also reports the runs that a cancellation ends.
         let reporting: Task<Void, Never> = Task {
             async let _: Void = report(incidents)
+            async let _: Void = reportPauses(paused)
             async let _: Void = reportLosses(lockEvents)
             await report(events, ledger)
         }
@@ -180,6 +182,18 @@ final class ScheduleSession: Sendable {
                     worker: options.worker,
                     failure: (incident.kind.rawValue, incident.reason),
                     output: ""
+                )
+            )
+        }
+    }
+
+    private func reportPauses(_ tasks: AsyncStream<TaskStatus>) async {
+        for await task in tasks {
+            let note: String = task.pauseNote.map { " (\"\($0)\")" } ?? ""
+            reporter.report(
+                .warning(
+                    "\(task.name) keeps the pause of an earlier version of its line\(note), "
+                        + "until `redlock schedule resume \(task.name)`"
                 )
             )
         }
