@@ -125,6 +125,12 @@ struct ScheduleTextTests {
         )
         #expect(list.lines.contains("      no worker defines it: `redlock schedule forget old` deletes it"))
 
+        let removed = try record { record, _, now in record.retire(at: now) }
+        for (silence, isRestored) in [(3, true), (300, false)] {
+            let text = try lines(removed, [try worker("web-1", silence: silence)]).joined()
+            #expect(text.contains("its line is restored") == isRestored)
+        }
+
         // The clock of the ledger was a year ahead when its last time was claimed.
         let ahead = try record { record, timetable, now in
             record.cursor = timetable.place(at: now + .seconds(31_536_000))

@@ -116,6 +116,9 @@ package struct ScheduleListText {
         guard present.isEmpty || present.contains(where: { $0.tasks.contains(task.name) }) else {
             return "no worker defines it: `redlock schedule forget \(task.name)` deletes it"
         }
+        if task.isRetired, present.contains(where: { !$0.isDraining && $0.tasks.contains(task.name) }) {
+            return "its line is restored, and waits for a rollout or a run to end"
+        }
         if task.doneThrough.timeIntervalSince(time) > 86_400 {
             let end = ClockText.brief(of: task.doneThrough, seenAt: time)
             return

@@ -10,8 +10,8 @@ extension TaskScheduler {
         var scope: CrontabScope?
         /// The tasks that a reload has added, until they have a record or must wait; only the ledger delays them.
         var unregistered: Set<String> = []
-        /// The tasks that the ledger lacked, or had retired, at the previous heartbeat.
-        var arriving: Set<String> = []
+        /// The tasks that the ledger lacked, or had retired, at the previous heartbeat, and its time.
+        var arriving: (names: Set<String>, time: UnixTime)?
         /// The tasks that wait for their predecessors: since when, and the problem once that has lasted too long.
         var blocked: [String: (since: UnixTime, problem: WorkerProblem?)] = [:]
 
@@ -103,9 +103,14 @@ extension TaskScheduler {
 
     /// The author of an edit may not know that an earlier version of the line was paused.
     private func reportPausedArrivals(of rollout: CrontabRollout, _ heartbeat: Heartbeat) {
-        let previous: Set<String> = crontabs.withLock { exchange(&$0.arriving, with: rollout.arriving) }
-        for name in previous.sorted() {
-            guard let record = heartbeat.records[name], !record.isRetired, record.pause != nil else { continue }
+        guard
+            let previous = crontabs.withLock({ exchange(&$0.arriving, with: (rollout.arriving, heartbeat.workers.now)) }
+            )
+        else { return }
+        for name in previous.names.sorted() {
+            guard let record = heartbeat.records[name], !record.isRetired, let pause = record.pause,
+                pause.since <= previous.time
+            else { continue }
             pausedArrivals.tell(TaskStatus(name, record, at: heartbeat.workers.now, by: nil))
         }
     }

@@ -20,10 +20,12 @@ public struct WorkerStatus: Hashable, Sendable {
     public let clockOffset: Duration
     /// The names of the tasks that its code has.
     public let tasks: [String]
+    package let isDraining: Bool
 
     init?(_ report: WorkerReport, at now: UnixTime) {
         guard let seen = report.seen else { return nil }
         name = report.worker
+        isDraining = report.isDraining == true
         self.seen = seen.date
         silence = now - seen
         clockOffset = .milliseconds(report.clockOffset)
