@@ -222,6 +222,60 @@ struct TaskRenameTests {
         #expect(task.name == names[0] && task.pausedSince == nil)
     }
 
+    @Test(arguments: [[a], [a, b]])
+    func aRollbackOverAVersionThatNeverRanKeepsTheLastSuccess(versions: [String]) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        let name = try fleet.deploy(versions)[0]
+        try fleet.ask { try await $0.trigger(name, in: "s", key: "k") }
+        fleet.wait(40)
+        let before = try #require(try fleet.ask { try await $0.status(of: name, in: "s") })
+        _ = try fleet.deploy(["#", Self.c, Self.a])
+        let after = try #require(try fleet.ask { try await $0.status(of: name, in: "s") })
+        #expect(after.previousSuccess != nil && after.previousSuccess == before.previousSuccess)
+        #expect(after.last == before.last)
+    }
+
+    @Test(arguments: [[a], [a, b]])
+    func aRollbackDropsRequestsThatALaterVersionHasRun(versions: [String]) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        fleet.runSeconds = 1...1
+        let now = Date(timeIntervalSince1970: Double(fleet.second))
+        for deploys in [versions + ["#"], [Self.c]] {
+            let name = try fleet.deploy(deploys)[0]
+            try fleet.ask {
+                try await $0.trigger(name, in: "s", key: "k")
+                try await $0.backfill(name, in: "s", key: "b", from: now - 4e7, through: now - 5)
+            }
+            fleet.wait(20)
+        }
+        _ = try fleet.deploy([Self.a, Self.a])
+        #expect(fleet.starts.map(\.occurrence.identifier) == ["trigger/k", "backfill/b/1"])
+    }
+
+    @Test
+    func theSecondLineOfACommandDoesNotInheritAPauseWithThePlainName() throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        let (name, second) = (try fleet.deploy([Self.a])[0], "0 5 1 1 * tool x")
+        try fleet.ask { try await $0.pause(name, in: "s") }
+        #expect(try fleet.deploy(["#", "\(Self.a)\n\(second)", second]).last == name)
+        #expect(try fleet.ask { try await $0.status(of: name, in: "s") }?.next != nil)
+    }
+
+    @Test
+    func aReplacementWaitsForTheRunAlthoughAnotherLineInherits() throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        fleet.runSeconds = 200...200
+        _ = try fleet.deploy(["* * * * * tool x --all"])
+        fleet.wait(60)
+        _ = try fleet.deploy(["* * * * * other x --all\n@yearly tool x --all --verify"])
+        fleet.wait(280)
+        #expect(fleet.starts.count == 2 && fleet.violations == [])
+    }
+
     /// Two jobs are edited, removed and rolled back at random, on two workers.
     @Test(arguments: 1...60 as ClosedRange<UInt64>)
     func noDeployLiftsAPauseOrRepeatsAKey(seed: UInt64) throws {

@@ -87,6 +87,13 @@ struct CrontabRollout {
         for pair in LineMatching.pairs(lines(new.filter { !paired.contains($0.name) }), ending, where: isPossible) {
             obstacles[pair.new.name] = .run(of: pair.old.name)
         }
+        // A line can replace a running one whose state goes to a more similar line.
+        for (new, old) in LineMatching.pairs(lines(new), candidates, where: isPossible)
+        where !paired.contains(new.name) && records[old.name]?.isRunning == true
+            && holder(of: old.name)?.definitions[new.name] == nil
+        {
+            obstacles[new.name] = .run(of: old.name)
+        }
         // The other parts of a line that was split wait for its run too.
         for (_, old) in pairs where records[old.name]?.isRunning == true {
             for part in lines(new)

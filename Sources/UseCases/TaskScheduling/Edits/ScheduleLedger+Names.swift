@@ -21,16 +21,10 @@ extension ScheduleLedger {
     /// The name under which the latest attempt of an occurrence is recorded; otherwise the current name.
     func name(of task: String, in scheduler: String, withRun identifier: String?) async throws -> String {
         let renames: TaskRenames = try await renames(of: task, in: scheduler)
-        let (names, times) = (renames.names(of: task), renames.times(of: task))
-        var latest: (name: String, attempt: Int) = (renames.currentName(of: task), 0)
-        guard names.count > 1, let identifier else { return latest.name }
-        for name in names.reversed() {
-            guard let run = try await run(identifier, of: name, in: scheduler) else { continue }
-            // Later runs belong to another line, which has taken the name.
-            if let renamed = times[name], run.endTime.map({ $0 > renamed }) ?? true { continue }
-            if run.attempt > latest.attempt { latest = (name, run.attempt) }
-        }
-        return latest.name
+        let (names, current): ([String], String) = (renames.names(of: task), renames.currentName(of: task))
+        guard names.count > 1, let identifier else { return current }
+        return try await storage.name(withRun: identifier, among: names, renames.times(of: task), in: scheduler)
+            ?? current
     }
 
     private func renames(of task: String, in scheduler: String) async throws -> TaskRenames {
@@ -41,5 +35,21 @@ extension ScheduleLedger {
     func tasks(following task: String, in scheduler: String) async throws -> LedgerTasks {
         let tasks: LedgerTasks = try await storage.tasks(of: scheduler, named: [task])
         return tasks.records[task]?.currentName == nil ? tasks : try await storage.tasks(of: scheduler, named: nil)
+    }
+}
+
+extension LedgerStorage {
+    /// The name that has the latest attempt of an occurrence, given a line's names, oldest first, and when it left each.
+    func name(withRun identifier: String, among names: [String], _ times: [String: UnixTime], in scheduler: String)
+        async throws -> String?
+    {
+        var latest: (name: String?, attempt: Int) = (nil, 0)
+        for name in names.reversed() {
+            guard let run = try await run(identifier, of: name, in: scheduler) else { continue }
+            // Later runs belong to another line, which has taken the name.
+            if let renamed = times[name], run.endTime.map({ $0 > renamed }) ?? true { continue }
+            if run.attempt > latest.attempt { latest = (name, run.attempt) }
+        }
+        return latest.name
     }
 }

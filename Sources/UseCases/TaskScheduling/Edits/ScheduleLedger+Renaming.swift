@@ -54,11 +54,26 @@ extension LedgerStorage {
     /// The second step of a rename, which is idempotent.
     func createSuccessor(of task: TaskKey, _ old: TaskRecord) async throws {
         guard let successor = old.retirement?.successor else { return }
+        let key = TaskKey(scheduler: task.scheduler, task: successor.name)
+        var fulfilled: Set<String> = []
+        // While two versions of a line were independent tasks, each could accept the same key.
+        if successor.isSameJob, let existing = try await tasks(of: key.scheduler, named: [key.task]).records[key.task],
+            existing.currentName == nil, !old.isTwin(of: existing)
+        {
+            for (requester, owner, record) in [(old, key, existing), (existing, task, old)] {
+                for identifier in requester.requests(absentFrom: record) {
+                    let names: [String] = record.formerNames + [owner.task]
+                    if try await name(withRun: identifier, among: names, record.renameTimes ?? [:], in: key.scheduler)
+                        != nil
+                    {
+                        fulfilled.insert(identifier)
+                    }
+                }
+            }
+        }
         do {
-            try await decide(about: TaskKey(scheduler: task.scheduler, task: successor.name), lookingUp: nil) {
-                record,
-                _ in
-                record = old.renamed(from: task.task, replacing: record)
+            try await decide(about: key, lookingUp: nil) { [fulfilled] record, _ in
+                record = old.renamed(from: task.task, replacing: record, dropping: fulfilled)
             }
         } catch let error as ScheduleError where error.code == .newerSchema {
             // A newer worker has registered the successor.

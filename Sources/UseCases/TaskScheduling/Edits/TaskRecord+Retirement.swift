@@ -23,7 +23,6 @@ extension TaskRecord {
     }
 
     static let retirementNote: String = "no longer in the crontab"
-    private static let formerNameLimit: Int = 10
 
     var isRetired: Bool { retirement != nil || pause?.note == Self.retirementNote }
     var isRunning: Bool { open.contains { $0.state == .running } }
@@ -54,60 +53,6 @@ extension TaskRecord {
         let reason: Omission.Reason = pause == nil ? .missed : .paused
         for run in open { giveUp(run, because: reason, at: now) }
         leaveOutDue(because: reason, at: min(time, now), by: timetable)
-    }
-
-    /// The record of the successor, which keeps this definition until its workers register theirs.
-    func renamed(from name: String, replacing existing: TaskRecord?) -> TaskRecord? {
-        guard let retirement, let successor = retirement.successor, let runs = retirement.pendingRuns else {
-            return existing
-        }
-        if successor.isMerge == true, var merged = existing, merged.currentName == nil {
-            guard merged.renameTimes?[name] != retirement.time else { return existing }
-            merged.open += runs.filter { merged.unfinishedRun($0.occurrence.identifier) == nil }
-            merged.inherit(from: self, renaming: name, to: successor.name, at: retirement.time)
-            return merged
-        }
-        if let existing {
-            // Otherwise this step is done, and may have been followed by another retirement.
-            guard existing.isRetired, existing.retirement.map({ $0.time < retirement.time }) ?? true else {
-                return existing
-            }
-        }
-        var new: TaskRecord = self
-        (new.retirement, new.revision) = (nil, nil)
-        new.source?.loaded = UnixTime(milliseconds: 0)
-        // Each name has its own lock.
-        (new.tokens, new.incidents) = (existing?.tokens ?? [:], existing?.incidents)
-        var previous: TaskRecord? = existing
-        for run in existing?.open ?? [] where existing?.isHeldBack(run) == true {
-            previous?.giveUp(run, because: .superseded, at: retirement.time)
-        }
-        // What an operator has queued under the successor's name still runs.
-        let moved: Set<String> = Set(runs.map(\.occurrence.identifier))
-        new.open =
-            (previous?.open ?? []).filter { $0.state == .running || !moved.contains($0.occurrence.identifier) } + runs
-        (new.news, new.backfills) = (previous?.news ?? [], existing?.backfills ?? [])
-        (new.pause, new.renameTimes) = (existing?.operatorPause, existing?.renameTimes)
-        if successor.isSameJob {
-            new.inherit(from: self, renaming: name, to: successor.name, at: retirement.time)
-        } else {
-            new.source?.created = existing?.source?.created ?? retirement.time
-            (new.last, new.previousSuccess, new.failuresInARow) = (existing?.last, existing?.previousSuccess, 0)
-        }
-        return new
-    }
-
-    /// Adds the pause, the backfills and the names of another version of the line to those of this one.
-    private mutating func inherit(from other: TaskRecord, renaming old: String, to new: String, at time: UnixTime) {
-        // Of two pauses, the later one has the current reason.
-        if let inherited = other.operatorPause, operatorPause.map({ $0.since <= inherited.since }) ?? true {
-            pause(note: inherited.note, at: inherited.since)
-        }
-        backfills = backfills.filter { own in !other.backfills.contains { $0.key == own.key } } + other.backfills
-        renameTimes = (renameTimes ?? [:]).merging(other.renameTimes ?? [:], uniquingKeysWith: max)
-        renameTimes?[old] = time
-        renameTimes?[new] = nil
-        for name in formerNames.filter({ $0 != old }).dropLast(Self.formerNameLimit - 1) { renameTimes?[name] = nil }
     }
 
     mutating func completeRename(_ begun: Retirement?) {

@@ -12,6 +12,8 @@ package struct TaskSource: Hashable, Sendable, Codable {
     let signature: String
     let user: String?
     let programHash: Int?
+    /// Equal for the unnamed lines that share a derived name when they are alone; nil with `name=`.
+    let commandHash: Int?
     /// A short hash of the user, the input and the variables, which distinguishes lines with one command.
     let context: Int
     /// Whether the line takes its time zone from the host.
@@ -26,6 +28,8 @@ package struct TaskSource: Hashable, Sendable, Codable {
         (self.file, line, command) = (file, entry.line, entry.command.summary)
         (signature, user) = (entry.command.signature, entry.user)
         programHash = entry.command.programHash
+        let identity = StableHash(entry.command.identity(as: entry.user), "")
+        commandHash = Crontab.isDerived(entry.name) ? identity.number(below: 65_536) : nil
         let variables: UInt64 = entry.environment.digest(at: entry.dialect.scope(of: entry.line))
         context = StableHash("\(entry.user ?? "") \(variables)", entry.command.input).number(below: 4_096)
         hasLocalZone = entry.hasLocalZone && entry.timing.kind == .cron

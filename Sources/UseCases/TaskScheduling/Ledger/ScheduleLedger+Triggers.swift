@@ -6,12 +6,14 @@ extension ScheduleLedger {
     /// - Returns: its newest attempt; nil if the ledger has none, or no longer.
     /// - Throws: `StorageError`.
     public func triggeredRun(of task: String, in scheduler: String, key: String) async throws -> RunRecord? {
-        try await run(TaskRecord.triggerIdentifier(key), of: task, in: scheduler)
+        try await storage.run(TaskRecord.triggerIdentifier(key), of: task, in: scheduler)
     }
+}
 
+extension LedgerStorage {
     /// The newest attempt of an occurrence.
     func run(_ identifier: String, of task: String, in scheduler: String) async throws -> RunRecord? {
-        try await storage.decide(
+        try await decide(
             about: TaskKey(scheduler: scheduler, task: task),
             lookingUp: identifier
         ) { record, reading in
