@@ -87,6 +87,25 @@ struct ScheduleOperatorTests {
         }
     }
 
+    @Test
+    func logsShowTheLatestRunAfterARollback() async throws {
+        try await withScheduleSite { site in
+            var name: String?
+            for (words, isTriggered) in [("good", true), ("good bad", true), ("good", false)] {
+                let worker = try await site.worker("17 3 29 2 * echo \(words)\n")
+                let listed = try await site.schedule("list").output.firstMatch(of: /echo~\w+/)?.0.description
+                let task = try #require(name ?? listed)
+                name = task
+                if isTriggered { #expect(try await site.schedule("trigger", task, "--wait").exitCode == 0) }
+                worker.send(SIGTERM)
+                _ = try await worker.result()
+                #expect(try await site.schedule("trigger", task).errors.contains("no running worker defines"))
+                #expect(try await site.schedule("cancel", task).exitCode == 0)
+            }
+            #expect(try await site.schedule("logs", name ?? "").output.contains("good bad"))
+        }
+    }
+
     /// The account itself gets them with the end of the pause.
     @Test
     func theTimesOfAPauseAreToldWhileItLasts() async throws {

@@ -215,6 +215,7 @@ extension TaskScheduler {
                 isRecovery: record.isRecovery,
                 previousSuccess: previousSuccess?.date,
                 slot: slot,
+                startTime: record.startTime,
                 cancellation: RunCancellation { [self] in isStopping },
                 lease: lease,
                 completion: RunCompletion(

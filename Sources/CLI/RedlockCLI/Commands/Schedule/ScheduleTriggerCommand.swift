@@ -71,7 +71,7 @@ extension OpenLedger {
     /// Whether a worker is there that has the task in its file.
     fileprivate func hasWorker(for task: String) async throws -> Bool {
         let workers = try await ask { try await $0.workers(of: $1) }
-        return workers.contains { $0.isThere && $0.tasks.contains(task) }
+        return workers.contains { $0.isThere && !$0.isDraining && $0.tasks.contains(task) }
     }
 
     /// Waits until a run that was triggered has ended, with all its attempts.
