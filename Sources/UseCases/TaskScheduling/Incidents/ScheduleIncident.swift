@@ -63,8 +63,12 @@ extension ScheduleLedger {
     /// The retained incidents of a scheduler, oldest first.
     package func incidents(of scheduler: String) async throws -> [(incident: ScheduleIncident, isOpen: Bool)] {
         let tasks: LedgerTasks = try await storage.tasks(of: scheduler, named: nil)
-        return tasks.records.values.flatMap { record in
-            (record.incidents ?? []).map { (incident: $0, isOpen: record.isOpen($0, at: tasks.now)) }
+        let renames = TaskRenames(tasks.records)
+        return tasks.records.flatMap { name, record in
+            (record.incidents ?? []).map { incident in
+                let current: TaskRecord? = incident.kind == .missed ? tasks.records[renames.currentName(of: name)] : nil
+                return (incident: incident, isOpen: (current ?? record).isOpen(incident, at: tasks.now))
+            }
         }.sorted { ($0.incident.time, $0.incident.subject) < ($1.incident.time, $1.incident.subject) }
     }
 }

@@ -11,7 +11,10 @@ extension TaskRecord {
         case .hung: return open.contains { $0.state == .running && $0.occurrence == incident.occurrence }
         case .missed:
             let end: UnixTime = incident.end ?? incident.time
-            return pause == nil && (now - max(end, incident.time) < Self.hour || (previousSuccess ?? end) <= end)
+            let isRecent: Bool = now - max(end, incident.time) < Self.hour
+            // The edit that replaces a line can itself cause a miss, and no later run will close it.
+            if retirement?.successor != nil { return isRecent && operatorPause == nil }
+            return pause == nil && (isRecent || (previousSuccess ?? end) <= end)
         case .rejected, .blocked, .timeZone: return incident.end == nil
         }
     }
