@@ -276,6 +276,65 @@ struct TaskRenameTests {
         #expect(fleet.starts.count == 2 && fleet.violations == [])
     }
 
+    @Test(arguments: ["--keep 7 --verbose", "--keep 14"])
+    func aJobThatMovesIntoAnotherSlotKeepsItsOwnState(options: String) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        let names = try fleet.deploy([
+            "0 4 * * * backup --db users --keep 7\n0 3 * * * backup --db orders --keep 7",
+            "0 5 * * * backup --db users \(options)\n0 4 * * * backup --db orders \(options)",
+        ])
+        #expect(try fleet.ask { try await $0.currentName(of: names[0], in: "s") } == names[1])
+    }
+
+    @Test
+    func aRestoredLineWaitsForAVersionThatWasBesideIt() throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        fleet.runSeconds = 200...200
+        _ = try fleet.deploy([Self.a, "\(Self.a)\n\(Self.b)", "* * * * * tool x -a"])
+        fleet.wait(60)
+        _ = try fleet.deploy(["* * * * * tool x"])
+        fleet.wait(240)
+        #expect(fleet.starts.count == 2 && fleet.violations == [])
+    }
+
+    @Test
+    func aRollbackDropsARetryWhoseKeyHasSucceeded() throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        let old = "#: at-least-once=3\n\(Self.a)"
+        let name = try fleet.deploy([old])[0]
+        fleet.runSeconds = 100...100
+        try fleet.ask { try await $0.trigger(name, in: "s", key: "k") }
+        fleet.wait(10)
+        fleet.stop(0, isKilled: true)
+        fleet.runSeconds = 1...1
+        let later = try fleet.deploy(["#", "#", "#", Self.b])[0]
+        #expect(try fleet.ask { try await $0.status(of: name, in: "s") }?.waiting.map(\.attempt) == [2])
+        try fleet.ask { try await $0.trigger(later, in: "s", key: "k") }
+        _ = try fleet.deploy([Self.b, old, old])
+        #expect(fleet.starts.count == 2)
+        #expect(try fleet.ask { try await $0.name(of: name, in: "s", forKey: "k") } == later)
+    }
+
+    @Test(arguments: [
+        ("5 0 * * * tool x -a", [true, true]), ("5 0 * * * report y", [true, false]), ("#", [false, false]),
+    ])
+    func anEditDoesNotCloseAMiss(edited: String, expected: [Bool]) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        let line = "5 0 * * * tool x"
+        _ = try fleet.deploy([line])
+        fleet.stop(0)
+        fleet.wait(4_500)
+        _ = try fleet.deploy([line, edited])
+        for isOpen in expected {
+            #expect(try fleet.ask { try await $0.incidents(of: "s") }.map(\.isOpen) == [isOpen])
+            fleet.wait(3_600)
+        }
+    }
+
     /// Two jobs are edited, removed and rolled back at random, on two workers.
     @Test(arguments: 1...60 as ClosedRange<UInt64>)
     func noDeployLiftsAPauseOrRepeatsAKey(seed: UInt64) throws {

@@ -81,28 +81,14 @@ struct CrontabRollout {
         }
         removed = gone.sorted()
 
-        // An edit can also take two steps, of which the first removes the line.
         let paired: Set<String> = Set(pairs.flatMap { [$0.new.name, $0.old.name] })
-        let ending: [Line] = lines(foreign.filter { $1.isRetired && $1.isRunning })
-        for pair in LineMatching.pairs(lines(new.filter { !paired.contains($0.name) }), ending, where: isPossible) {
-            obstacles[pair.new.name] = .run(of: pair.old.name)
-        }
-        // A line can replace a running one whose state goes to a more similar line.
-        for (new, old) in LineMatching.pairs(lines(new), candidates, where: isPossible)
-        where !paired.contains(new.name) && records[old.name]?.isRunning == true
-            && holder(of: old.name)?.definitions[new.name] == nil
-        {
-            obstacles[new.name] = .run(of: old.name)
-        }
-        // The other parts of a line that was split wait for its run too.
-        for (_, old) in pairs where records[old.name]?.isRunning == true {
-            for part in lines(new)
-            where !paired.contains(part.name) && part.source?.file == old.source?.file
-                && part.isCertainlyNested(with: old)
-            {
-                obstacles[part.name] = .run(of: old.name)
+        // An edit can also take two steps, of which the first removes the line.
+        let running: [Line] =
+            lines(foreign.filter { $1.isRetired && $1.isRunning })
+            + candidates.filter {
+                records[$0.name]?.isRunning == true && (paired.contains($0.name) || holder(of: $0.name) == nil)
             }
-        }
+        hold(lines(new.filter { !paired.contains($0.name) }), behind: running, pairs, where: isPossible)
         for other in others where !candidates.isEmpty { compare(tasks, with: other, candidates, paired: paired) }
         // Of two lines with one command, the remaining line takes the plain name, which the other may have had.
         let survivors: Set<String> = Set(
@@ -112,6 +98,31 @@ struct CrontabRollout {
         for name in arriving.subtracting(survivors).sorted() where obstacles[name] == nil {
             guard let heir = restored[name]?.removedHeir, holder(of: heir) == nil else { continue }
             restore(name, from: heir, isRunning: records[heir]?.isRunning == true)
+        }
+    }
+
+    /// Keeps lines that inherit nothing from overlapping the runs of lines that they may replace.
+    private mutating func hold(
+        _ unpaired: [Line],
+        behind running: [Line],
+        _ pairs: [LineMatching.Pair],
+        where isPossible: (LineMatching.Pair) -> Bool
+    ) {
+        let successors: [String: Line] = Dictionary(uniqueKeysWithValues: pairs.map { ($0.old.name, $0.new) })
+        let replacements: [LineMatching.Pair] = LineMatching.pairs(unpaired, running) { new, old in
+            // The old line has a successor, so it can be replaced only in a time slot that the successor has left.
+            if let successor = successors[old.name], successor.schedule == old.schedule || new.schedule != old.schedule
+            {
+                return false
+            }
+            return isPossible((new, old)) || (new.program ?? old.program) != nil && new.isCertainlyNested(with: old)
+        }
+        for (new, old) in replacements { obstacles[new.name] = .run(of: old.name) }
+        // The other parts of a line that was split wait for its run too.
+        for old in running where successors[old.name] != nil {
+            for part in unpaired where part.source?.file == old.source?.file && part.isCertainlyNested(with: old) {
+                obstacles[part.name] = .run(of: old.name)
+            }
         }
     }
 

@@ -75,20 +75,30 @@ enum LineMatching {
         }
 
         /// Lower for a more likely edit: early words name a job, and later ones are its settings.
-        fileprivate func rank(with other: Line) -> Int {
+        fileprivate func rank(with other: Line, by evidence: Evidence) -> Int {
             let prefix: Int = zip(words, other.words).prefix { $0 == $1 }.count
             let surroundings: Int =
                 (source?.context == other.source?.context ? 2 : 0) + (source?.file == other.source?.file ? 1 : 0)
             let user: Int = source?.user == other.source?.user ? 4 : 0
-            return -((commonWordCount(with: other) * 64 + prefix) * 8 + user + surroundings)
+            let strength: Int = evidence == .program ? 0 : 8
+            return -((commonWordCount(with: other) * 64 + prefix) * 16 + strength + user + surroundings)
         }
     }
 
     typealias Pair = (new: Line, old: Line)
 
-    /// What two lines must share, from the strongest evidence to the weakest.
-    private enum Evidence: CaseIterable {
-        case digest, commandAndSchedule, command, programAndSchedule, fileAndSchedule, fileAndProgram, file, schedule
+    /// What two lines must share.
+    fileprivate enum Evidence {
+        case digest, commandAndSchedule, command, programAndSchedule, program
+        case fileAndSchedule, fileAndProgram, file, schedule
+
+        /// From the strongest to the weakest.
+        ///
+        /// Among the jobs of one program, the closer command decides, because a job can move into another's time slot.
+        static let levels: [[Evidence]] = [
+            [.digest], [.commandAndSchedule], [.command], [.programAndSchedule, .program], [.fileAndSchedule],
+            [.fileAndProgram], [.file], [.schedule],
+        ]
 
         func key(of line: Line) -> [String?] {
             switch self {
@@ -96,6 +106,7 @@ enum LineMatching {
             case .commandAndSchedule: [line.command, line.schedule]
             case .command: [line.command]
             case .programAndSchedule: [line.program, line.schedule]
+            case .program: [line.program]
             case .fileAndSchedule: [line.fileName, line.schedule]
             case .fileAndProgram: [line.fileName, line.program]
             case .file: [line.fileName]
@@ -107,6 +118,8 @@ enum LineMatching {
             let (new, old): Pair = pair
             switch self {
             case .digest, .commandAndSchedule, .command, .programAndSchedule, .fileAndProgram: return true
+            case .program:
+                return new.fileName == old.fileName && new.source?.user == old.source?.user && new.isSameJob(as: old)
             case .file where new.differsInNaming(from: old), .fileAndSchedule where new.differsInNaming(from: old):
                 return true
             case .file: return old.program != nil && (new.isNested(with: old) || new.source?.line == old.source?.line)
@@ -122,20 +135,17 @@ enum LineMatching {
     static func pairs(_ new: [Line], _ old: [Line], where isPossible: (Pair) -> Bool = { _ in true }) -> [Pair] {
         guard !new.isEmpty, !old.isEmpty else { return [] }
         var (pairs, paired): ([Pair], Set<String>) = ([], [])
-        for evidence in Evidence.allCases {
-            func groups(_ lines: [Line]) -> [[String?]: [Line]] {
-                let open: [Line] = lines.filter { !paired.contains($0.name) && !evidence.key(of: $0).contains(nil) }
-                return Dictionary(grouping: open.sorted(by: isEarlier), by: evidence.key)
-            }
-            let candidates: [[String?]: [Line]] = groups(old)
-            for (key, lines) in groups(new) {
-                for pair in ranked(lines, candidates[key] ?? [])
-                where paired.isDisjoint(with: [pair.new.name, pair.old.name]) && evidence.accepts(pair)
-                    && isPossible(pair)
-                {
-                    paired.formUnion([pair.new.name, pair.old.name])
-                    pairs.append(pair)
-                }
+        let (new, old): ([Line], [Line]) = (new.sorted(by: isEarlier), old.sorted(by: isEarlier))
+        for level in Evidence.levels {
+            let all: [Candidate] = level.flatMap { candidates(new, old, sharing: $0, except: paired) }
+            for candidate in all.sorted(by: { $0.order < $1.order }) {
+                let pair: Pair = (new[candidate.order.new], old[candidate.order.old])
+                guard !paired.contains(pair.new.name), !paired.contains(pair.old.name),
+                    candidate.evidence.accepts(pair),
+                    isPossible(pair)
+                else { continue }
+                paired.formUnion([pair.new.name, pair.old.name])
+                pairs.append(pair)
             }
         }
         return pairs.sorted { $0.new.name < $1.new.name }
@@ -147,13 +157,33 @@ enum LineMatching {
         )
     }
 
-    /// The most similar first, and otherwise in the order of the files.
-    private static func ranked(_ new: [Line], _ old: [Line]) -> some Sequence<Pair> {
-        let ranks: [(difference: Int, distance: Int, new: Int, old: Int)] = new.indices.flatMap { index in
-            (index - reach..<index + reach).clamped(to: old.indices).map {
-                (new[index].rank(with: old[$0]), abs($0 - index), index, $0)
+    private struct Candidate {
+        let evidence: Evidence
+        /// The most similar first, and otherwise in the order of the files.
+        let order: (rank: Int, distance: Int, new: Int, old: Int)
+    }
+
+    private static func candidates(_ new: [Line], _ old: [Line], sharing evidence: Evidence, except paired: Set<String>)
+        -> [Candidate]
+    {
+        func groups(_ lines: [Line]) -> [[String?]: [Int]] {
+            Dictionary(grouping: lines.indices.filter { !paired.contains(lines[$0].name) }) {
+                evidence.key(of: lines[$0])
             }
         }
-        return ranks.sorted { $0 < $1 }.lazy.map { (new: new[$0.new], old: old[$0.old]) }
+        let oldGroups: [[String?]: [Int]] = groups(old)
+        var candidates: [Candidate] = []
+        for (key, group) in groups(new) where !key.contains(nil) {
+            let others: [Int] = oldGroups[key] ?? []
+            for (position, index) in group.enumerated() {
+                for near in (position - reach..<position + reach).clamped(to: others.indices) {
+                    let rank: Int = new[index].rank(with: old[others[near]], by: evidence)
+                    candidates.append(
+                        Candidate(evidence: evidence, order: (rank, abs(near - position), index, others[near]))
+                    )
+                }
+            }
+        }
+        return candidates
     }
 }

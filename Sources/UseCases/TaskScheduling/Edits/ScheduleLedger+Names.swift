@@ -18,12 +18,12 @@ extension ScheduleLedger {
         try await name(of: task, in: scheduler, withRun: TaskRecord.triggerIdentifier(key))
     }
 
-    /// The name under which the latest attempt of an occurrence is recorded; otherwise the current name.
+    /// The name under which the result of an occurrence is recorded; otherwise the current name.
     func name(of task: String, in scheduler: String, withRun identifier: String?) async throws -> String {
         let renames: TaskRenames = try await renames(of: task, in: scheduler)
         let (names, current): ([String], String) = (renames.names(of: task), renames.currentName(of: task))
         guard names.count > 1, let identifier else { return current }
-        return try await storage.name(withRun: identifier, among: names, renames.times(of: task), in: scheduler)
+        return try await storage.result(of: identifier, among: names, renames.times(of: task), in: scheduler)?.name
             ?? current
     }
 
@@ -39,17 +39,18 @@ extension ScheduleLedger {
 }
 
 extension LedgerStorage {
-    /// The name that has the latest attempt of an occurrence, given a line's names, oldest first, and when it left each.
-    func name(withRun identifier: String, among names: [String], _ times: [String: UnixTime], in scheduler: String)
-        async throws -> String?
+    /// The successful or else the latest attempt of an occurrence, given a line's names, oldest first, and when it left each.
+    func result(of identifier: String, among names: [String], _ times: [String: UnixTime], in scheduler: String)
+        async throws -> (name: String, run: RunRecord)?
     {
-        var latest: (name: String?, attempt: Int) = (nil, 0)
+        var latest: (name: String, run: RunRecord)?
         for name in names.reversed() {
             guard let run = try await run(identifier, of: name, in: scheduler) else { continue }
             // Later runs belong to another line, which has taken the name.
             if let renamed = times[name], run.endTime.map({ $0 > renamed }) ?? true { continue }
-            if run.attempt > latest.attempt { latest = (name, run.attempt) }
+            if run.state == .succeeded { return (name, run) }
+            if run.attempt > latest?.run.attempt ?? 0 { latest = (name, run) }
         }
-        return latest.name
+        return latest
     }
 }

@@ -60,16 +60,9 @@ extension LedgerStorage {
         if successor.isSameJob, let existing = try await tasks(of: key.scheduler, named: [key.task]).records[key.task],
             existing.currentName == nil, !old.isTwin(of: existing)
         {
-            for (requester, owner, record) in [(old, key, existing), (existing, task, old)] {
-                for identifier in requester.requests(absentFrom: record) {
-                    let names: [String] = record.formerNames + [owner.task]
-                    if try await name(withRun: identifier, among: names, record.renameTimes ?? [:], in: key.scheduler)
-                        != nil
-                    {
-                        fulfilled.insert(identifier)
-                    }
-                }
-            }
+            fulfilled = try await requests(of: old, runBy: key, existing).union(
+                requests(of: existing, runBy: task, old)
+            )
         }
         do {
             try await decide(about: key, lookingUp: nil) { [fulfilled] record, _ in
@@ -78,5 +71,22 @@ extension LedgerStorage {
         } catch let error as ScheduleError where error.code == .newerSchema {
             // A newer worker has registered the successor.
         }
+    }
+
+    private func requests(of requester: TaskRecord, runBy task: TaskKey, _ record: TaskRecord) async throws -> Set<
+        String
+    > {
+        let (names, times): ([String], [String: UnixTime]) = (
+            record.formerNames + [task.task], record.renameTimes ?? [:]
+        )
+        var found: Set<String> = []
+        for identifier in requester.requests(absentFrom: record) {
+            guard let run = try await result(of: identifier, among: names, times, in: task.scheduler)?.run else {
+                continue
+            }
+            let isRetry: Bool = requester.unfinishedRun(identifier)?.attempt ?? 1 > 1
+            if !isRetry || run.state == .succeeded { found.insert(identifier) }
+        }
+        return found
     }
 }

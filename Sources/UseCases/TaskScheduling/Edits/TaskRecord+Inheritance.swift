@@ -43,10 +43,10 @@ extension TaskRecord {
         return new
     }
 
-    /// The identifiers of the triggers and backfills that have not started, unless the other task has them open too.
+    /// The identifiers of the waiting triggers and unstarted backfills, unless the other task has them open too.
     func requests(absentFrom other: TaskRecord) -> [String] {
         let triggers: [String] = (open + (retirement?.pendingRuns ?? []))
-            .filter { $0.occurrence.origin == .trigger && $0.state == .waiting && $0.attempt == 1 }
+            .filter { $0.occurrence.origin == .trigger && $0.state == .waiting }
             .map(\.occurrence.identifier)
         let keys: Set<String> = Set(backfills.filter { $0.count == 0 }.map(\.key)).subtracting(
             other.backfills.map(\.key)
