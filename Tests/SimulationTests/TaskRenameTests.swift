@@ -335,6 +335,57 @@ struct TaskRenameTests {
         }
     }
 
+    @Test(arguments: ["", " --fast"])
+    func anEditDoesNotInheritFromADeletedLineWithItsFlags(option: String) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        let old = "0 4 * * * php artisan send" + option
+        let names = try fleet.deploy([
+            old, "0 3 * * * php artisan import --env=live --quiet\n\(old)",
+            "0 4 * * * php artisan send --env=live --quiet",
+        ])
+        #expect(try fleet.ask { try await $0.currentName(of: names[0], in: "s") } == names[2])
+    }
+
+    @Test(arguments: 0..<3, [["--db one", "--db two", "--db three"], ["", "", ""]])
+    func aMergedLineWaitsForEachPart(running: Int, options: [String]) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        fleet.runSeconds = 200...200
+        let parts = options.enumerated().map { "\($0) 3 * * * tool x \($1)\n" }.joined()
+        _ = try fleet.deploy([parts])
+        try fleet.ask { try await $0.trigger(fleet.entries(parts)[running].name, in: "s", key: "k") }
+        fleet.wait(5)
+        _ = try fleet.deploy(["* * * * * tool x"])
+        fleet.wait(280)
+        #expect(fleet.starts.count == 2 && fleet.violations == [])
+    }
+
+    @Test(arguments: [[1, 20, 40], [20, 1, 40], [20, 40, 1]])
+    func aMergeRunsOrReportsWhatWasDue(minutes: [Int]) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        _ = try fleet.deploy([minutes.map { "\($0) * * * * tool x\n" }.joined()])
+        fleet.stop(0)
+        fleet.wait(60)
+        _ = try fleet.deploy(["1,20,40 * * * * tool x"])
+        #expect(fleet.starts.count + fleet.incidents.count == 1)
+        #expect(try fleet.ask { try await $0.incidents(of: "s") }.allSatisfy { $0.isOpen })
+    }
+
+    @Test
+    func aRestoredLineKeepsItsFailures() throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        fleet.runSeconds = 100...100
+        let name = try fleet.deploy([Self.a])[0]
+        try fleet.ask { try await $0.trigger(name, in: "s", key: "k") }
+        fleet.wait(10)
+        fleet.stop(0, isKilled: true)
+        _ = try fleet.deploy([Self.a, Self.a, "@yearly report y", Self.a])
+        #expect(try fleet.ask { try await $0.status(of: name, in: "s") }?.failuresInARow == 1)
+    }
+
     /// Two jobs are edited, removed and rolled back at random, on two workers.
     @Test(arguments: 1...60 as ClosedRange<UInt64>)
     func noDeployLiftsAPauseOrRepeatsAKey(seed: UInt64) throws {

@@ -15,7 +15,7 @@ struct CrontabRollout {
     struct Rename {
         let old: String
         let new: String
-        /// Nil for another job with another schedule, which takes over nothing.
+        /// Nil if the new task takes over nothing.
         var successor: TaskRecord.Successor?
         /// Whether a restored line replaces another one, which may have run its occurrences until now.
         var skipsUntilNow: Bool = false
@@ -79,7 +79,6 @@ struct CrontabRollout {
                 renames.append(Rename(old: old.name, new: new.name, successor: successor))
             }
         }
-        removed = gone.sorted()
 
         let paired: Set<String> = Set(pairs.flatMap { [$0.new.name, $0.old.name] })
         // An edit can also take two steps, of which the first removes the line.
@@ -89,6 +88,11 @@ struct CrontabRollout {
                 records[$0.name]?.isRunning == true && (paired.contains($0.name) || holder(of: $0.name) == nil)
             }
         hold(lines(new.filter { !paired.contains($0.name) }), behind: running, pairs, where: isPossible)
+        // A line that merges several inherits from one, but waits for all.
+        for (new, old) in LineMatching.merges(lines(new), running.filter { !paired.contains($0.name) }) {
+            obstacles[new.name] = .run(of: old.name)
+        }
+        renames = renames.filter { obstacles[$0.new] == nil }
         for other in others where !candidates.isEmpty { compare(tasks, with: other, candidates, paired: paired) }
         // Of two lines with one command, the remaining line takes the plain name, which the other may have had.
         let survivors: Set<String> = Set(
@@ -99,6 +103,10 @@ struct CrontabRollout {
             guard let heir = restored[name]?.removedHeir, holder(of: heir) == nil else { continue }
             restore(name, from: heir, isRunning: records[heir]?.isRunning == true)
         }
+        // The other merged lines are replaced, not removed, so that their due occurrences are reported as missed.
+        let merged: [LineMatching.Pair] = LineMatching.merges(lines(new), candidates.filter { gone.contains($0.name) })
+        renames = merged.filter { gone.remove($0.old.name) != nil }.map { Rename(old: $1.name, new: $0.name) } + renames
+        removed = gone.sorted()
     }
 
     /// Keeps lines that inherit nothing from overlapping the runs of lines that they may replace.

@@ -35,6 +35,10 @@ enum LineMatching {
             return lengths[other.words.count]
         }
 
+        fileprivate func commonPrefixCount(with other: Line) -> Int {
+            zip(words, other.words).prefix { $0 == $1 }.count
+        }
+
         /// Whether words seem to be only added or only removed.
         fileprivate func isNested(with other: Line) -> Bool {
             commonWordCount(with: other) == max(1, min(words.count, other.words.count))
@@ -76,7 +80,7 @@ enum LineMatching {
 
         /// Lower for a more likely edit: early words name a job, and later ones are its settings.
         fileprivate func rank(with other: Line, by evidence: Evidence) -> Int {
-            let prefix: Int = zip(words, other.words).prefix { $0 == $1 }.count
+            let prefix: Int = commonPrefixCount(with: other)
             let surroundings: Int =
                 (source?.context == other.source?.context ? 2 : 0) + (source?.file == other.source?.file ? 1 : 0)
             let user: Int = source?.user == other.source?.user ? 4 : 0
@@ -138,7 +142,7 @@ enum LineMatching {
         let (new, old): ([Line], [Line]) = (new.sorted(by: isEarlier), old.sorted(by: isEarlier))
         for level in Evidence.levels {
             let all: [Candidate] = level.flatMap { candidates(new, old, sharing: $0, except: paired) }
-            for candidate in all.sorted(by: { $0.order < $1.order }) {
+            for candidate in withoutUnlikelyMoves(all, new, old).sorted(by: { $0.order < $1.order }) {
                 let pair: Pair = (new[candidate.order.new], old[candidate.order.old])
                 guard !paired.contains(pair.new.name), !paired.contains(pair.old.name),
                     candidate.evidence.accepts(pair),
@@ -151,6 +155,18 @@ enum LineMatching {
         return pairs.sorted { $0.new.name < $1.new.name }
     }
 
+    /// The new lines that may do the work of each old one; unlike in `pairs`, a line can occur more than once.
+    static func merges(_ new: [Line], _ old: [Line]) -> [Pair] {
+        let byCommand: [String?: [Line]] = Dictionary(grouping: new, by: \.command)
+        let byFile: [String?: [Line]] = Dictionary(grouping: new, by: \.fileName)
+        return old.sorted(by: isEarlier).flatMap { old in
+            (byCommand[old.command] ?? byFile[old.fileName] ?? []).prefix(2 * reach).filter {
+                ($0.program ?? old.program) != nil && $0.source?.user == old.source?.user
+                    && $0.isCertainlyNested(with: old)
+            }.map { (new: $0, old: old) }
+        }
+    }
+
     private static func isEarlier(_ one: Line, _ other: Line) -> Bool {
         (one.source?.file ?? "", one.source?.line ?? 0, one.name) < (
             other.source?.file ?? "", other.source?.line ?? 0, other.name
@@ -161,6 +177,21 @@ enum LineMatching {
         let evidence: Evidence
         /// The most similar first, and otherwise in the order of the files.
         let order: (rank: Int, distance: Int, new: Int, old: Int)
+    }
+
+    /// Unrelated jobs share their flags, so a line stays in its time slot if the line there is nested or has a longer common prefix.
+    private static func withoutUnlikelyMoves(_ candidates: [Candidate], _ new: [Line], _ old: [Line]) -> [Candidate] {
+        var required: [String: Int] = [:]
+        for candidate in candidates where candidate.evidence == .programAndSchedule {
+            let (new, old): Pair = (new[candidate.order.new], old[candidate.order.old])
+            let prefix: Int = new.isCertainlyNested(with: old) ? .max : new.commonPrefixCount(with: old)
+            for name in [new.name, old.name] { required[name] = max(required[name] ?? 0, prefix) }
+        }
+        return candidates.filter { candidate in
+            guard candidate.evidence == .program else { return true }
+            let (new, old): Pair = (new[candidate.order.new], old[candidate.order.old])
+            return new.commonPrefixCount(with: old) >= max(required[new.name] ?? 0, required[old.name] ?? 0)
+        }
     }
 
     private static func candidates(_ new: [Line], _ old: [Line], sharing evidence: Evidence, except paired: Set<String>)

@@ -28,8 +28,8 @@ extension TaskRecord {
             guard successor.isSameJob else {
                 new.source?.created = existing?.source?.created ?? retirement.time
                 (new.pause, new.renameTimes) = (existing?.operatorPause, existing?.renameTimes)
-                (new.last, new.previousSuccess, new.failuresInARow) = (existing?.last, existing?.previousSuccess, 0)
-                new.backfills = existing?.backfills ?? []
+                (new.last, new.previousSuccess) = (existing?.last, existing?.previousSuccess)
+                (new.backfills, new.failuresInARow) = (existing?.backfills ?? [], existing?.failuresInARow ?? 0)
                 return new
             }
             if let existing, !isTwin(of: existing) { new.inherit(from: existing) }

@@ -13,7 +13,9 @@ extension TaskRecord {
             let end: UnixTime = incident.end ?? incident.time
             let isRecent: Bool = now - max(end, incident.time) < Self.hour
             // The edit that replaces a line can itself cause a miss, and no later run will close it.
-            if retirement?.successor != nil { return isRecent && operatorPause == nil }
+            if retirement?.successor != nil || retirement?.time == incident.time {
+                return isRecent && operatorPause == nil
+            }
             return pause == nil && (isRecent || (previousSuccess ?? end) <= end)
         case .rejected, .blocked, .timeZone: return incident.end == nil
         }
