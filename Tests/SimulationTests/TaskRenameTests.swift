@@ -386,6 +386,25 @@ struct TaskRenameTests {
         #expect(try fleet.ask { try await $0.status(of: name, in: "s") }?.failuresInARow == 1)
     }
 
+    /// The second worker runs minute 3 under the old line, after the first has loaded the new one.
+    @Test(arguments: [
+        ["30 * * * * tool x\n3 * * * * tool x", "3,30 * * * * tool x"],
+        ["#: name=n\n30 * * * * tool x\n3 * * * * tool x -a", "#: name=n\n3,30 * * * * tool x"],
+        ["3 * * * * tool x\n3 * * * * tool x -a", "3 * * * * tool x -a", "3 * * * * tool x"],
+    ])
+    func aRolloutDoesNotCatchUpWhatAnotherLineHasRun(versions: [String]) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        _ = try fleet.deploy(versions.dropLast())
+        try fleet.load(versions[versions.count - 2], on: 1)
+        fleet.wait(10)
+        _ = try fleet.deploy(versions.suffix(1))
+        fleet.wait(200)
+        fleet.stop(1)
+        fleet.wait(60)
+        #expect(fleet.starts.count == 1)
+    }
+
     /// Two jobs are edited, removed and rolled back at random, on two workers.
     @Test(arguments: 1...60 as ClosedRange<UInt64>)
     func noDeployLiftsAPauseOrRepeatsAKey(seed: UInt64) throws {

@@ -60,7 +60,8 @@ extension TaskScheduler {
             let loaded: UnixTime? = rename.flatMap {
                 $0.successor?.isSameJob == true ? nil : taskSet[$0.new]?.scheduledSince
             }
-            let restored: UnixTime? = rename.flatMap { $0.skipsUntilNow ? nil : taskSet[$0.new]?.scheduledSince }
+            let restored: UnixTime? = rename.flatMap { $0.skipsUntilNow ? nil : taskSet[$0.new] }
+                .flatMap { rollout.start(of: $0, at: heartbeat.workers.now) }
             let retired: TaskRecord? = try await decide(about: name) { record, now, timetable in
                 guard now <= deadline else { return record }
                 // A removed line that returns under a former name skips its absence, and is then renamed as usual.
@@ -84,7 +85,7 @@ extension TaskScheduler {
             guard let seen = heartbeat.records[task.name], seen.isRetired else { continue }
             _ = try await decide(about: task.name) { record, now, timetable in
                 guard record.retirement == seen.retirement else { return }
-                record.reinstate(loaded: task.scheduledSince, at: now, by: try timetable())
+                record.reinstate(loaded: rollout.start(of: task, at: now), at: now, by: try timetable())
             }
         }
         return waiting

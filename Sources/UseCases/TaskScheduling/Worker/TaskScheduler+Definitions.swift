@@ -32,10 +32,11 @@ extension TaskScheduler {
                 live: task.source == nil ? heartbeat.live : active,
                 ledger: seen
             )
+            let edit: UnixTime? = rollout.start(of: task, at: workers.now)
             // Most of the time there is nothing to write, which shows here.
             if let kept = seen {
                 var known = kept
-                let registration = try register(task, in: &known, support, at: workers.now)
+                let registration = try register(task, in: &known, support, editedAt: edit, at: workers.now)
                 guard known != kept else {
                     let conflict: (DefinitionDifference, String)? = rollout.conflicts[task.name].map {
                         (.awaitingOthers, "it can run twice, because \($0)")
@@ -45,7 +46,7 @@ extension TaskScheduler {
                 }
             }
             do {
-                note(try await register(task, support, seen), of: task)
+                note(try await register(task, support, seen, editedAt: edit), of: task)
             } catch let error as ScheduleError where error.code == .newerSchema {
                 // The other tasks go on.
                 note((.unusable, "others run it: \(error)"), of: task)
@@ -56,7 +57,8 @@ extension TaskScheduler {
     private func register(
         _ task: ScheduledTask,
         _ support: DefinitionSupport,
-        _ seen: TaskRecord?
+        _ seen: TaskRecord?,
+        editedAt edit: UnixTime?
     ) async throws -> Registration {
         let asked = runtime.now()
         let added: UnixTime? = crontabs.withLock { $0.unregistered.contains(task.name) } ? task.scheduledSince : nil
@@ -75,7 +77,7 @@ extension TaskScheduler {
             }
             // How many workers have a definition was found out for the definition that the ledger had then.
             let isSame = known.definition == seen?.definition && known.revision == seen?.revision
-            let registration = try register(task, in: &known, isSame ? support : .some, at: reading.now)
+            let registration = try register(task, in: &known, isSame ? support : .some, editedAt: edit, at: reading.now)
             Self.noteMisses(in: &known, of: task.name, at: reading.now, timetables)
             record = known
             return (registration, known, reading)
@@ -88,6 +90,7 @@ extension TaskScheduler {
         _ task: ScheduledTask,
         in record: inout TaskRecord,
         _ support: DefinitionSupport,
+        editedAt edit: UnixTime?,
         at now: UnixTime
     ) throws -> Registration {
         // Where this host cannot tell the old times, there are none to account for.
@@ -99,7 +102,7 @@ extension TaskScheduler {
             task.definition,
             revision: task.revision,
             support: support,
-            editedAt: task.scheduledSince,
+            editedAt: edit,
             at: now,
             by: timetable,
             replacedBy: task.timetable
