@@ -391,6 +391,11 @@ struct TaskRenameTests {
         ["30 * * * * tool x\n3 * * * * tool x", "3,30 * * * * tool x"],
         ["#: name=n\n30 * * * * tool x\n3 * * * * tool x -a", "#: name=n\n3,30 * * * * tool x"],
         ["3 * * * * tool x\n3 * * * * tool x -a", "3 * * * * tool x -a", "3 * * * * tool x"],
+        ["30 * * * * dump x\n3 * * * * send y", "3 * * * * dump x && send y"],
+        ["3 * * * * dump x\n3 * * * * send y", "3 * * * * dump x && send y", "3 * * * * dump x\n3 * * * * send y"],
+        ["3 * * * * dump x\n3 * * * * send y", "3 * * * * script z", "3 * * * * dump x\n3 * * * * send y"],
+        ["3,30 * * * * script z", "30 * * * * dump x\n3 * * * * send y"],
+        ["2 * * * * tool x", "3 * * * * tool x"],
     ])
     func aRolloutDoesNotCatchUpWhatAnotherLineHasRun(versions: [String]) throws {
         let fleet = CrontabFleet(seed: 1)
@@ -403,6 +408,61 @@ struct TaskRenameTests {
         fleet.stop(1)
         fleet.wait(60)
         #expect(fleet.starts.count == 1)
+    }
+
+    /// Minute 3 passes while only one worker has the new file.
+    @Test(
+        arguments: [
+            ["30 * * * * tool x", "3 * * * * tool x"],
+            ["30 * * * * tool x", "3 * * * * tool x -a"],
+            ["30 * * * * tool x", "1-3 * * * * tool x"],
+            ["* * * * * poll y", "* * * * * poll y -a\n#: name=n\n3 * * * * tool x"],
+            ["@daily poll y\n3 * * * * tool x", "@daily poll y", "@daily poll y -a\n3 * * * * tool x"],
+        ],
+        [false, true]
+    )
+    func anOccurrenceThatARolloutDelaysStillRuns(versions: [String], endsWithStop: Bool) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        _ = try fleet.deploy(versions.dropLast())
+        try fleet.load(versions[versions.count - 2], on: 1)
+        fleet.wait(10)
+        _ = try fleet.deploy(versions.suffix(1))
+        fleet.wait(202)
+        if endsWithStop { fleet.stop(1) } else { try fleet.load(versions[versions.count - 1], on: 1) }
+        fleet.wait(60)
+        #expect(fleet.starts.count { $0.job == "x" } == 1)
+        #expect(fleet.violations.isEmpty && fleet.incidents.isEmpty)
+    }
+
+    @Test
+    func anOccurrenceThatAnOldLineMayHaveRunIsRecordedAsSkipped() throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        try fleet.load("3 * * * * dump x && send y", on: 1)
+        fleet.wait(10)
+        let name = try fleet.deploy(["3 * * * * send y\n3 * * * * dump x"])[0]
+        fleet.wait(200)
+        fleet.stop(1)
+        fleet.wait(60)
+        let entries = try fleet.ask {
+            try await $0.storage.account(of: TaskKey(scheduler: "s", task: name), since: nil, through: nil, limit: 9)
+        }
+        let reasons = entries.map {
+            if case .omission(let omission) = $0 { omission.reason } else { Omission.Reason?.none }
+        }
+        #expect(reasons == [.superseded] && fleet.starts.count == 1)
+    }
+
+    @Test
+    func longCommandsAreDistinguishedByTheirLastWords() throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        let run = "@yearly docker run " + (1...40).map { "-e V\($0)" }.joined(separator: " ")
+        let billing = try fleet.deploy(["\(run) app:1 billing\n\(run) app:1 mail"])[0]
+        try fleet.ask { try await $0.pause(billing, in: "s") }
+        let mail = try fleet.deploy(["\(run) app:2 mail"])[0]
+        #expect(try fleet.ask { try await $0.currentName(of: billing, in: "s") } != mail)
     }
 
     /// Two jobs are edited, removed and rolled back at random, on two workers.

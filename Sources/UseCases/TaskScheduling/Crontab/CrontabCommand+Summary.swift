@@ -64,9 +64,12 @@ extension CrontabCommand {
         return StableHash(name, "").number(below: 4_096)
     }
 
+    /// The rest of a longer command counts as one word.
+    static let signatureLength: Int = 128
+
     /// One of 94 characters for each word: enough to recognise an edit, and too little to recover a secret.
     var signature: String {
-        let all: [Substring] = line.split(maxSplits: 31, whereSeparator: \.isBlank)
+        let all: [Substring] = line.split(maxSplits: Self.signatureLength - 1, whereSeparator: \.isBlank)
         // Unrelated jobs share their redirections.
         let words: [Substring] = zip([""] + all, all).filter {
             $0.last != ">" && !$1.prefix(2).contains(">" as Character)

@@ -29,8 +29,8 @@ struct CrontabRollout {
     private(set) var removed: [String] = []
     /// Tasks that may be duplicates already, because workers with different files started simultaneously.
     private(set) var conflicts: [String: Obstacle] = [:]
-    /// The latest occurrence that each program has run under a line that this worker lacks.
-    private var foreignRuns: [Int: UnixTime] = [:]
+    /// The old tasks that an edited line continues, now or after a wait.
+    private(set) var continued: Set<String> = []
 
     private typealias Line = LineMatching.Line
 
@@ -41,13 +41,6 @@ struct CrontabRollout {
         arriving = Set(new.map(\.name))
         let own: Set<String> = Set(tasks.map(\.name))
         let foreign: [String: TaskRecord] = records.filter { !own.contains($0.key) }
-        for record in foreign.values {
-            let runs: [RunRecord] = record.open.filter { $0.state == .running } + [record.last].compactMap { $0 }
-            guard let program = record.source?.programHash, let time = runs.map(\.occurrence.time).max() else {
-                continue
-            }
-            foreignRuns[program] = max(foreignRuns[program] ?? time, time)
-        }
         var gone: Set<String> = Set(
             foreign.filter { !$1.isRetired && holder(of: $0) == nil && scope?.hasRemoved($0, $1.source) == true }.keys
         )
@@ -75,14 +68,15 @@ struct CrontabRollout {
         let pairs: [LineMatching.Pair] = Self.pairs(lines(new), candidates, restored, where: isPossible)
         for (new, old) in pairs {
             gone.remove(old.name)
+            let isRollback: Bool = restored[new.name]?.latestName == old.name
+            let isSameJob: Bool = isRollback || (new.program ?? old.program) != nil && new.isSameJob(as: old)
+            if isSameJob { continued.insert(old.name) }
             if let other = holder(of: old.name) {
                 // A worker that has both shows that they are different lines.
                 if other.definitions[new.name] == nil { obstacles[new.name] = .worker(other.worker, has: old.name) }
             } else if records[old.name]?.isRunning == true {
                 obstacles[new.name] = .run(of: old.name)
             } else {
-                let isRollback: Bool = restored[new.name]?.latestName == old.name
-                let isSameJob: Bool = isRollback || (new.program ?? old.program) != nil && new.isSameJob(as: old)
                 let successor: TaskRecord.Successor? =
                     isSameJob || new.schedule == old.schedule ? .init(name: new.name, isSameJob: isSameJob) : nil
                 renames.append(Rename(old: old.name, new: new.name, successor: successor))
@@ -116,12 +110,6 @@ struct CrontabRollout {
         let merged: [LineMatching.Pair] = LineMatching.merges(lines(new), candidates.filter { gone.contains($0.name) })
         renames = merged.filter { gone.remove($0.old.name) != nil }.map { Rename(old: $1.name, new: $0.name) } + renames
         removed = gone.sorted()
-    }
-
-    /// When an edited or restored schedule takes effect: at its load, unless an old line may have done its work since.
-    func start(of task: ScheduledTask, at now: UnixTime) -> UnixTime? {
-        guard let loaded = task.scheduledSince else { return nil }
-        return task.source?.programHash.flatMap { foreignRuns[$0] } ?? loaded > loaded ? now : loaded
     }
 
     /// Keeps lines that inherit nothing from overlapping the runs of lines that they may replace.

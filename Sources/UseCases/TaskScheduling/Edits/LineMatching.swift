@@ -23,16 +23,19 @@ enum LineMatching {
 
         /// The length of the longest common subsequence.
         private func commonWordCount(with other: Line) -> Int {
-            var lengths: [Int] = Array(repeating: 0, count: other.words.count + 1)
-            for word in words {
+            // Most edits are local, and only what lies between the common ends has quadratic cost.
+            let head: Int = commonPrefixCount(with: other)
+            let tail: Int = zip(words[head...].reversed(), other.words[head...].reversed()).prefix { $0 == $1 }.count
+            let others: [UInt8] = Array(other.words[head...].dropLast(tail))
+            var lengths: [Int] = Array(repeating: 0, count: others.count + 1)
+            for word in words[head...].dropLast(tail) {
                 var diagonal: Int = 0
-                for index in other.words.indices {
-                    let length: Int =
-                        word == other.words[index] ? diagonal + 1 : max(lengths[index], lengths[index + 1])
+                for index in others.indices {
+                    let length: Int = word == others[index] ? diagonal + 1 : max(lengths[index], lengths[index + 1])
                     diagonal = exchange(&lengths[index + 1], with: length)
                 }
             }
-            return lengths[other.words.count]
+            return head + lengths[others.count] + tail
         }
 
         fileprivate func commonPrefixCount(with other: Line) -> Int {
@@ -78,6 +81,11 @@ enum LineMatching {
                             && words.prefix(2) == other.words.prefix(2))
         }
 
+        /// Whether a merge or a split may have moved work from one line to the other.
+        func mayShareWork(with other: Line) -> Bool {
+            schedule == other.schedule || hasSameProgram(as: other) || isNested(with: other)
+        }
+
         /// Lower for a more likely edit: early words name a job, and later ones are its settings.
         fileprivate func rank(with other: Line, by evidence: Evidence) -> Int {
             let prefix: Int = commonPrefixCount(with: other)
@@ -85,7 +93,9 @@ enum LineMatching {
                 (source?.context == other.source?.context ? 2 : 0) + (source?.file == other.source?.file ? 1 : 0)
             let user: Int = source?.user == other.source?.user ? 4 : 0
             let strength: Int = evidence == .program ? 0 : 8
-            return -((commonWordCount(with: other) * 64 + prefix) * 16 + strength + user + surroundings)
+            return
+                -((commonWordCount(with: other) * 2 * CrontabCommand.signatureLength + prefix) * 16 + strength + user
+                + surroundings)
         }
     }
 

@@ -70,7 +70,7 @@ extension TaskRecord {
         let end: UnixTime = retirement != nil && retirement?.successor == nil ? min(loaded ?? now, now) : now
         for run in open where isHeldBack(run) && run.due <= end { giveUp(run, because: .superseded, at: now) }
         (pause, retirement) = (operatorPause, nil)
-        leaveOutDue(because: .superseded, at: end, by: timetable)
+        supersede(through: end, by: timetable)
     }
 
     /// Skips what was due while a line was gone, if it returned before it could be retired.

@@ -8,8 +8,8 @@ import Synchronization
 extension TaskScheduler {
     struct CrontabState {
         var scope: CrontabScope?
-        /// The tasks that a reload has added, until they have a record or must wait; only the ledger delays them.
-        var unregistered: Set<String> = []
+        /// As of the last heartbeat that was applied.
+        var pending: PendingSchedules?
         /// The tasks that the ledger lacked, or had retired, at the previous heartbeat, and its time.
         var arriving: (names: Set<String>, time: UnixTime)?
         /// The tasks that wait for their predecessors: since when, and the problem once that has lasted too long.
@@ -25,23 +25,20 @@ extension TaskScheduler {
 
     /// Replaces all tasks with those of the worker's files.
     package func replaceTasks(with tasks: [ScheduledTask], from scope: CrontabScope) throws(ScheduleError) {
-        let now: UnixTime = view.time(at: runtime.now()) ?? UnixTime(milliseconds: runtime.wallTime().milliseconds)
+        let now: UnixTime = estimatedLedgerTime
         try crontabs.withLock { state throws(ScheduleError) in
             var scope: CrontabScope = scope
-            if state.scope != nil { state.unregistered.formUnion(tasks.map(\.name).filter { taskSet[$0] == nil }) }
             try replaceTasks(with: scope.load(tasks, replacing: self.tasks, of: state.scope, at: now))
             state.scope = scope
         }
     }
 
     /// Returns the tasks that must not be registered yet.
-    func apply(_ rollout: CrontabRollout, _ heartbeat: Heartbeat) async throws -> Set<String> {
+    func apply(_ rollout: CrontabRollout, _ starts: ScheduleStarts, _ heartbeat: Heartbeat) async throws -> Set<String>
+    {
         guard !isDraining else { return rollout.arriving }
         noteBlockedTasks(of: rollout, heartbeat)
         reportPausedArrivals(of: rollout, heartbeat)
-        crontabs.withLock {
-            $0.unregistered = $0.unregistered.filter { heartbeat.records[$0] == nil && rollout.obstacles[$0] == nil }
-        }
         // The rollout has not seen the successors of these.
         let unfinished: [String: TaskRecord] = heartbeat.records.filter { $1.retirement?.pendingRuns != nil }
         guard unfinished.isEmpty else {
@@ -61,7 +58,7 @@ extension TaskScheduler {
                 $0.successor?.isSameJob == true ? nil : taskSet[$0.new]?.scheduledSince
             }
             let restored: UnixTime? = rename.flatMap { $0.skipsUntilNow ? nil : taskSet[$0.new] }
-                .flatMap { rollout.start(of: $0, at: heartbeat.workers.now) }
+                .flatMap(starts.start)?.effective
             let retired: TaskRecord? = try await decide(about: name) { record, now, timetable in
                 guard now <= deadline else { return record }
                 // A removed line that returns under a former name skips its absence, and is then renamed as usual.
@@ -85,7 +82,7 @@ extension TaskScheduler {
             guard let seen = heartbeat.records[task.name], seen.isRetired else { continue }
             _ = try await decide(about: task.name) { record, now, timetable in
                 guard record.retirement == seen.retirement else { return }
-                record.reinstate(loaded: rollout.start(of: task, at: now), at: now, by: try timetable())
+                record.reinstate(loaded: starts.start(of: task)?.effective, at: now, by: try timetable())
             }
         }
         return waiting

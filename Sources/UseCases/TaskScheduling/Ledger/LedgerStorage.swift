@@ -104,6 +104,10 @@ package struct WorkerReport: Hashable, Sendable, Codable {
     struct Definition: Hashable, Sendable, Codable {
         var digest: String
         var revision: Int?
+        /// Since when the worker has had a schedule that is not yet in effect.
+        var pendingSince: UnixTime?
+
+        func matches(_ other: Definition?) -> Bool { digest == other?.digest && revision == other?.revision }
     }
 
     var worker: String

@@ -44,12 +44,12 @@ extension TaskRecord {
     /// it. What no worker has any more is given up after some time, also for a lower revision: the deploy was rolled back. If an
     /// operator wants it, that happens as soon as all live workers have the same one.
     ///
-    /// - Parameter edit: when a crontab line got this schedule; nil for other tasks.
+    /// - Parameter start: when a crontab line got this schedule; nil for other tasks.
     mutating func register(
         _ code: TaskDefinition,
         revision codeRevision: Int?,
         support: DefinitionSupport,
-        editedAt edit: UnixTime? = nil,
+        from start: ScheduleStart? = nil,
         at now: UnixTime,
         by timetable: Timetable?,
         replacedBy newTimetable: Timetable
@@ -67,17 +67,27 @@ extension TaskRecord {
             default: break
             }
         }
-        guard let edit, let timetable, code.schedule != definition.schedule, code.schedule != .never, pause == nil
+        guard let start, let timetable, code.schedule != definition.schedule, code.schedule != .never, pause == nil
         else {
             adopt(code, revision: codeRevision, at: now, by: timetable, replacedBy: newTimetable)
             return .adopted
         }
         // The edit applies from its own time, unless other workers have followed the old schedule since.
-        let time: UnixTime = cursor.time <= edit ? min(edit, now) : now
+        let time: UnixTime = cursor.time <= start.loaded ? min(start.loaded, now) : now
         let due: [RunRecord] = removeDue(at: time, by: timetable)
         adopt(code, revision: codeRevision, at: time, by: timetable, replacedBy: newTimetable)
+        supersede(through: start.effective, by: newTimetable)
         open += due
         return .adopted
+    }
+
+    /// Records the undecided occurrences up to a time as skipped by a change of the schedule.
+    mutating func supersede(through end: UnixTime, by timetable: Timetable) {
+        leaveOutDue(because: .superseded, at: end, by: timetable)
+        // One more may be delayed by jitter.
+        while let next = timetable.next(after: cursor), next.time <= end {
+            decide(through: next, leavingOutBecause: .superseded, by: timetable)
+        }
     }
 
     /// Takes out the occurrences up to a time that the task's rules would still run.
@@ -104,13 +114,7 @@ extension TaskRecord {
         if code.schedule != definition.schedule {
             // The clock may have been set back.
             let end = max(now, cursor.time)
-            if let timetable {
-                leaveOutDue(because: .superseded, at: end, by: timetable)
-                // One more may be delayed by jitter.
-                while let next = timetable.next(after: cursor), next.time <= end {
-                    decide(through: next, leavingOutBecause: .superseded, by: timetable)
-                }
-            }
+            if let timetable { supersede(through: end, by: timetable) }
             for run in open where run.canBeOmitted { giveUp(run, because: .superseded, at: now) }
             // A host whose time zone database has another edition may have begun times already that are still to come here.
             let areSameClocks = code.schedule.timeZone == definition.schedule.timeZone

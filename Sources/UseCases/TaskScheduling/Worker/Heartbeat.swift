@@ -4,6 +4,7 @@
 struct Heartbeat: Sendable {
     let tasks: [ScheduledTask]
     let scope: CrontabScope?
+    let pending: PendingSchedules
     let problems: [WorkerProblem]
     /// One consistent reading, from before that of the workers.
     let records: [String: TaskRecord]

@@ -17,7 +17,8 @@ extension TaskScheduler {
             heartbeat.scope,
             others: active.filter { $0.worker != worker }
         )
-        let waiting: Set<String> = try await apply(rollout, heartbeat)
+        let starts = ScheduleStarts(heartbeat, rollout)
+        let waiting: Set<String> = try await apply(rollout, starts, heartbeat)
         // A reload since the heartbeat holds its tasks until the next one.
         for task in heartbeat.tasks where taskSet[task.name]?.scheduledSince == task.scheduledSince {
             if let obstacle = rollout.obstacles[task.name] {
@@ -32,11 +33,11 @@ extension TaskScheduler {
                 live: task.source == nil ? heartbeat.live : active,
                 ledger: seen
             )
-            let edit: UnixTime? = rollout.start(of: task, at: workers.now)
+            let start: ScheduleStart? = starts.start(of: task)
             // Most of the time there is nothing to write, which shows here.
             if let kept = seen {
                 var known = kept
-                let registration = try register(task, in: &known, support, editedAt: edit, at: workers.now)
+                let registration = try register(task, in: &known, support, from: start, at: workers.now)
                 guard known != kept else {
                     let conflict: (DefinitionDifference, String)? = rollout.conflicts[task.name].map {
                         (.awaitingOthers, "it can run twice, because \($0)")
@@ -46,38 +47,39 @@ extension TaskScheduler {
                 }
             }
             do {
-                note(try await register(task, support, seen, editedAt: edit), of: task)
+                note(try await register(task, support, seen, from: start), of: task)
             } catch let error as ScheduleError where error.code == .newerSchema {
                 // The other tasks go on.
                 note((.unusable, "others run it: \(error)"), of: task)
             }
         }
+        crontabs.withLock { $0.pending = heartbeat.pending }
     }
 
     private func register(
         _ task: ScheduledTask,
         _ support: DefinitionSupport,
         _ seen: TaskRecord?,
-        editedAt edit: UnixTime?
+        from start: ScheduleStart?
     ) async throws -> Registration {
         let asked = runtime.now()
-        let added: UnixTime? = crontabs.withLock { $0.unregistered.contains(task.name) } ? task.scheduledSince : nil
         let (registration, record, reading) = try await storage.decide(about: key(of: task.name), lookingUp: nil) {
             [self] record, reading in
             guard var known = record else {
                 var new = TaskRecord(
                     task.definition,
                     revision: task.revision,
-                    at: min(added ?? reading.now, reading.now),
+                    at: min(start?.loaded ?? reading.now, reading.now),
                     by: task.timetable
                 )
+                if let start { new.supersede(through: start.effective, by: task.timetable) }
                 new.source = task.source?.replacing(nil)
                 record = new
                 return (Registration.adopted, new, reading)
             }
             // How many workers have a definition was found out for the definition that the ledger had then.
             let isSame = known.definition == seen?.definition && known.revision == seen?.revision
-            let registration = try register(task, in: &known, isSame ? support : .some, editedAt: edit, at: reading.now)
+            let registration = try register(task, in: &known, isSame ? support : .some, from: start, at: reading.now)
             Self.noteMisses(in: &known, of: task.name, at: reading.now, timetables)
             record = known
             return (registration, known, reading)
@@ -90,7 +92,7 @@ extension TaskScheduler {
         _ task: ScheduledTask,
         in record: inout TaskRecord,
         _ support: DefinitionSupport,
-        editedAt edit: UnixTime?,
+        from start: ScheduleStart?,
         at now: UnixTime
     ) throws -> Registration {
         // Where this host cannot tell the old times, there are none to account for.
@@ -102,7 +104,7 @@ extension TaskScheduler {
             task.definition,
             revision: task.revision,
             support: support,
-            editedAt: edit,
+            from: start,
             at: now,
             by: timetable,
             replacedBy: task.timetable
@@ -177,7 +179,7 @@ extension DefinitionSupport {
     /// How many workers have the definition of a task in their code.
     init(of task: ScheduledTask, _ workers: LedgerWorkers, live: [WorkerReport], ledger record: TaskRecord?) {
         let own = task.announcement
-        guard live.allSatisfy({ $0.definitions[task.name].map { $0 == own } ?? true }) else {
+        guard live.allSatisfy({ $0.definitions[task.name]?.matches(own) ?? true }) else {
             self = .some
             return
         }
@@ -187,7 +189,8 @@ extension DefinitionSupport {
             return WorkerReport.Definition(digest: digest, revision: record.revision)
         }
         let isRecent: Bool = workers.reports.contains { report in
-            report.seen.map { workers.now - $0 < .seconds(120) } == true && report.definitions[task.name] == kept
+            report.seen.map { workers.now - $0 < .seconds(120) } == true
+                && report.definitions[task.name]?.matches(kept) ?? (kept == nil)
         }
         self = isRecent ? .all : .allForLong
     }

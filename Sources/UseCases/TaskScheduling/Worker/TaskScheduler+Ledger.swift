@@ -127,6 +127,8 @@ extension TaskScheduler {
         let offset = view.time(at: asked).map(clockOffset) ?? .zero
         var report = WorkerReport(worker: worker, clockOffset: offset.milliseconds, definitions: [:])
         for task in zone.tasks { report.definitions[task.name] = task.announcement }
+        let pending = PendingSchedules(zone.tasks, records, after: state.pending, at: estimatedLedgerTime)
+        for (task, time) in pending.since { report.definitions[task]?.pendingSince = time }
         report.problemKeys = problems.map(\.key)
         if isDraining { report.isDraining = true }
         let workers = try await storage.report(report, of: name)
@@ -142,6 +144,7 @@ extension TaskScheduler {
             let heartbeat: Heartbeat = Heartbeat(
                 tasks: zone.tasks,
                 scope: state.scope,
+                pending: pending,
                 problems: problems,
                 records: records,
                 workers: workers,
@@ -151,6 +154,11 @@ extension TaskScheduler {
             heartbeats.tell(heartbeat)
         }
         follow(verdict)
+    }
+
+    /// The host's time until the ledger has been read.
+    var estimatedLedgerTime: UnixTime {
+        view.time(at: runtime.now()) ?? UnixTime(milliseconds: runtime.wallTime().milliseconds)
     }
 
     /// How far the clock of this host is ahead of the ledger's.

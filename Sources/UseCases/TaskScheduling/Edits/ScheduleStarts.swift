@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Redlock
+
+/// When a new, restored or changed schedule of a crontab line takes effect.
+struct ScheduleStart: Sendable {
+    /// The occurrences between the two times are recorded as skipped.
+    let loaded: UnixTime
+    let effective: UnixTime
+}
+
+/// Decides which of the occurrences that were due during a rollout still run.
+struct ScheduleStarts {
+    /// The last run of a line that this worker lacks.
+    private struct OldRun {
+        let line: LineMatching.Line
+        let end: UnixTime
+        /// Whether no task continues the line, so that any new line may do its work.
+        let isReplaced: Bool
+    }
+
+    /// With more old runs than this, one is assumed to match, so that the cost stays linear.
+    private static let reach: Int = 64
+
+    private let heartbeat: Heartbeat
+    /// Newest first.
+    private let oldRuns: [OldRun]
+
+    init(_ heartbeat: Heartbeat, _ rollout: CrontabRollout) {
+        self.heartbeat = heartbeat
+        let own: Set<String> = Set(heartbeat.tasks.map(\.name))
+        oldRuns = heartbeat.records.compactMap { name, record in
+            guard !heartbeat.pending.since.isEmpty, !own.contains(name),
+                let end = record.isRunning ? heartbeat.workers.now : record.last?.endTime
+            else { return nil }
+            return OldRun(
+                line: LineMatching.Line(name, record.definition, record.source),
+                end: end,
+                isReplaced: Crontab.isDerived(name) && record.currentName == nil && !rollout.continued.contains(name)
+            )
+        }.sorted { $0.end > $1.end }
+    }
+
+    /// Nil if the schedule applies from its registration, or is in effect already.
+    func start(of task: ScheduledTask) -> ScheduleStart? {
+        guard let loaded = task.scheduledSince, let own = heartbeat.pending.since[task.name] else { return nil }
+        let (record, now): (TaskRecord?, UnixTime) = (heartbeat.records[task.name], heartbeat.workers.now)
+        let first: UnixTime = heartbeat.live.compactMap { $0.definitions[task.name] }
+            .filter { $0.matches(task.announcement) }.compactMap(\.pendingSince).reduce(own, min)
+        guard first < own || heartbeat.pending.delayed.contains(task.name) else {
+            // No rollout has delayed it, though an outage of the ledger may have.
+            let time: UnixTime = record == nil ? own : mayHaveRun(task, since: loaded) ? now : loaded
+            return ScheduleStart(loaded: time, effective: time)
+        }
+        guard !task.timetable.countsFromEnd else { return ScheduleStart(loaded: now, effective: now) }
+        guard !mayHaveRun(task, since: first) else { return ScheduleStart(loaded: first, effective: now) }
+        // A rollout is no outage, so the occurrences beyond the catch-up count are not reported as missed.
+        let due: [SchedulePosition] = task.timetable.last(
+            task.definition.catchUp.count,
+            after: task.timetable.place(at: first),
+            dueBy: now
+        )
+        return ScheduleStart(loaded: first, effective: due.first.map { $0.time - .milliseconds(1) } ?? first)
+    }
+
+    /// Whether an old line may have done the work of the task.
+    private func mayHaveRun(_ task: ScheduledTask, since time: UnixTime) -> Bool {
+        let line = LineMatching.Line(task.name, task.definition, task.source)
+        let isNew: Bool = heartbeat.records[task.name]?.isRetired ?? true
+        let runs: [OldRun] = oldRuns.prefix(Self.reach + 1).filter { $0.end > time }
+        return runs.count > Self.reach || runs.contains { isNew && $0.isReplaced || line.mayShareWork(with: $0.line) }
+    }
+}
