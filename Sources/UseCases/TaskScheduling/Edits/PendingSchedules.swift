@@ -4,7 +4,7 @@ import Redlock
 
 /// The new, restored and changed schedules of a worker's crontabs that are not yet in effect in the ledger.
 struct PendingSchedules: Sendable {
-    /// Since when each has been pending. Heartbeats include these times, because any worker may complete the rollout.
+    /// Since when each has been pending; heartbeats include these times, because any worker may complete the rollout.
     private(set) var since: [String: UnixTime] = [:]
     /// Those that the previous heartbeat did not put into effect.
     private(set) var delayed: Set<String> = []
