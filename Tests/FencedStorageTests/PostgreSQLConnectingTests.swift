@@ -46,7 +46,7 @@
                         "sslmode=requir", "sslrootcert=\(files.path("other-ca.crt"))", "sslrootcert=/missing",
                         "sslrootcert=\(files.path("client.key"))", "host=wrong.test hostaddr=127.0.0.1",
                         "sslcert=\(files.path("client.crt")) sslkey=\(files.path("server.key"))",
-                        "connect_timeout=soon", "service=missing", "channel_binding=require",
+                        "connect_timeout=soon", "service=missing", "channel_binding=require", "hostaddr=nonsense",
                     ] {
                         let error = try await failure("\(verified) \(setting)")
                         #expect(error.cause == .setup && !error.isPassing, "\(error)")

@@ -19,6 +19,7 @@ enum ConnectionFailure {
             "does not exist", "no such database",
             // libpq itself rejected a setting, a file or the server.
             " value: \"", "invalid integer value", "invalid port number", "could not match",
+            "could not parse network address",
             "definition of service", "service file", "SSL was required", "encryption required", "weak sslmode",
             "channel binding", "certificate file", "private key", "certificate verify failed",
             "does not match host name", "host name from server certificate", "SSL protocol version",
