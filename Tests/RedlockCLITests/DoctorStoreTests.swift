@@ -119,6 +119,23 @@
             #expect(findings.first { $0.verdict != .pass }?.need.rawValue == failure)
         }
 
+        @Test(.enabled(if: isAllowedToUnshare, "needs the right to create namespaces"))
+        func aFullDiskMakesSQLiteUnusable() async throws {
+            let script = """
+                mount -t tmpfs -o size=4m none /mnt && $REDLOCK stock init --store sqlite:/mnt/a.db >/dev/null || exit
+                check() { $REDLOCK doctor --store sqlite:/mnt/a.db 2>&1 | grep -c 'disk is full'; }
+                check
+                head -c 3300000 /dev/zero >/mnt/filler
+                check
+                """
+            let result = try await Executable.shell(
+                #"unshare -m sh -c "$SCRIPT""#,
+                redis: [],
+                environment: ["SCRIPT": script]
+            )
+            #expect(result.output == "0\n1\n", "\(result)")
+        }
+
         @Test
         func standbys() {
             func verdicts(_ facts: StoreDiagnosis.PostgreSQLFacts) -> [Diagnosis.Verdict] {

@@ -27,6 +27,13 @@ extension StoreDiagnosis {
         findings = Self.findings(
             fileSystem: Self.fileSystem(of: path.map { String(cString: $0) } ?? file, in: mounts ?? "")
         )
+        var volume = statvfs()
+        // Some file systems report no size.
+        if statvfs(file, &volume) == 0, volume.f_blocks > 0,
+            Double(volume.f_bavail) * Double(volume.f_frsize) < 1_048_576
+        {
+            findings.append(.fail(.primary, "its disk is full: less than 1 MiB is available", "free some space"))
+        }
     }
 
     /// The type of the file system that has a path, by a text as `/proc/self/mounts` has it.
