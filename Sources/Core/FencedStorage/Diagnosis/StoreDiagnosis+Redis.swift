@@ -63,19 +63,29 @@ extension StoreDiagnosis {
         }
     }
 
-    /// Replaces a key that does not exist, which changes nothing; for a read-only user, `PING` still reports a failed snapshot.
+    /// Replaces a key that does not exist, which changes nothing, or else probes as a read-only user.
     ///
     /// - Returns: nil if the write is accepted.
     private static func testWrite(to redis: RedisDataServer, keys: [String]) async throws -> Finding? {
-        for command in keys.map({ ["SET", redis.connection.keyTag + $0 + "-absent", "", "XX"] }) + [["PING"]] {
-            do {
-                _ = try await redis.ask(command, isRead: true)
-                if command != ["PING"] { return nil }
-            } catch let error as StorageError {
-                guard error.cause != .permission else { continue }
-                let remedy: String = "check its log and its disk, or end a CLIENT PAUSE"
-                return .fail(.primary, "a test write failed: \(error.message)", remedy)
+        func failure(_ reason: String) -> Finding {
+            .fail(.primary, "a test write failed: \(reason)", "check its log and its disk, or end a CLIENT PAUSE")
+        }
+        let absent: [String] = keys.map { redis.connection.keyTag + $0 + "-absent" }
+        do {
+            for key in absent {
+                guard let error = try await redis.connection.ask(["SET", key, "", "XX"], isRead: true).error else {
+                    return nil
+                }
+                if !error.hasPrefix("NOPERM") { return failure(error.printable()) }
             }
+            // Without EVAL_RO, PING still reports a failed snapshot.
+            for probe in absent.map(WriteProbe.command) + [["PING"]] {
+                if let error = try await redis.connection.ask(probe, isRead: true).error, WriteProbe.isRefusal(error) {
+                    return failure(error.printable())
+                }
+            }
+        } catch let error as StorageError {
+            return failure(error.message)
         }
         return readOnlyUser
     }

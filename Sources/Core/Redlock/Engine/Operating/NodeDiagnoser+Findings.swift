@@ -267,7 +267,7 @@ extension NodeDiagnoser {
             let advice: [String?] = [MemoryShortage.remedy, retention?.reason, retention?.remedy]
             return .fail(.takesWrites, shortage.reason, advice.compactMap(\.self).joined(separator: "; "))
         }
-        if snapshot.isReadOnly {
+        if snapshot.isReadOnly, snapshot.refusedWrite == nil {
             return .unknown(.takesWrites, "this Redis user is read-only", "check with the user that takes locks")
         }
         guard let problem = snapshot.refusedWrite else {

@@ -122,6 +122,7 @@ struct NodeDiagnoser {
             }
             if replies[1].isDenied, await isMonitoringUser(on: node) {
                 snapshot.isReadOnly = true
+                snapshot.refusedWrite = await probeWrites(on: node)
                 return
             }
             if let error = replies[1].error, !error.contains("syntax error") {
@@ -145,6 +146,14 @@ struct NodeDiagnoser {
         (try? await engine.ask(node, [.plain(["EVAL", Script.probe.text, "1", engine.context.profile.recordKey])]).get())?[
             0
         ].isDenied == true
+    }
+
+    private func probeWrites(on node: Int) async -> Explanation? {
+        switch await engine.ask(node, [.plain(WriteProbe.command(key: engine.context.profile.recordKey))]) {
+        case .success(let replies):
+            replies[0].error.map(WriteProbe.isRefusal) == true ? Self.refusedWrite(replies[0]) : nil
+        case .failure(let failure): Explanation(failure.message)
+        }
     }
 
     /// The keys of a lock that no client has: its name is 128 random bits.
