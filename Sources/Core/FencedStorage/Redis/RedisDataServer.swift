@@ -22,6 +22,8 @@ package final class RedisDataServer: RedisScriptRunner {
     private let contents: String
     /// What the server knows each script by, so that it is not sent every time.
     private let digests = Mutex<[String: String]>([:])
+    /// Whether the ACL last allowed scripts only as `EVAL_RO`.
+    private let isUserReadOnly: Atomic<Bool> = Atomic(false)
 
     /// The connection on which the server was found fit last, and for what; nil if it never was examined.
     private let examination = Mutex<(connection: Int, hasKeysThatExpire: Bool)?>(nil)
@@ -77,7 +79,18 @@ package final class RedisDataServer: RedisScriptRunner {
             return digest
         }
         let rest = ["\(keys.count)"] + keys.map { connection.keyTag + $0 } + arguments
+        if isRead, isUserReadOnly.load(ordering: .relaxed) {
+            let reply: RESPValue = try await connection.ask(["EVAL_RO", script] + rest, isRead: true)
+            guard reply.refusesScripts else { return try understood(reply) }
+            isUserReadOnly.store(false, ordering: .relaxed)
+        }
         let reply = try await connection.ask(["EVALSHA", digest] + rest, isRead: isRead)
+        if isRead, reply.refusesScripts {
+            let fallback: RESPValue = try await connection.ask(["EVAL_RO", script] + rest, isRead: true)
+            guard !fallback.refusesScripts else { return try understood(reply) }
+            isUserReadOnly.store(true, ordering: .relaxed)
+            return try understood(fallback)
+        }
         guard reply.error?.hasPrefix("NOSCRIPT") == true else { return try understood(reply) }
         // It keeps the script from then on, until it is started again.
         return try await ask(["EVAL", script] + rest, isRead: isRead)
@@ -209,6 +222,9 @@ package final class RedisDataServer: RedisScriptRunner {
 // MARK: - Answers
 
 extension RESPValue {
+    /// Whether the server or the ACL refuses the command that runs a script, as opposed to the script's keys or commands.
+    fileprivate var refusesScripts: Bool { error?.lowercased().contains(#/['`]eval(sha|_ro)['`]/#) == true }
+
     /// The text; nil where there is none.
     package var text: String? {
         get throws {

@@ -40,8 +40,11 @@ final class RedisLedger: LedgerStorage {
 
     /// Refuses a ledger whose keys have another meaning.
     private func examineLayout() async throws {
-        let version = "1"
-        guard try await run(scripts.layout, keys: [RedisLedgerKeys.layout], [version]).text == version else {
+        let key: String = RedisLedgerKeys.layout
+        // A read-only user cannot run the script.
+        var version: String? = try await server.ask(["GET", server.connection.keyTag + key], isRead: true).text
+        if version == nil { version = try await run(scripts.layout, keys: [key], [RedisLedgerKeys.version]).text }
+        guard version == RedisLedgerKeys.version else {
             throw StorageError(
                 .newerSchema,
                 "a newer version of this package created the ledger in \(server.connection.endpoint): update this program"
@@ -139,8 +142,8 @@ final class RedisLedger: LedgerStorage {
         // Its settings may have been changed while it runs.
         try await server.examine()
         let keys = RedisLedgerKeys(scheduler: scheduler)
-        let said = [worker.worker, try StoredJSON.text(of: worker)]
-        return try Self.workers(try await run(scripts.report, keys: [keys.workers], said))
+        let said = [worker.worker, try StoredJSON.text(of: worker), RedisLedgerKeys.version]
+        return try Self.workers(try await run(scripts.report, keys: [keys.workers, RedisLedgerKeys.layout], said))
     }
 
     func workers(of scheduler: String) async throws -> LedgerWorkers {

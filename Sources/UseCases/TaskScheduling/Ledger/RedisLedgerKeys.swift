@@ -16,6 +16,7 @@
 /// | `SCHEDULER/account/TASK/ends` | sorted set | the names of the entries, by their end |
 struct RedisLedgerKeys {
     static let layout = "schedule-ledger/layout"
+    static let version: String = "1"
 
     let scheduler: String
 

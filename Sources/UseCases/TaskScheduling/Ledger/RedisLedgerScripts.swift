@@ -113,9 +113,12 @@ struct RedisLedgerScripts: Sendable {
 
     /// Writes down what a worker says, and answers the time, and what all have said for the last hour, each behind its time.
     ///
-    /// KEYS: workers. ARGV: worker, what it says.
+    /// It also restores the layout key after a loss of data, because readers find the ledger by that key.
+    ///
+    /// KEYS: workers, layout. ARGV: worker, its report, the version of the layout.
     let report =
         RedisDataServer.clock + """
+            redis.call('SET', KEYS[2], ARGV[3], 'NX')
             redis.call('HSET', KEYS[1], ARGV[1], string.format('%.0f ', now) .. ARGV[2])
             local reports = redis.call('HGETALL', KEYS[1])
             local recent = {}
