@@ -110,6 +110,17 @@ groups:
           summary: The store {{ $labels.store }} is down, hangs or rejects writes.
           runbook_url: docs/troubleshooting.md#a-store-is-down-or-hangs
 
+      # An empty store is usable, and has nothing that could raise the other alerts.
+      - alert: RedlockStoreEmptied
+        expr: |
+          max without (instance, pod) (redlock_store_modules)
+          < max without (instance, pod) (max_over_time(redlock_store_modules[1d]))
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The store {{ $labels.store }} has lost the data of a module.
+          runbook_url: docs/troubleshooting.md#a-store-is-down-or-hangs
+
       # The alerts of an unreadable part cannot fire. Parts that another alert explains are left out.
       - alert: RedlockStateUnknown
         expr: |
@@ -126,12 +137,14 @@ groups:
           runbook_url: docs/troubleshooting.md#monitoring-has-no-data
 
       # A job whose scrapes fail; one whose targets have left service discovery; no data at all.
+      # Only job and set identify a dashboard, so that a deploy can change other labels, or add the first set.
       - alert: RedlockExporterGone
         expr: |
           max without (instance, pod) (up{job=~"redlock.*", job!~".*worker.*"}) == 0
           or (
             group without (instance, pod, part) (present_over_time(redlock_part_up[1d]))
-            unless group without (instance, pod, part) (redlock_part_up)
+            unless on (job, set) redlock_part_up
+            unless on (job, set) group by (job) (redlock_part_up)
           )
           or on () absent(redlock_part_up)
         for: 2m

@@ -136,6 +136,29 @@ tests:
         eval_time: 10m
         exp_samples: [{labels: '{alertname="RedlockExporterGone",job="a"}', value: 1}]
 
+  - name: a deploy changes a label and adds a set; of two sets, one is gone
+    interval: 1m
+    input_series:
+      - {series: 'redlock_part_up{job="a",instance="1",part="servers",revision="1"}', values: 1 stale}
+      - {series: 'redlock_part_up{job="a",instance="1",part="servers",revision="2",set="eu"}', values: _ 1x10}
+      - {series: 'redlock_part_up{job="a",instance="2",part="servers",set="us"}', values: 1 stale}
+    promql_expr_test:
+      - expr: count by (alertname, set) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{labels: '{alertname="RedlockExporterGone",set="us"}', value: 1}]
+
+  - name: one store gains a module, and another is empty when its dashboard has moved
+    interval: 1m
+    input_series:
+      - *exporter
+      - {series: 'redlock_store_modules{job="a",instance="1",store="new"}', values: 0 1 2x10}
+      - {series: 'redlock_store_modules{job="a",instance="1",store="db"}', values: 2 stale}
+      - {series: 'redlock_store_modules{job="a",instance="2",store="db"}', values: _ _ 0x10}
+    promql_expr_test:
+      - expr: count by (alertname, store) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{labels: '{alertname="RedlockStoreEmptied",store="db"}', value: 1}]
+
   - name: a second set has never answered
     interval: 1m
     input_series:

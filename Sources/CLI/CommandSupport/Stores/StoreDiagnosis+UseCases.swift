@@ -14,6 +14,8 @@ extension StoreDiagnosis {
             var found: [StoreContents] = []
             for kind in StoreContents.allCases where try await connection.shows(kind) { found.append(kind) }
             contents = found.map(\.rawValue)
+            // Sessions in Redis expire without a trace.
+            permanentContentCount = found.count { redis == nil || $0 != .sessions }
             switch connection {
             case .sql(let database):
                 try await examine(

@@ -47,6 +47,9 @@ struct StorePanel: Panel {
             ),
             Gauge("store_failed_checks", "How many checks of redlock doctor fail.", [:], diagnosis.failures.count),
         ]
+            + [diagnosis.permanentContentCount].compactMap {
+                $0.map { Gauge("store_modules", "How many modules have tables or a ledger in the store.", [:], $0) }
+            }
     }
 
     func markup(for viewer: Viewer) -> Markup {

@@ -67,6 +67,8 @@ package struct StoreDiagnosis: Sendable {
     /// Its program and version; nil if it did not answer.
     package var server: String?
     package var contents: [String] = []
+    /// How many of the contents disappear only in a loss of data; nil if they could not be read.
+    package var permanentContentCount: Int?
     package var findings: [Finding] = []
 
     package var failures: [Finding] { findings.filter { $0.verdict == .fail } }
