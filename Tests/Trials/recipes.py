@@ -49,7 +49,7 @@ class RecipeTests(unittest.TestCase):
             self.on_host(host, "redis-cli FLUSHALL")
             self.on_host(host, "redis-cli ACL SETUSER admin on '>admin' '~*' +@all")
             for user in ("monitor", "locker"):
-                self.on_host(host, recipe("security.md", f"SETUSER {user}"))
+                self.on_host(host, recipe("security.md", f"SETUSER {user} reset"))
             site.run(
                 f"printf '%s\\n' 'ACL SETUSER {default}' 'CONFIG REWRITE' | redis-cli -h 10.0.0.{host} --user admin --pass admin"
             )
@@ -107,7 +107,68 @@ class RecipeTests(unittest.TestCase):
         metrics = self.assert_healthy("")
         self.assertRegex(metrics, r"sessions_signed_in{.*} 1")
         self.assertRegex(metrics, r"scheduler_workers{.*} 1")
+        self.on_host(4, recipe("security.md", "SETUSER monitor reset"))
+        self.on_host(4, recipe("security.md", "monitor '~schedule-ledger"))
+        monitor = f"redis://monitor:PASSWORD@{site.subnet}4"
+        variables = {"REDLOCK_SESSIONS": monitor, "REDLOCK_LEDGER": monitor}
+        metrics = self.assert_healthy("", **variables)
+        self.assertRegex(metrics, r"sessions_signed_in{.*} 1")
+        self.assertRegex(metrics, r"scheduler_workers{.*} 1")
+        self.assertRegex(metrics, r"store_modules{.*} 1")
+        for command in (
+            "schedule list, schedule runs invoices, schedule logs invoices, schedule failures, session stats, session list ann"
+        ).split(","):
+            site.run(f"redlock {command}", **variables)
+        for command in ("schedule pause invoices", "session end-user ann"):
+            site.run(f"! redlock {command}", **variables)
         site.run("redlock session end-user ann; redlock schedule forget invoices")
+
+    def test_the_monitor_detects_servers_that_refuse_writes(self):
+        site = self.site
+        site.start_redis(4)
+        for host in (1, 2, 3, 4):
+            self.on_host(host, recipe("security.md", "SETUSER monitor reset"))
+        self.on_host(4, recipe("security.md", "monitor '~schedule-ledger"))
+        variables = {
+            "REDLOCK_REDIS": site.environment["REDLOCK_REDIS"].replace(
+                "//", "//monitor:PASSWORD@"
+            ),
+            "REDLOCK_LEDGER": f"redis://monitor:PASSWORD@{site.subnet}4",
+        }
+        line = "redlock serve --port 0 --every 200ms"
+        page = site.start_until(r"http://\S+/", "serve", line, **variables)
+
+        def wait_for(value):
+            pattern = rf"^redlock_(?:quorum_reached|store_usable\S*) {value}$"
+            wait_until(
+                lambda: len(re.findall(pattern, get(page + "metrics")[1], re.M)) == 2
+            )
+
+        wait_for(1)
+        for fault, repair in {
+            "CONFIG SET maxmemory 1": "CONFIG SET maxmemory 0",
+            "CONFIG SET min-replicas-to-write 1": "CONFIG SET min-replicas-to-write 0",
+            "CLIENT PAUSE 600000 WRITE": "CLIENT UNPAUSE",
+        }.items():
+            for command, value in ((fault, 0), (repair, 1)):
+                for host in (1, 2, 4):
+                    self.on_host(host, f"redis-cli {command}")
+                wait_for(value)
+        pause = "redis-cli --user monitor --pass PASSWORD CLIENT PAUSE 1"
+        self.assertIn("NOPERM", self.on_host(1, pause))
+
+    def test_a_worker_restores_an_emptied_ledger(self):
+        site = self.site
+        site.start_redis(4)
+        self.on_host(4, recipe("security.md", "SETUSER sessions"))
+        site.environment["REDLOCK_LEDGER"] = f"redis://ledger:PASSWORD@{site.subnet}4"
+        site.run("echo '#: name=invoices\n@yearly true' >jobs")
+        site.start_until("ready for", "worker", "redlock schedule run jobs")
+        self.on_host(4, "redis-cli FLUSHALL")
+        wait_until(lambda: "invoices" in site.run("redlock schedule list", False), 30)
+        site.stop("worker")
+        self.on_host(4, "redis-cli FLUSHALL")
+        self.assertRegex(self.assert_healthy(""), r"store_modules{.*} 0")
 
     def test_the_grants(self):
         site = self.site
@@ -188,10 +249,14 @@ class RecipeTests(unittest.TestCase):
 
     def test_a_restored_node_has_no_vote(self):
         site = self.site
+        self.on_host(1, "redis-cli ACL SETUSER admin on '>PASSWORD' '~*' '&*' +@all")
+        site.run(
+            "printf '%s\\n' 'ACL SETUSER default off' 'CONFIG REWRITE' | redis-cli -h 10.0.0.1 --user admin --pass PASSWORD"
+        )
         site.stop("redis-1")
         steps = recipe("deploying-redis.md", "DEL redlock:node")
         for old, new in {
-            "export REDISCLI_AUTH=PASSWORD": "",
+            "--user default": "--user admin",
             "/etc/redis/redis.conf": f"{site.folder}/redis-1/redis.conf --pidfile {site.folder}/pid",
             "127.0.0.1": "10.0.0.7",
             "redis-cli": "redis-cli -h 10.0.0.7",
@@ -199,6 +264,7 @@ class RecipeTests(unittest.TestCase):
             steps = steps.replace(old, new)
         self.assertEqual(site.run(steps).split()[-1], "1")
         site.start_redis(1)
+        self.on_host(1, "redis-cli --user admin --pass PASSWORD ACL SETUSER default on")
         site.run("redlock run a -- sleep 1")
         self.assertIn("in quarantine", site.run("redlock doctor", check=False))
         records = site.run(recipe("troubleshooting.md", "GET redlock:node"))
