@@ -396,6 +396,10 @@ struct TaskRenameTests {
         ["3 * * * * dump x\n3 * * * * send y", "3 * * * * script z", "3 * * * * dump x\n3 * * * * send y"],
         ["3,30 * * * * script z", "30 * * * * dump x\n3 * * * * send y"],
         ["2 * * * * tool x", "3 * * * * tool x"],
+        ["3,30 * * * * tool x", "30 * * * * tool x\n3 * * * * tool x --full"],
+        ["3,30 * * * * tool x\n@daily poll y", "30 * * * * tool x\n3 * * * * tool x --full\n@daily poll y -a"],
+        ["#: name=n\n3,30 * * * * tool x", "#: name=n\n30 * * * * tool x\n#: name=m\n3 * * * * tool x --full"],
+        ["3 * * * * tool x --new\n30 * * * * tool x --all", "30 * * * * tool x --new\n3 * * * * tool x --all"],
     ])
     func aRolloutDoesNotCatchUpWhatAnotherLineHasRun(versions: [String]) throws {
         let fleet = CrontabFleet(seed: 1)
@@ -418,6 +422,9 @@ struct TaskRenameTests {
             ["30 * * * * tool x", "1-3 * * * * tool x"],
             ["* * * * * poll y", "* * * * * poll y -a\n#: name=n\n3 * * * * tool x"],
             ["@daily poll y\n3 * * * * tool x", "@daily poll y", "@daily poll y -a\n3 * * * * tool x"],
+            ["@daily poll y\n2 * * * * tool x", "@daily poll y", "@daily poll y -a\n3 * * * * tool x"],
+            ["* * * * * poll y", "*/2 * * * * poll y\n3 * * * * tool x"],
+            ["2 * * * * tool y", "30 * * * * tool y\n3 * * * * tool x"],
         ],
         [false, true]
     )
@@ -445,13 +452,40 @@ struct TaskRenameTests {
         fleet.wait(200)
         fleet.stop(1)
         fleet.wait(60)
-        let entries = try fleet.ask {
-            try await $0.storage.account(of: TaskKey(scheduler: "s", task: name), since: nil, through: nil, limit: 9)
+        #expect(try fleet.omissions(of: name) == [.superseded] && fleet.starts.count == 1)
+    }
+
+    @Test(arguments: [false, true], [false, true])
+    func aPauseAppliesToTheNewScheduleOfARollout(catchesUp: Bool, resumesFirst: Bool) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        try fleet.load("30 * * * * tool x", on: 1)
+        let name = try fleet.deploy(["30 * * * * tool x"])[0]
+        try fleet.ask { try await $0.pause(name, in: "s") }
+        _ = try fleet.deploy(["3 * * * * tool x"])
+        fleet.wait(200)
+        for resumes in [resumesFirst, !resumesFirst] {
+            if resumes {
+                try fleet.ask { try await $0.resume(name, in: "s", isCatchingUp: catchesUp) }
+            } else {
+                try fleet.load("3 * * * * tool x", on: 1)
+            }
+            fleet.wait(20)
         }
-        let reasons = entries.map {
-            if case .omission(let omission) = $0 { omission.reason } else { Omission.Reason?.none }
-        }
-        #expect(reasons == [.superseded] && fleet.starts.count == 1)
+        #expect(fleet.starts.count == (catchesUp ? 1 : 0))
+    }
+
+    @Test
+    func anOldOccurrenceThatJitterDelaysBeyondARolloutIsRecorded() throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        try fleet.load("#: jitter=50m\n3 * * * * tool x", on: 1)
+        fleet.wait(10)
+        let name = try fleet.deploy(["#: jitter=50m\n0 * * * * tool x"])[0]
+        fleet.wait(170)
+        fleet.stop(1)
+        fleet.wait(60)
+        #expect(try fleet.omissions(of: name) == [.superseded] && fleet.starts.isEmpty)
     }
 
     @Test
@@ -576,6 +610,13 @@ extension CrontabFleet {
             wait(20)
             return try entries(text).first?.name
         }
+    }
+
+    /// The reason of each entry in the history; nil for a run.
+    fileprivate func omissions(of task: String) throws -> [Omission.Reason?] {
+        try ask {
+            try await $0.storage.account(of: TaskKey(scheduler: "s", task: task), since: nil, through: nil, limit: 9)
+        }.map { if case .omission(let omission) = $0 { omission.reason } else { nil } }
     }
 
     @discardableResult

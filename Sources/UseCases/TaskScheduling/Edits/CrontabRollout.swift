@@ -97,6 +97,9 @@ struct CrontabRollout {
         }
         renames = renames.filter { obstacles[$0.new] == nil }
         for other in others where !candidates.isEmpty { compare(tasks, with: other, candidates, paired: paired) }
+        for other in others where !new.isEmpty {
+            hold(lines(new.filter { !paired.contains($0.name) }), behindSchedulesOf: other, tasks, records)
+        }
         // Of two lines with one command, the remaining line takes the plain name, which the other may have had.
         let survivors: Set<String> = Set(
             pairs.filter { $0.command == $1.command && restored[$0.name]?.overlaps(records[$1.name]) == true }
@@ -134,6 +137,26 @@ struct CrontabRollout {
             for part in unpaired where part.source?.file == old.source?.file && part.isCertainlyNested(with: old) {
                 obstacles[part.name] = .run(of: old.name)
             }
+        }
+    }
+
+    /// Keeps new lines out of the time slots that a similar line still has, until the other worker has its new schedule.
+    private mutating func hold(
+        _ unpaired: [Line],
+        behindSchedulesOf other: WorkerReport,
+        _ tasks: [ScheduledTask],
+        _ records: [String: TaskRecord]
+    ) {
+        let rescheduled: [Line] = lines(
+            tasks.filter { task in
+                guard task.source != nil, let record = records[task.name], !record.isRetired else { return false }
+                return record.definition.schedule != task.definition.schedule
+                    && other.definitions[task.name]?.matches(task.announcement) == false
+            }
+        )
+        for line in unpaired where obstacles[line.name] == nil && other.definitions[line.name] == nil {
+            guard let old = LineMatching.first(of: rescheduled, where: line.hasSimilarCommand) else { continue }
+            obstacles[line.name] = .worker(other.worker, has: old.name)
         }
     }
 

@@ -2,6 +2,11 @@
 
 /// Pairs the lines that have appeared with those of which they are edits.
 enum LineMatching {
+    /// The first candidate that is similar; after 64 others, one is assumed to be, so that the cost stays linear.
+    static func first<Candidate>(of candidates: [Candidate], where isSimilar: (Candidate) -> Bool) -> Candidate? {
+        candidates.prefix(64).first(where: isSimilar) ?? candidates.dropFirst(64).first
+    }
+
     struct Line {
         let name: String
         let source: TaskSource?
@@ -83,8 +88,10 @@ enum LineMatching {
 
         /// Whether a merge or a split may have moved work from one line to the other.
         func mayShareWork(with other: Line) -> Bool {
-            schedule == other.schedule || hasSameProgram(as: other) || isNested(with: other)
+            schedule == other.schedule || hasSimilarCommand(to: other)
         }
+
+        func hasSimilarCommand(to other: Line) -> Bool { hasSameProgram(as: other) || isNested(with: other) }
 
         /// Lower for a more likely edit: early words name a job, and later ones are its settings.
         fileprivate func rank(with other: Line, by evidence: Evidence) -> Int {

@@ -19,12 +19,11 @@ struct ScheduleStarts {
         let isReplaced: Bool
     }
 
-    /// With more old runs than this, one is assumed to match, so that the cost stays linear.
-    private static let reach: Int = 64
-
     private let heartbeat: Heartbeat
     /// Newest first.
     private let oldRuns: [OldRun]
+    /// The last occurrence that each of this worker's lines ran on a previous schedule, newest first.
+    private let rescheduled: [(line: LineMatching.Line, time: UnixTime)]
 
     init(_ heartbeat: Heartbeat, _ rollout: CrontabRollout) {
         self.heartbeat = heartbeat
@@ -39,10 +38,27 @@ struct ScheduleStarts {
                 isReplaced: Crontab.isDerived(name) && record.currentName == nil && !rollout.continued.contains(name)
             )
         }.sorted { $0.end > $1.end }
+        rescheduled = heartbeat.tasks.compactMap { task in
+            guard !heartbeat.pending.since.isEmpty, let record = heartbeat.records[task.name],
+                let time = record.definition.schedule == task.definition.schedule
+                    ? record.previousScheduleRun : record.lastTaken
+            else { return nil }
+            return (LineMatching.Line(task.name, record.definition, record.source), time)
+        }.sorted { $0.time > $1.time }
     }
 
     /// Nil if the schedule applies from its registration, or is in effect already.
     func start(of task: ScheduledTask) -> ScheduleStart? {
+        guard let start = startAfterRemovedLines(of: task) else { return nil }
+        // The task may have taken a time slot from a line that stays.
+        let line = LineMatching.Line(task.name, task.definition, task.source)
+        let taken: UnixTime? = LineMatching.first(of: rescheduled) {
+            $0.line.name != line.name && line.hasSimilarCommand(to: $0.line)
+        }?.time
+        return ScheduleStart(loaded: start.loaded, effective: max(start.effective, taken ?? start.effective))
+    }
+
+    private func startAfterRemovedLines(of task: ScheduledTask) -> ScheduleStart? {
         guard let loaded = task.scheduledSince, let own = heartbeat.pending.since[task.name] else { return nil }
         let (record, now): (TaskRecord?, UnixTime) = (heartbeat.records[task.name], heartbeat.workers.now)
         let first: UnixTime = heartbeat.live.compactMap { $0.definitions[task.name] }
@@ -67,7 +83,7 @@ struct ScheduleStarts {
     private func mayHaveRun(_ task: ScheduledTask, since time: UnixTime) -> Bool {
         let line = LineMatching.Line(task.name, task.definition, task.source)
         let isNew: Bool = heartbeat.records[task.name]?.isRetired ?? true
-        let runs: [OldRun] = oldRuns.prefix(Self.reach + 1).filter { $0.end > time }
-        return runs.count > Self.reach || runs.contains { isNew && $0.isReplaced || line.mayShareWork(with: $0.line) }
+        return LineMatching.first(of: oldRuns) { isNew && $0.isReplaced || line.mayShareWork(with: $0.line) }
+            .map { $0.end > time } ?? false
     }
 }

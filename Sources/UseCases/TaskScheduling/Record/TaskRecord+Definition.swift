@@ -67,18 +67,27 @@ extension TaskRecord {
             default: break
             }
         }
-        guard let start, let timetable, code.schedule != definition.schedule, code.schedule != .never, pause == nil
+        guard let start, let timetable, code.schedule != definition.schedule, code.schedule != .never, !isRetired
         else {
             adopt(code, revision: codeRevision, at: now, by: timetable, replacedBy: newTimetable)
             return .adopted
         }
         // The edit applies from its own time, unless other workers have followed the old schedule since.
-        let time: UnixTime = cursor.time <= start.loaded ? min(start.loaded, now) : now
-        let due: [RunRecord] = removeDue(at: time, by: timetable)
+        var time: UnixTime = lastTaken ?? start.loaded > start.loaded ? now : min(start.loaded, now)
+        let due: [RunRecord] = pause == nil ? removeDue(at: time, by: timetable) : []
+        previousScheduleRun = due.map(\.occurrence.time).max() ?? lastTaken
+        // If no new occurrence replaces the old ones since then, they are recorded as skipped.
+        if newTimetable.next(after: newTimetable.place(at: time)).map({ $0.time > now }) ?? true { time = now }
         adopt(code, revision: codeRevision, at: time, by: timetable, replacedBy: newTimetable)
         supersede(through: start.effective, by: newTimetable)
         open += due
         return .adopted
+    }
+
+    /// No later occurrence has run or is queued; the cursor also moves past skipped ones.
+    var lastTaken: UnixTime? {
+        let times: [UnixTime?] = open.map(\.occurrence.time) + [last?.startTime ?? last?.endTime]
+        return times.compactMap(\.self).max().map { min($0, cursor.time) }
     }
 
     /// Records the undecided occurrences up to a time as skipped by a change of the schedule.

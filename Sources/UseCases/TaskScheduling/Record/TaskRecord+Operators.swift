@@ -54,6 +54,9 @@ extension TaskRecord {
             takeDue(at: former.since, by: timetable)
         }
         leaveOutDue(because: .paused, at: now, by: timetable)
+        // A schedule that a rollout has delayed begins at the cursor at the earliest, so it skips the pause too.
+        let end: UnixTime = timetable.next(after: cursor).map { min(now, $0.time - .milliseconds(1)) } ?? now
+        if source != nil, end > cursor.time { cursor = timetable.place(at: end).reached(from: cursor) }
     }
 
     /// Has the definition count that all live workers have, as soon as they have the same one.

@@ -62,6 +62,8 @@ package struct TaskRecord: Hashable, Sendable, Codable {
     /// When its line left each former name, which another line may have taken since.
     var renameTimes: [String: UnixTime]?
     var incidents: [ScheduleIncident]?
+    /// The last occurrence that a crontab line ran before its schedule changed.
+    var previousScheduleRun: UnixTime?
 
     /// What the changes since the ledger read the record add to the account; not a part of what it keeps.
     package var news: [AccountEntry] = []
@@ -69,7 +71,7 @@ package struct TaskRecord: Hashable, Sendable, Codable {
     private enum CodingKeys: String, CodingKey {
         case definition, revision, adoptionWish, cursor, open, tokens, pause, backfills, previousSuccess
         case boxedLast = "last"
-        case failuresInARow, source, retirement, renameTimes, incidents
+        case failuresInARow, source, retirement, renameTimes, incidents, previousScheduleRun
     }
 
     /// A task that no worker knew before: nothing of its past is due.
