@@ -2,6 +2,7 @@
 #
 # Alerts on the metrics of `redlock serve` and `redlock schedule run --listen`; see docs/metrics.md.
 # Scrape at least once a minute. A critical alert means that work has stopped; a warning can wait for office hours.
+# Only the labels job and set identify a set of nodes, so that a deploy can change other labels.
 groups:
   - name: redlock
     rules:
@@ -27,9 +28,10 @@ groups:
         expr: |
           (
             group without (instance, pod) (present_over_time(redlock_election_has_leader[1d]))
-            unless max without (instance, pod) (redlock_election_has_leader) == 1
+            unless on (job, set, election) redlock_election_has_leader == 1
+            or max without (instance, pod) (redlock_election_has_leader) == 0
           )
-          and ignoring (election) max without (instance, pod, part) (redlock_part_up{part="elections"}) == 1
+          and on (job, set) redlock_part_up{part="elections"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -114,7 +116,7 @@ groups:
       - alert: RedlockStoreEmptied
         expr: |
           max without (instance, pod) (redlock_store_modules)
-          < max without (instance, pod) (max_over_time(redlock_store_modules[1d]))
+          < on (job, set, store) group_left () max by (job, set, store) (max_over_time(redlock_store_modules[1d]))
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -137,10 +139,11 @@ groups:
           runbook_url: docs/troubleshooting.md#monitoring-has-no-data
 
       # A job whose scrapes fail; one whose targets have left service discovery; no data at all.
-      # Only job and set identify a dashboard, so that a deploy can change other labels, or add the first set.
+      # The last unless lets a job gain its first set.
       - alert: RedlockExporterGone
         expr: |
           max without (instance, pod) (up{job=~"redlock.*", job!~".*worker.*"}) == 0
+          unless on (job, set) up == 1
           or (
             group without (instance, pod, part) (present_over_time(redlock_part_up[1d]))
             unless on (job, set) redlock_part_up

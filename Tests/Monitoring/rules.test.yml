@@ -159,6 +159,24 @@ tests:
         eval_time: 10m
         exp_samples: [{labels: '{alertname="RedlockStoreEmptied",store="db"}', value: 1}]
 
+  - name: a deploy changes a label, and loses a store and an election; one of two zones is down
+    interval: 1m
+    input_series:
+      - {series: 'redlock_part_up{job="redlock",part="elections",revision="2"}', values: _ 1x10}
+      - {series: 'redlock_election_has_leader{job="redlock",election="lost",revision="1"}', values: 1 stale}
+      - {series: 'redlock_election_has_leader{job="redlock",election="led",revision="1"}', values: 1 stale}
+      - {series: 'redlock_election_has_leader{job="redlock",election="led",revision="2"}', values: _ 1x10}
+      - {series: 'redlock_store_modules{job="redlock",store="db",revision="1"}', values: 2 stale}
+      - {series: 'redlock_store_modules{job="redlock",store="db",revision="2"}', values: _ 0x10}
+      - {series: 'up{job="redlock",zone="a"}', values: 1x10}
+      - {series: 'up{job="redlock",zone="b"}', values: 0x10}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="RedlockNoLeader"}', value: 1}
+          - {labels: '{alertname="RedlockStoreEmptied"}', value: 1}
+
   - name: a second set has never answered
     interval: 1m
     input_series:
