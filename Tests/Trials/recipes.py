@@ -92,11 +92,24 @@ class RecipeTests(unittest.TestCase):
         )
 
     def test_the_acls_of_stores(self):
+        self.site.start_redis(4)
+        self.use_store_acls("redis")
+
+    def test_the_acls_of_stores_on_a_cluster(self):
         site = self.site
-        site.start_redis(4)
-        self.on_host(4, recipe("security.md", "SETUSER sessions"))
-        sessions, ledger = (
-            f"redis://{user}:PASSWORD@{site.subnet}4" for user in ("sessions", "ledger")
+        site.start_redis(4, f"cluster-enabled yes\ncluster-announce-ip {site.subnet}4")
+        self.on_host(4, "redis-cli CLUSTER ADDSLOTS $(seq 0 16383)")
+        wait_until(lambda: "state:ok" in self.on_host(4, "redis-cli CLUSTER INFO"))
+        self.use_store_acls("redis+cluster", "{redlock-store}")
+
+    def use_store_acls(self, scheme, *markers):
+        site = self.site
+        blocks = ("SETUSER sessions reset", "SETUSER monitor reset", "monitor '~sched")
+        for marker in blocks + markers:
+            self.on_host(4, recipe("security.md", marker))
+        sessions, ledger, monitor = (
+            f"{scheme}://{user}:PASSWORD@{site.subnet}4"
+            for user in ("sessions", "ledger", "monitor")
         )
         site.environment |= {"REDLOCK_SESSIONS": sessions, "REDLOCK_LEDGER": ledger}
         site.buy(site.start_shop(store="sqlite:shop.db", SHOP_SESSIONS=sessions), "ann")
@@ -107,9 +120,6 @@ class RecipeTests(unittest.TestCase):
         metrics = self.assert_healthy("")
         self.assertRegex(metrics, r"sessions_signed_in{.*} 1")
         self.assertRegex(metrics, r"scheduler_workers{.*} 1")
-        self.on_host(4, recipe("security.md", "SETUSER monitor reset"))
-        self.on_host(4, recipe("security.md", "monitor '~schedule-ledger"))
-        monitor = f"redis://monitor:PASSWORD@{site.subnet}4"
         variables = {"REDLOCK_SESSIONS": monitor, "REDLOCK_LEDGER": monitor}
         metrics = self.assert_healthy("", **variables)
         self.assertRegex(metrics, r"sessions_signed_in{.*} 1")
@@ -160,7 +170,7 @@ class RecipeTests(unittest.TestCase):
     def test_a_worker_restores_an_emptied_ledger(self):
         site = self.site
         site.start_redis(4)
-        self.on_host(4, recipe("security.md", "SETUSER sessions"))
+        self.on_host(4, recipe("security.md", "SETUSER sessions reset"))
         site.environment["REDLOCK_LEDGER"] = f"redis://ledger:PASSWORD@{site.subnet}4"
         site.run("echo '#: name=invoices\n@yearly true' >jobs")
         site.start_until("ready for", "worker", "redlock schedule run jobs")
@@ -249,12 +259,13 @@ class RecipeTests(unittest.TestCase):
 
     def test_a_restored_node_has_no_vote(self):
         site = self.site
+        site.run("redlock init --prefix billing:; redlock acquire a-node")
         self.on_host(1, "redis-cli ACL SETUSER admin on '>PASSWORD' '~*' '&*' +@all")
         site.run(
             "printf '%s\\n' 'ACL SETUSER default off' 'CONFIG REWRITE' | redis-cli -h 10.0.0.1 --user admin --pass PASSWORD"
         )
         site.stop("redis-1")
-        steps = recipe("deploying-redis.md", "DEL redlock:node")
+        steps = recipe("deploying-redis.md", "cli SHUTDOWN")
         for old, new in {
             "--user default": "--user admin",
             "/etc/redis/redis.conf": f"{site.folder}/redis-1/redis.conf --pidfile {site.folder}/pid",
@@ -262,11 +273,13 @@ class RecipeTests(unittest.TestCase):
             "redis-cli": "redis-cli -h 10.0.0.7",
         }.items():
             steps = steps.replace(old, new)
-        self.assertEqual(site.run(steps).split()[-1], "1")
+        self.assertEqual(re.findall(r"^\d+$", site.run(steps), re.M), ["1", "1"])
         site.start_redis(1)
         self.on_host(1, "redis-cli --user admin --pass PASSWORD ACL SETUSER default on")
-        site.run("redlock run a -- sleep 1")
-        self.assertIn("in quarantine", site.run("redlock doctor", check=False))
+        for prefix in ("redlock:", "billing:"):
+            site.run(f"redlock run --prefix {prefix} a -- sleep 1")
+            report = site.run(f"redlock doctor --prefix {prefix}", check=False)
+            self.assertIn("in quarantine", report)
         records = site.run(recipe("troubleshooting.md", "GET redlock:node"))
         year = time.strftime("%Y")
         self.assertRegex(
