@@ -399,7 +399,7 @@ struct TaskRenameTests {
         ["3,30 * * * * tool x", "30 * * * * tool x\n3 * * * * tool x --full"],
         ["3,30 * * * * tool x\n@daily poll y", "30 * * * * tool x\n3 * * * * tool x --full\n@daily poll y -a"],
         ["#: name=n\n3,30 * * * * tool x", "#: name=n\n30 * * * * tool x\n#: name=m\n3 * * * * tool x --full"],
-        ["3 * * * * tool x --new\n30 * * * * tool x --all", "30 * * * * tool x --new\n3 * * * * tool x --all"],
+        ["3 * * * * tool x\n30 * * * * tool x --all", "30 * * * * tool x\n3 * * * * tool x --all"],
     ])
     func aRolloutDoesNotCatchUpWhatAnotherLineHasRun(versions: [String]) throws {
         let fleet = CrontabFleet(seed: 1)
@@ -424,7 +424,8 @@ struct TaskRenameTests {
             ["@daily poll y\n3 * * * * tool x", "@daily poll y", "@daily poll y -a\n3 * * * * tool x"],
             ["@daily poll y\n2 * * * * tool x", "@daily poll y", "@daily poll y -a\n3 * * * * tool x"],
             ["* * * * * poll y", "*/2 * * * * poll y\n3 * * * * tool x"],
-            ["2 * * * * tool y", "30 * * * * tool y\n3 * * * * tool x"],
+            ["* * * * * tool y", "*/2 * * * * tool y\n3 * * * * tool x"],
+            ["3 * * * * tool y\n30 * * * * tool x", "30 * * * * tool y\n3 * * * * tool x"],
         ],
         [false, true]
     )
@@ -473,6 +474,32 @@ struct TaskRenameTests {
             fleet.wait(20)
         }
         #expect(fleet.starts.count == (catchesUp ? 1 : 0))
+    }
+
+    /// The line is due at second 180, in a rollout that reschedules or restores it; both workers have had its removal.
+    @Test(arguments: [(100, 120, 1), (170, 190, 0), (190, 200, 1)], [nil, "2", "3"])
+    func onlyTheOccurrencesOfABriefPauseAreSkipped(pause: (Int64, Int64, Int), removed: String?) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        let line = "\(removed ?? "30") * * * * tool x"
+        let name = try fleet.entries(line)[0].name
+        for text in ["\(line)\n@daily poll y"] + (removed == nil ? [] : ["@daily poll y"]) {
+            try fleet.load(text, on: 1)
+            _ = try fleet.deploy([text])
+        }
+        let new = "3 * * * * tool x\n@daily poll y -a"
+        try fleet.load(new, on: 0)
+        func wait(until second: Int64) { fleet.wait(second - fleet.second % 3_600) }
+        wait(until: pause.0)
+        try fleet.ask { try await $0.pause(name, in: "s") }
+        if removed == nil { try fleet.ask { try await $0.trigger(name, in: "s", key: "k") } }
+        wait(until: pause.1)
+        try fleet.ask { try await $0.resume(name, in: "s") }
+        wait(until: 240)
+        try fleet.load(new, on: 1)
+        fleet.wait(60)
+        #expect(fleet.starts.count { $0.occurrence.origin == .schedule } == pause.2)
+        #expect(try fleet.omissions(of: name).contains(.paused) == (pause.2 == 0))
     }
 
     @Test

@@ -140,7 +140,7 @@ struct CrontabRollout {
         }
     }
 
-    /// Keeps new lines out of the time slots that a similar line still has, until the other worker has its new schedule.
+    /// Keeps new lines out of the time slots that a variant of their command still has, until the other worker has its new schedule.
     private mutating func hold(
         _ unpaired: [Line],
         behindSchedulesOf other: WorkerReport,
@@ -155,7 +155,7 @@ struct CrontabRollout {
             }
         )
         for line in unpaired where obstacles[line.name] == nil && other.definitions[line.name] == nil {
-            guard let old = LineMatching.first(of: rescheduled, where: line.hasSimilarCommand) else { continue }
+            guard let old = LineMatching.first(of: rescheduled, where: line.isCertainlyNested) else { continue }
             obstacles[line.name] = .worker(other.worker, has: old.name)
         }
     }

@@ -12,7 +12,7 @@ package struct CrontabScope: Sendable {
     private let namesInComments: Set<String>
     /// The files in use, including the previous versions of rejected ones.
     private let usedFiles: Set<String>
-    /// The tasks that reloads removed; the time is nil if another task came instead.
+    /// The tasks that reloads removed; the time is nil if another task came instead, or once the task is retired.
     private var removals: [String: UnixTime?] = [:]
 
     package init(
@@ -45,6 +45,13 @@ package struct CrontabScope: Sendable {
     /// Whether this worker has read a file of that name, or a directory of that name.
     func reads(_ source: TaskSource) -> Bool {
         !mayHide(source) && !roots.isDisjoint(with: source.file.split(separator: "/").suffix(2))
+    }
+
+    /// The ledger accounts for the absence of a retired line, from the first worker that loads it again.
+    mutating func noteRetirements(in records: [String: TaskRecord]) {
+        for (name, time) in removals where time != nil && records[name]?.isRetired == true {
+            removals.updateValue(nil, forKey: name)
+        }
     }
 
     /// Returns the tasks of a load, with the times at which each was loaded and removed.

@@ -88,10 +88,8 @@ enum LineMatching {
 
         /// Whether a merge or a split may have moved work from one line to the other.
         func mayShareWork(with other: Line) -> Bool {
-            schedule == other.schedule || hasSimilarCommand(to: other)
+            schedule == other.schedule || hasSameProgram(as: other) || isNested(with: other)
         }
-
-        func hasSimilarCommand(to other: Line) -> Bool { hasSameProgram(as: other) || isNested(with: other) }
 
         /// Lower for a more likely edit: early words name a job, and later ones are its settings.
         fileprivate func rank(with other: Line, by evidence: Evidence) -> Int {

@@ -50,10 +50,10 @@ struct ScheduleStarts {
     /// Nil if the schedule applies from its registration, or is in effect already.
     func start(of task: ScheduledTask) -> ScheduleStart? {
         guard let start = startAfterRemovedLines(of: task) else { return nil }
-        // The task may have taken a time slot from a line that stays.
+        // The task may have taken a time slot from a variant of its command; a common program alone is no evidence.
         let line = LineMatching.Line(task.name, task.definition, task.source)
         let taken: UnixTime? = LineMatching.first(of: rescheduled) {
-            $0.line.name != line.name && line.hasSimilarCommand(to: $0.line)
+            $0.line.name != line.name && line.isCertainlyNested(with: $0.line)
         }?.time
         return ScheduleStart(loaded: start.loaded, effective: max(start.effective, taken ?? start.effective))
     }

@@ -67,7 +67,9 @@ extension TaskRecord {
     /// Ends the retirement, and skips what was due before the line returned; a successor may have run it until now.
     mutating func reinstate(loaded: UnixTime?, at now: UnixTime, by timetable: Timetable) {
         guard isRetired, retirement?.pendingRuns == nil else { return }
-        let end: UnixTime = retirement != nil && retirement?.successor == nil ? min(loaded ?? now, now) : now
+        let wasRemoved: Bool = retirement != nil && retirement?.successor == nil
+        let end: UnixTime = wasRemoved ? min(loaded ?? now, now) : now
+        if !wasRemoved { lastStarted = nil }
         for run in open where isHeldBack(run) && run.due <= end { giveUp(run, because: .superseded, at: now) }
         (pause, retirement) = (operatorPause, nil)
         supersede(through: end, by: timetable)

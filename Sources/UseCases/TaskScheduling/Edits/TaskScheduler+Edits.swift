@@ -37,6 +37,7 @@ extension TaskScheduler {
     func apply(_ rollout: CrontabRollout, _ starts: ScheduleStarts, _ heartbeat: Heartbeat) async throws -> Set<String>
     {
         guard !isDraining else { return rollout.arriving }
+        crontabs.withLock { $0.scope?.noteRetirements(in: heartbeat.records) }
         noteBlockedTasks(of: rollout, heartbeat)
         reportPausedArrivals(of: rollout, heartbeat)
         // The rollout has not seen the successors of these.

@@ -38,11 +38,15 @@ extension TaskRecord {
         let lost = open.filter { $0.state == .running && $0.slot == holder.slot }
         for run in lost { end(run, as: .lost, at: now) }
         if !lost.isEmpty { leaveOutDueSinceLoss(at: now, by: timetable) }
-        if pause == nil { takeDue(at: now, by: timetable) }
+        if pause == nil {
+            skipEndedPauses(by: timetable)
+            takeDue(at: now, by: timetable)
+        }
         keepNewest(at: now)
         let ready = startable().filter { $0.slot == holder.slot && open[$0.index].due <= now }
         guard let index = ready.min(by: { open[$0.index].due < open[$1.index].due })?.index else { return .nothing }
         tokens[lock] = FencingToken(rawValue: holder.token.rawValue + 1)
+        if lastStarted != nil { lastStarted = lastTaken }
         open[index].state = .running
         open[index].holder = holder
         open[index].formerSlot = nil

@@ -73,9 +73,9 @@ extension TaskRecord {
             return .adopted
         }
         // The edit applies from its own time, unless other workers have followed the old schedule since.
-        var time: UnixTime = lastTaken ?? start.loaded > start.loaded ? now : min(start.loaded, now)
+        var time: UnixTime = lastTaken > start.loaded ? now : min(start.loaded, now)
         let due: [RunRecord] = pause == nil ? removeDue(at: time, by: timetable) : []
-        previousScheduleRun = due.map(\.occurrence.time).max() ?? lastTaken
+        previousScheduleRun = due.map(\.occurrence.time).reduce(lastTaken, max)
         // If no new occurrence replaces the old ones since then, they are recorded as skipped.
         if newTimetable.next(after: newTimetable.place(at: time)).map({ $0.time > now }) ?? true { time = now }
         adopt(code, revision: codeRevision, at: time, by: timetable, replacedBy: newTimetable)
@@ -84,10 +84,9 @@ extension TaskRecord {
         return .adopted
     }
 
-    /// No later occurrence has run or is queued; the cursor also moves past skipped ones.
-    var lastTaken: UnixTime? {
-        let times: [UnixTime?] = open.map(\.occurrence.time) + [last?.startTime ?? last?.endTime]
-        return times.compactMap(\.self).max().map { min($0, cursor.time) }
+    /// No later occurrence has run or is queued.
+    var lastTaken: UnixTime {
+        open.filter { $0.occurrence.origin == .schedule }.map(\.occurrence.time).reduce(lastStarted ?? cursor.time, max)
     }
 
     /// Records the undecided occurrences up to a time as skipped by a change of the schedule.

@@ -62,8 +62,12 @@ package struct TaskRecord: Hashable, Sendable, Codable {
     /// When its line left each former name, which another line may have taken since.
     var renameTimes: [String: UnixTime]?
     var incidents: [ScheduleIncident]?
-    /// The last occurrence that a crontab line ran before its schedule changed.
+    /// A crontab line has started no later occurrence; unlike the cursor, it does not move past skipped ones.
+    var lastStarted: UnixTime?
+    /// The same, when its schedule last changed.
     var previousScheduleRun: UnixTime?
+    /// The pauses after the cursor that ended without a catch-up; they also apply to a schedule that a rollout has delayed.
+    var endedPauses: [ClosedRange<UnixTime>]?
 
     /// What the changes since the ledger read the record add to the account; not a part of what it keeps.
     package var news: [AccountEntry] = []
@@ -71,7 +75,7 @@ package struct TaskRecord: Hashable, Sendable, Codable {
     private enum CodingKeys: String, CodingKey {
         case definition, revision, adoptionWish, cursor, open, tokens, pause, backfills, previousSuccess
         case boxedLast = "last"
-        case failuresInARow, source, retirement, renameTimes, incidents, previousScheduleRun
+        case failuresInARow, source, retirement, renameTimes, incidents, lastStarted, previousScheduleRun, endedPauses
     }
 
     /// A task that no worker knew before: nothing of its past is due.

@@ -72,8 +72,9 @@ extension TaskScheduler {
                     at: min(start?.loaded ?? reading.now, reading.now),
                     by: task.timetable
                 )
-                if let start { new.supersede(through: start.effective, by: task.timetable) }
                 new.source = task.source?.replacing(nil)
+                new.lastStarted = new.source == nil ? nil : new.cursor.time
+                if let start { new.supersede(through: start.effective, by: task.timetable) }
                 record = new
                 return (Registration.adopted, new, reading)
             }
@@ -111,6 +112,7 @@ extension TaskScheduler {
         )
         if let source = task.source, [.current, .adopted].contains(registration) {
             record.source = source.replacing(record.source)
+            record.lastStarted = record.lastStarted ?? record.cursor.time
         }
         return registration
     }
