@@ -2,7 +2,7 @@
 #
 # Alerts on the metrics of `redlock serve` and `redlock schedule run --listen`; see docs/metrics.md.
 # Scrape at least once a minute. A critical alert means that work has stopped; a warning can wait for office hours.
-# Only the labels job and set identify a set of nodes, so that a deploy can change other labels.
+# Dashboards with the same labels job and set count as replicas, so that a deploy can change other labels.
 groups:
   - name: redlock
     rules:

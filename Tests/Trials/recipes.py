@@ -268,7 +268,8 @@ class RecipeTests(unittest.TestCase):
         steps = recipe("deploying-redis.md", "cli SHUTDOWN")
         for old, new in {
             "--user default": "--user admin",
-            "/etc/redis/redis.conf": f"{site.folder}/redis-1/redis.conf --pidfile {site.folder}/pid",
+            "/etc/redis/redis.conf": f"{site.folder}/redis-1/redis.conf --pidfile {site.folder}/pid --unixsocket socket",
+            "cli SHUTDOWN": "test ! -e redis-1/socket || echo 0; cli SHUTDOWN",
             "127.0.0.1": "10.0.0.7",
             "redis-cli": "redis-cli -h 10.0.0.7",
         }.items():
