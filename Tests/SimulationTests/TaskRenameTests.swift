@@ -502,6 +502,63 @@ struct TaskRenameTests {
         #expect(try fleet.omissions(of: name).contains(.paused) == (pause.2 == 0))
     }
 
+    /// The last words of the first pair have the same signature.
+    @Test(arguments: [
+        ("python manage.py clearsessions", "", "python manage.py sitemap", 2), ("tool x", "DB=b", "tool x", 2),
+        ("tool x", "DB=b", "tool x -a", 2), ("tool x", "", "tool x -a", 1),
+    ])
+    func onlyAVariantTakesOverATimeSlot(first: String, variable: String, second: String, runCount: Int) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        func text(_ a: Int, _ b: Int) -> String {
+            "#: name=a\n\(a) * * * * \(first)\n\(variable)\n#: name=b\n\(b) * * * * \(second)"
+        }
+        // As in 0.3.0, the records have no source.
+        fleet.hidesFiles = true
+        try fleet.load(text(3, 30), on: 1)
+        fleet.wait(10)
+        fleet.hidesFiles = false
+        _ = try fleet.deploy([text(30, 3)])
+        fleet.wait(200)
+        fleet.stop(1)
+        fleet.wait(60)
+        #expect(fleet.starts.count == runCount)
+    }
+
+    /// The line is due at the seconds 60, 120 and 180.
+    @Test(arguments: [(5, 3), (60, 2)])
+    func aPauseKeepsTheRestOfACatchUp(pauseSeconds: Int64, runCount: Int) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        fleet.runSeconds = 1...1
+        let options = "#: name=n catch-up=1h,10\n"
+        try fleet.load(options + "30 * * * * tool x", on: 1)
+        fleet.wait(10)
+        _ = try fleet.deploy([options + "1-3 * * * * tool x"])
+        fleet.wait(40)
+        try fleet.ask { try await $0.pause("n", in: "s") }
+        fleet.wait(pauseSeconds)
+        try fleet.ask { try await $0.resume("n", in: "s") }
+        fleet.wait(150)
+        fleet.stop(1)
+        fleet.wait(60)
+        #expect(fleet.starts.count == runCount)
+    }
+
+    @Test
+    func aSilentWorkerStillDatesItsSchedule() throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        try fleet.load("30 * * * * tool x", on: 1)
+        fleet.wait(10)
+        _ = try fleet.deploy(["3 * * * * tool x"])
+        fleet.stop(0, isKilled: true)
+        fleet.wait(200)
+        try fleet.load("3 * * * * tool x", on: 1)
+        fleet.wait(60)
+        #expect(fleet.starts.count == 1)
+    }
+
     @Test
     func anOldOccurrenceThatJitterDelaysBeyondARolloutIsRecorded() throws {
         let fleet = CrontabFleet(seed: 1)

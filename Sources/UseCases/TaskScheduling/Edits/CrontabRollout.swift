@@ -155,7 +155,7 @@ struct CrontabRollout {
             }
         )
         for line in unpaired where obstacles[line.name] == nil && other.definitions[line.name] == nil {
-            guard let old = LineMatching.first(of: rescheduled, where: line.isCertainlyNested) else { continue }
+            guard let old = LineMatching.first(of: rescheduled, where: line.isVariant) else { continue }
             obstacles[line.name] = .worker(other.worker, has: old.name)
         }
     }

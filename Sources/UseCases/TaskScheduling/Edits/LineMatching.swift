@@ -61,6 +61,12 @@ enum LineMatching {
                     && (schedule == other.schedule || source?.line == other.source?.line)
         }
 
+        /// Whether two lines of the same files seem to do the same work, as `backup` and `backup --full` do.
+        func isVariant(of other: Line) -> Bool {
+            source?.context == other.source?.context && words.count != other.words.count
+                && isCertainlyNested(with: other)
+        }
+
         private func hasSameProgram(as other: Line) -> Bool {
             guard let hash = source?.programHash, let others = other.source?.programHash else {
                 return program != nil && program == other.program

@@ -20,6 +20,8 @@ struct ScheduleStarts {
     }
 
     private let heartbeat: Heartbeat
+    /// Includes workers that are silent but have not shut down, as all are after an outage of the ledger.
+    private let witnesses: [WorkerReport]
     /// Newest first.
     private let oldRuns: [OldRun]
     /// The last occurrence that each of this worker's lines ran on a previous schedule, newest first.
@@ -27,6 +29,7 @@ struct ScheduleStarts {
 
     init(_ heartbeat: Heartbeat, _ rollout: CrontabRollout) {
         self.heartbeat = heartbeat
+        witnesses = heartbeat.live + heartbeat.workers.reports.filter { $0.isDraining != true }
         let own: Set<String> = Set(heartbeat.tasks.map(\.name))
         oldRuns = heartbeat.records.compactMap { name, record in
             guard !heartbeat.pending.since.isEmpty, !own.contains(name),
@@ -43,7 +46,7 @@ struct ScheduleStarts {
                 let time = record.definition.schedule == task.definition.schedule
                     ? record.previousScheduleRun : record.lastTaken
             else { return nil }
-            return (LineMatching.Line(task.name, record.definition, record.source), time)
+            return (LineMatching.Line(task.name, task.definition, task.source), time)
         }.sorted { $0.time > $1.time }
     }
 
@@ -52,16 +55,14 @@ struct ScheduleStarts {
         guard let start = startAfterRemovedLines(of: task) else { return nil }
         // The task may have taken a time slot from a variant of its command; a common program alone is no evidence.
         let line = LineMatching.Line(task.name, task.definition, task.source)
-        let taken: UnixTime? = LineMatching.first(of: rescheduled) {
-            $0.line.name != line.name && line.isCertainlyNested(with: $0.line)
-        }?.time
+        let taken: UnixTime? = LineMatching.first(of: rescheduled) { line.isVariant(of: $0.line) }?.time
         return ScheduleStart(loaded: start.loaded, effective: max(start.effective, taken ?? start.effective))
     }
 
     private func startAfterRemovedLines(of task: ScheduledTask) -> ScheduleStart? {
         guard let loaded = task.scheduledSince, let own = heartbeat.pending.since[task.name] else { return nil }
         let (record, now): (TaskRecord?, UnixTime) = (heartbeat.records[task.name], heartbeat.workers.now)
-        let first: UnixTime = heartbeat.live.compactMap { $0.definitions[task.name] }
+        let first: UnixTime = witnesses.compactMap { $0.definitions[task.name] }
             .filter { $0.matches(task.announcement) }.compactMap(\.pendingSince).reduce(own, min)
         guard first < own || heartbeat.pending.delayed.contains(task.name) else {
             // No rollout has delayed it, though an outage of the ledger may have.

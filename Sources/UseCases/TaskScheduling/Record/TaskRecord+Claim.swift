@@ -39,7 +39,7 @@ extension TaskRecord {
         for run in lost { end(run, as: .lost, at: now) }
         if !lost.isEmpty { leaveOutDueSinceLoss(at: now, by: timetable) }
         if pause == nil {
-            skipEndedPauses(by: timetable)
+            skipEndedPauses(at: now, by: timetable)
             takeDue(at: now, by: timetable)
         }
         keepNewest(at: now)
@@ -72,6 +72,12 @@ extension TaskRecord {
         // What waits comes first, so that never more of it waits than the rules allow.
         let makesRoom = definition.whileRunning.rule == .cancelOther
         guard makesRoom || !open.contains(where: \.canBeOmitted) else { return }
+        queueDue(at: now, by: timetable)
+        if !isFull, hasRoomForBackfill { takeBackfill(at: now, by: timetable) }
+    }
+
+    /// Applies the catch-up rule to the occurrences that are due, whatever is queued already.
+    mutating func queueDue(at now: UnixTime, by timetable: Timetable) {
         let newest = timetable.last(definition.catchUp.count, after: cursor, dueBy: now)
         if let last = newest.last {
             let earliest = now - .milliseconds(definition.catchUp.age)
@@ -79,7 +85,6 @@ extension TaskRecord {
             let kept = newest.filter { timetable.due($0) >= earliest || timetable.countsFromEnd }
             decide(through: last, keeping: kept, leavingOutBecause: .missed, by: timetable)
         }
-        if !isFull, hasRoomForBackfill { takeBackfill(at: now, by: timetable) }
     }
 
     /// Since when only a worker was missing for an occurrence to begin.

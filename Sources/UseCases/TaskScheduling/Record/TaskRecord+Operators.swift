@@ -45,34 +45,19 @@ extension TaskRecord {
     ///   otherwise they are left out.
     mutating func resume(isCatchingUp: Bool, at now: UnixTime, by timetable: Timetable) {
         guard let former = pause else { return }
-        if !isCatchingUp, source != nil, operatorPause != nil {
-            var ended: [ClosedRange<UnixTime>] = (endedPauses ?? []) + [min(former.since, now)...now]
-            // The oldest two are merged, so that the record stays small.
-            if ended.count > 8 {
-                ended[0...1] = [ended[0].lowerBound...max(ended[0].upperBound, ended[1].upperBound)]
-            }
-            endedPauses = ended
-        }
+        let isRemembered: Bool = !isCatchingUp && source != nil && operatorPause != nil
         pause = isRetired ? Pause(since: former.since, note: Self.retirementNote) : nil
-        guard !isCatchingUp, pause == nil else { return }
-        skipEndedPauses(by: timetable)
-        skipPause(from: former.since, until: now, by: timetable)
-    }
-
-    /// Skips the occurrences of a schedule that took effect after a pause had ended.
-    mutating func skipEndedPauses(by timetable: Timetable) {
-        guard let ended = endedPauses else { return }
-        for range in ended where timetable.next(after: cursor).map({ $0.time <= range.upperBound }) == true {
-            skipPause(from: range.lowerBound, until: range.upperBound, by: timetable)
+        if !isCatchingUp, pause == nil {
+            skipEndedPauses(at: former.since, by: timetable)
+            // What was due before the pause has nothing to do with it.
+            if isFull {
+                takeOverlapped(by: nil, at: former.since, by: timetable)
+            } else {
+                takeDue(at: former.since, by: timetable)
+            }
+            leaveOutDue(because: .paused, at: now, by: timetable)
         }
-        let remaining: [ClosedRange<UnixTime>] = ended.filter { $0.upperBound > cursor.time }
-        endedPauses = remaining.isEmpty ? nil : remaining
-    }
-
-    private mutating func skipPause(from start: UnixTime, until end: UnixTime, by timetable: Timetable) {
-        // What was due before the pause has nothing to do with it.
-        if isFull { takeOverlapped(by: nil, at: start, by: timetable) } else { takeDue(at: start, by: timetable) }
-        leaveOutDue(because: .paused, at: end, by: timetable)
+        if isRemembered { remember(endedPause: min(former.since, now)...now) }
     }
 
     /// Has the definition count that all live workers have, as soon as they have the same one.
