@@ -20,6 +20,8 @@ struct CrontabEditTests {
         var hasSecondLine = false
         var isPaused = false
         var isRespelled = false
+        /// The versions that had an unnamed line beside the named one; a return to those restores that line, which inherits nothing.
+        var independentVersions: Set<Int> = []
         /// The times in which all workers had it enabled, or disabled.
         var periods: [(seconds: Range<Int64>, runs: Bool)] = []
 
@@ -135,11 +137,18 @@ struct CrontabEditTests {
             for index in jobs.indices {
                 switch world.number(in: 0...(jobs[index].isCommented ? 1 : 9)) {
                 case 0: jobs[index].isCommented.toggle()
-                case 2, 3: jobs[index].version = Int(world.number(in: 0...2))
+                case 2, 3:
+                    let version = Int(world.number(in: 0...2))
+                    if jobs[index].isNamed || !jobs[index].independentVersions.contains(version) {
+                        jobs[index].version = version
+                    }
                 case 4: jobs[index].isNamed.toggle()
                 case 5: jobs[index].hasSecondLine.toggle()
                 case 6: jobs[index].isRespelled.toggle()
                 default: break
+                }
+                if jobs[index].isNamed, jobs[index].hasSecondLine {
+                    jobs[index].independentVersions.insert(jobs[index].version)
                 }
             }
             let text = jobs.shuffled(using: &world.random).map(\.text).joined()
