@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import FencedStorage
 import Foundation
 import Redlock
 import RedlockSimulation
@@ -26,6 +27,8 @@ final class CrontabFleet: @unchecked Sendable {
     var exitsImmediately = false
     var zones = ["UTC", "UTC", "UTC"]
     var rejections: [String: String] = [:]
+    /// The workers that cannot reach the ledger.
+    var disconnected: Set<Int> = []
     var runSeconds: ClosedRange<Int64> = 1...25
     private(set) var starts: [Start] = []
     private(set) var incidents: [ScheduleIncident] = []
@@ -109,7 +112,9 @@ final class CrontabFleet: @unchecked Sendable {
 
     private func start(_ number: Int) throws -> (SimulatedClient, TaskScheduler, Task<Void, Never>) {
         let client = makeClient()
-        let route = ScheduleLedger(Route(host: host, process: client.process, storage: ledger.storage))
+        let route = ScheduleLedger(
+            Route(host: host, process: client.process, storage: ledger.storage) { self.disconnected.contains(number) }
+        )
         let scheduler = try TaskScheduler(
             client.redlock,
             name: "s",
@@ -152,10 +157,12 @@ private struct Route: LedgerStorage {
     let host: UnreliableHost
     let process: SimulatedProcess
     let storage: any LedgerStorage
+    let isDisconnected: @Sendable () -> Bool
 
     private func send<Answer: Sendable>(_ request: @escaping @Sendable () async throws -> Answer) async throws -> Answer
     {
         guard !process.isDead else { throw CancellationError() }
+        guard !isDisconnected() else { throw StorageError(.unreachable, "disconnected") }
         return try await host.carryOut(for: process, die: {}, request)
     }
 

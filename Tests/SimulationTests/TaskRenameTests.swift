@@ -545,18 +545,41 @@ struct TaskRenameTests {
         #expect(fleet.starts.count == runCount)
     }
 
-    @Test
-    func aSilentWorkerStillDatesItsSchedule() throws {
+    /// After the outage, the second worker reports first, and the first one just before its next heartbeat.
+    @Test(arguments: [false, true])
+    func aLedgerOutageKeepsTheFirstLoad(hasDiedBefore: Bool) throws {
         let fleet = CrontabFleet(seed: 1)
         defer { fleet.end() }
         try fleet.load("30 * * * * tool x", on: 1)
         fleet.wait(10)
         _ = try fleet.deploy(["3 * * * * tool x"])
-        fleet.stop(0, isKilled: true)
+        if hasDiedBefore { fleet.stop(0, isKilled: true) }
+        fleet.wait(30)
+        fleet.disconnected = [0, 1]
         fleet.wait(200)
         try fleet.load("3 * * * * tool x", on: 1)
+        fleet.disconnected = [0]
+        fleet.wait(3)
+        fleet.disconnected = []
         fleet.wait(60)
-        #expect(fleet.starts.count == 1)
+        #expect(fleet.starts.count == (hasDiedBefore ? 0 : 1))
+    }
+
+    @Test
+    func aLedgerOutageDoesNotEndARollout() throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        try fleet.load("30 * * * * tool x", on: 1)
+        fleet.wait(10)
+        let name = try fleet.deploy(["30 * * * * tool x -a"])[0]
+        fleet.disconnected = [0, 1]
+        fleet.wait(60)
+        fleet.disconnected = [1]
+        fleet.wait(3)
+        #expect(try fleet.ask { try await $0.status(of: name, in: "s") } == nil)
+        // The control: a worker that stays away counts as gone.
+        fleet.wait(20)
+        #expect(try fleet.ask { try await $0.status(of: name, in: "s") } != nil)
     }
 
     @Test

@@ -20,8 +20,6 @@ struct ScheduleStarts {
     }
 
     private let heartbeat: Heartbeat
-    /// Includes workers that are silent but have not shut down, as all are after an outage of the ledger.
-    private let witnesses: [WorkerReport]
     /// Newest first.
     private let oldRuns: [OldRun]
     /// The last occurrence that each of this worker's lines ran on a previous schedule, newest first.
@@ -29,7 +27,6 @@ struct ScheduleStarts {
 
     init(_ heartbeat: Heartbeat, _ rollout: CrontabRollout) {
         self.heartbeat = heartbeat
-        witnesses = heartbeat.live + heartbeat.workers.reports.filter { $0.isDraining != true }
         let own: Set<String> = Set(heartbeat.tasks.map(\.name))
         oldRuns = heartbeat.records.compactMap { name, record in
             guard !heartbeat.pending.since.isEmpty, !own.contains(name),
@@ -62,7 +59,7 @@ struct ScheduleStarts {
     private func startAfterRemovedLines(of task: ScheduledTask) -> ScheduleStart? {
         guard let loaded = task.scheduledSince, let own = heartbeat.pending.since[task.name] else { return nil }
         let (record, now): (TaskRecord?, UnixTime) = (heartbeat.records[task.name], heartbeat.workers.now)
-        let first: UnixTime = witnesses.compactMap { $0.definitions[task.name] }
+        let first: UnixTime = heartbeat.present.compactMap { $0.definitions[task.name] }
             .filter { $0.matches(task.announcement) }.compactMap(\.pendingSince).reduce(own, min)
         guard first < own || heartbeat.pending.delayed.contains(task.name) else {
             // No rollout has delayed it, though an outage of the ledger may have.

@@ -10,6 +10,8 @@ struct Heartbeat: Sendable {
     let records: [String: TaskRecord]
     let workers: LedgerWorkers
     let live: [WorkerReport]
+    /// Also those that were live before an outage of the ledger, because they may not have reconnected yet.
+    let present: [WorkerReport]
 
     /// Whether it may be a crontab line, and no worker would start it.
     func isAbandoned(_ task: String) -> Bool {

@@ -10,7 +10,7 @@ extension TaskScheduler {
     /// Compares the definitions of this worker's code with those of the ledger.
     func compareDefinitions(_ heartbeat: Heartbeat) async throws {
         let workers: LedgerWorkers = heartbeat.workers
-        let active: [WorkerReport] = heartbeat.live.filter { $0.isDraining != true }
+        let active: [WorkerReport] = heartbeat.present.filter { $0.isDraining != true }
         let rollout: CrontabRollout = CrontabRollout(
             heartbeat.tasks,
             heartbeat.records,

@@ -141,6 +141,8 @@ extension TaskScheduler {
         let verdict = judgeClocks(own: offset, live)
         // A definition that came by a wrong clock would have no times until then.
         if verdict == .fit {
+            // Only an outage or a stall delays a heartbeat beyond this time.
+            let due: UnixTime = state.pending.map { $0.time + configuration.reportInterval * 1.5 } ?? workers.now
             let heartbeat: Heartbeat = Heartbeat(
                 tasks: zone.tasks,
                 scope: state.scope,
@@ -148,7 +150,10 @@ extension TaskScheduler {
                 problems: problems,
                 records: records,
                 workers: workers,
-                live: live
+                live: live,
+                present: workers.reports.filter {
+                    isAlive($0, at: workers.now) || isAlive($0, at: min(due, workers.now))
+                }
             )
             try await compareDefinitions(heartbeat)
             heartbeats.tell(heartbeat)
