@@ -545,24 +545,59 @@ struct TaskRenameTests {
         #expect(fleet.starts.count == runCount)
     }
 
-    /// After the outage, the second worker reports first, and the first one just before its next heartbeat.
-    @Test(arguments: [false, true])
-    func aLedgerOutageKeepsTheFirstLoad(hasDiedBefore: Bool) throws {
+    /// The first worker loads the line before minute 3 and the outage, and reconnects last.
+    @Test(
+        arguments: ["3 * * * * tool x", "3 * * * * tool x -a", "3 * * * * other x"],
+        [(200, "reload"), (200, "restart"), (900, "reload"), (900, "late reload")]
+    )
+    func aLedgerOutageKeepsTheFirstLoad(line: String, outage: (seconds: Int64, deploy: String)) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        try fleet.load("30 * * * * tool x", on: 1)
+        fleet.wait(10)
+        _ = try fleet.deploy([line])
+        fleet.disconnected = [0, 1]
+        fleet.wait(outage.seconds)
+        if outage.deploy == "reload" { try fleet.load(line, on: 1) }
+        if outage.deploy == "restart" { fleet.stop(1, isKilled: true) }
+        fleet.disconnected = [0]
+        if outage.deploy == "late reload" { fleet.wait(30) }
+        if outage.deploy != "reload" { try fleet.load(line, on: 1) }
+        fleet.wait(30)
+        fleet.disconnected = []
+        fleet.wait(60)
+        #expect(fleet.starts.count == 1 && fleet.violations.isEmpty)
+    }
+
+    @Test(arguments: [(200, 1), (400, 0)])
+    func aKilledWorkerDatesItsLineForFiveMinutes(silence: Int64, runCount: Int) throws {
         let fleet = CrontabFleet(seed: 1)
         defer { fleet.end() }
         try fleet.load("30 * * * * tool x", on: 1)
         fleet.wait(10)
         _ = try fleet.deploy(["3 * * * * tool x"])
-        if hasDiedBefore { fleet.stop(0, isKilled: true) }
-        fleet.wait(30)
-        fleet.disconnected = [0, 1]
-        fleet.wait(200)
+        fleet.stop(0, isKilled: true)
+        fleet.wait(silence)
         try fleet.load("3 * * * * tool x", on: 1)
-        fleet.disconnected = [0]
-        fleet.wait(3)
-        fleet.disconnected = []
         fleet.wait(60)
-        #expect(fleet.starts.count == (hasDiedBefore ? 0 : 1))
+        #expect(fleet.starts.count == runCount)
+    }
+
+    /// Minute 3 passes after the rollout has ended and the line has been removed.
+    @Test
+    func aKilledWorkerDoesNotBackdateARestoredLine() throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        let text = "3 * * * * tool x\n@daily poll y -a"
+        try fleet.load("@daily poll y", on: 1)
+        fleet.wait(10)
+        _ = try fleet.deploy([text])
+        fleet.stop(0, isKilled: true)
+        for (version, seconds) in [(text, 30), ("@daily poll y -a", 150), (text, 60)] {
+            try fleet.load(version, on: 1)
+            fleet.wait(Int64(seconds))
+        }
+        #expect(fleet.starts.isEmpty)
     }
 
     @Test

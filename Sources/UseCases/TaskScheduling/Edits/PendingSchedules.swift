@@ -8,7 +8,7 @@ struct PendingSchedules: Sendable {
     private(set) var since: [String: UnixTime] = [:]
     /// Those that the previous heartbeat did not put into effect.
     private(set) var delayed: Set<String> = []
-    let time: UnixTime
+    private let time: UnixTime
 
     init(_ tasks: [ScheduledTask], _ records: [String: TaskRecord], after previous: Self?, at now: UnixTime) {
         time = now

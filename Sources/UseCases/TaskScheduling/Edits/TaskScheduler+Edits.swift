@@ -10,6 +10,7 @@ extension TaskScheduler {
         var scope: CrontabScope?
         /// As of the last heartbeat that was applied.
         var pending: PendingSchedules?
+        var gaps: HeartbeatGaps = HeartbeatGaps()
         /// The tasks that the ledger lacked, or had retired, at the previous heartbeat, and its time.
         var arriving: (names: Set<String>, time: UnixTime)?
         /// The tasks that wait for their predecessors: since when, and the problem once that has lasted too long.

@@ -132,6 +132,10 @@ extension TaskScheduler {
         report.problemKeys = problems.map(\.key)
         if isDraining { report.isDraining = true }
         let workers = try await storage.report(report, of: name)
+        let gaps: HeartbeatGaps = crontabs.withLock { state in
+            state.gaps.recordHeartbeat(at: workers.now, interval: configuration.reportInterval)
+            return state.gaps
+        }
         let live = workers.reports.filter { isAlive($0, at: workers.now) }
         let able = live.filter { report in
             report.isDraining != true
@@ -141,8 +145,6 @@ extension TaskScheduler {
         let verdict = judgeClocks(own: offset, live)
         // A definition that came by a wrong clock would have no times until then.
         if verdict == .fit {
-            // Only an outage or a stall delays a heartbeat beyond this time.
-            let due: UnixTime = state.pending.map { $0.time + configuration.reportInterval * 1.5 } ?? workers.now
             let heartbeat: Heartbeat = Heartbeat(
                 tasks: zone.tasks,
                 scope: state.scope,
@@ -152,8 +154,9 @@ extension TaskScheduler {
                 workers: workers,
                 live: live,
                 present: workers.reports.filter {
-                    isAlive($0, at: workers.now) || isAlive($0, at: min(due, workers.now))
-                }
+                    isAlive($0, at: workers.now - gaps.duration(since: $0.seen ?? workers.now))
+                },
+                gaps: gaps
             )
             try await compareDefinitions(heartbeat)
             heartbeats.tell(heartbeat)
