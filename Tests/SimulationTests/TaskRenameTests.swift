@@ -546,58 +546,80 @@ struct TaskRenameTests {
     }
 
     /// The first worker loads the line before minute 3 and the outage, and reconnects last.
-    @Test(
-        arguments: ["3 * * * * tool x", "3 * * * * tool x -a", "3 * * * * other x"],
-        [(200, "reload"), (200, "restart"), (900, "reload"), (900, "late reload")]
-    )
-    func aLedgerOutageKeepsTheFirstLoad(line: String, outage: (seconds: Int64, deploy: String)) throws {
+    @Test(arguments: ["3 * * * * tool x", "3 * * * * tool x -a", "3 * * * * other x"], [false, true])
+    func aLedgerOutageKeepsTheFirstLoad(line: String, hasThirdWorker: Bool) throws {
         let fleet = CrontabFleet(seed: 1)
         defer { fleet.end() }
-        try fleet.load("30 * * * * tool x", on: 1)
+        let others = hasThirdWorker ? [1, 2] : [1]
+        for number in others { try fleet.load("30 * * * * tool x", on: number) }
         fleet.wait(10)
         _ = try fleet.deploy([line])
-        fleet.disconnected = [0, 1]
-        fleet.wait(outage.seconds)
-        if outage.deploy == "reload" { try fleet.load(line, on: 1) }
-        if outage.deploy == "restart" { fleet.stop(1, isKilled: true) }
-        fleet.disconnected = [0]
-        if outage.deploy == "late reload" { fleet.wait(30) }
-        if outage.deploy != "reload" { try fleet.load(line, on: 1) }
+        fleet.disconnected = [0, 1, 2]
+        fleet.wait(900)
+        for number in others { try fleet.load(line, on: number) }
+        fleet.disconnected = [0, 2]
         fleet.wait(30)
         fleet.disconnected = []
         fleet.wait(60)
         #expect(fleet.starts.count == 1 && fleet.violations.isEmpty)
     }
 
-    @Test(arguments: [(200, 1), (400, 0)])
-    func aKilledWorkerDatesItsLineForFiveMinutes(silence: Int64, runCount: Int) throws {
+    /// The first worker is killed after minute 3, and the third one ends the rollout.
+    @Test(arguments: [false, true])
+    func aLoadOutlivesItsWorkerIfAnotherHasTheLine(isShared: Bool) throws {
         let fleet = CrontabFleet(seed: 1)
         defer { fleet.end() }
-        try fleet.load("30 * * * * tool x", on: 1)
+        for number in 1...2 { try fleet.load("30 * * * * tool x", on: number) }
         fleet.wait(10)
         _ = try fleet.deploy(["3 * * * * tool x"])
+        fleet.wait(200)
+        if isShared { try fleet.load("3 * * * * tool x", on: 1) }
+        fleet.wait(10)
         fleet.stop(0, isKilled: true)
-        fleet.wait(silence)
-        try fleet.load("3 * * * * tool x", on: 1)
         fleet.wait(60)
-        #expect(fleet.starts.count == runCount)
+        for number in 1...2 { try fleet.load("3 * * * * tool x", on: number) }
+        fleet.wait(60)
+        #expect(fleet.starts.count == (isShared ? 1 : 0))
     }
 
-    /// Minute 3 passes after the rollout has ended and the line has been removed.
+    /// The killed worker's heartbeat still announces its load when the task is forgotten.
     @Test
-    func aKilledWorkerDoesNotBackdateARestoredLine() throws {
+    func aForgottenTaskIgnoresTheLoadOfAKilledWorker() throws {
         let fleet = CrontabFleet(seed: 1)
         defer { fleet.end() }
-        let text = "3 * * * * tool x\n@daily poll y -a"
-        try fleet.load("@daily poll y", on: 1)
+        fleet.runSeconds = 1...1
+        try fleet.load("30 * * * * tool x", on: 1)
         fleet.wait(10)
-        _ = try fleet.deploy([text])
+        let name = try fleet.deploy(["3 * * * * tool x"])[0]
+        fleet.wait(200)
         fleet.stop(0, isKilled: true)
-        for (version, seconds) in [(text, 30), ("@daily poll y -a", 150), (text, 60)] {
-            try fleet.load(version, on: 1)
-            fleet.wait(Int64(seconds))
+        try fleet.load("3 * * * * tool x", on: 1)
+        fleet.wait(3)
+        try fleet.ask { try await $0.forget(name, in: "s") }
+        fleet.wait(60)
+        #expect(fleet.starts.count == 1)
+    }
+
+    /// Minute 3 passes in the second rollout of the same schedule.
+    @Test
+    func aKilledWorkerDoesNotDateALaterRollout() throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        fleet.runSeconds = 1...1
+        let (old, new) = ("30 * * * * tool x", "1,3 * * * * tool x")
+        for number in 1...2 { try fleet.load(old, on: number) }
+        fleet.wait(10)
+        _ = try fleet.deploy([new])
+        fleet.stop(0, isKilled: true)
+        for text in [new, old] {
+            for number in 1...2 { try fleet.load(text, on: number) }
+            fleet.wait(50)
         }
-        #expect(fleet.starts.isEmpty)
+        for number in 1...2 {
+            try fleet.load(new, on: number)
+            fleet.wait(70)
+        }
+        #expect(fleet.starts.count == 2 && fleet.violations.isEmpty)
     }
 
     @Test

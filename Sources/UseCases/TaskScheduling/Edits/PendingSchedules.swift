@@ -6,14 +6,21 @@ import Redlock
 struct PendingSchedules: Sendable {
     /// Since when each has been pending; heartbeats include these times, because any worker may complete the rollout.
     private(set) var since: [String: UnixTime] = [:]
-    /// Those that the previous heartbeat did not put into effect.
+    /// Those that the previous heartbeat did not put into effect, or that another worker loaded earlier.
     private(set) var delayed: Set<String> = []
+    /// The tasks whose record this worker has seen, and those of them whose record is now deleted.
+    private var recorded: Set<String> = []
+    private var forgotten: Set<String> = []
     private let time: UnixTime
 
     init(_ tasks: [ScheduledTask], _ records: [String: TaskRecord], after previous: Self?, at now: UnixTime) {
         time = now
         for task in tasks {
             let record: TaskRecord? = records[task.name]
+            if record != nil || previous?.recorded.contains(task.name) == true {
+                recorded.insert(task.name)
+                if record == nil { forgotten.insert(task.name) }
+            }
             guard let loaded = task.scheduledSince,
                 record?.isRetired == true || record?.definition.schedule != task.definition.schedule
             else { continue }
@@ -26,6 +33,20 @@ struct PendingSchedules: Sendable {
                 // The line may have run since its load, under a record that is now deleted.
                 since[task.name] = now
             }
+        }
+    }
+
+    /// Takes over the earlier loads of other workers, so that they still count if those workers stop or lose the ledger.
+    mutating func adoptLoads(of tasks: [ScheduledTask], from workers: [WorkerReport]) {
+        // A forgotten task may have run since a load that is still announced.
+        for task in tasks where !forgotten.contains(task.name) {
+            guard let own = since[task.name] else { continue }
+            let announcement: WorkerReport.Definition = task.announcement
+            let first: UnixTime? = workers.compactMap { $0.definitions[task.name] }
+                .filter { $0.matches(announcement) }.compactMap(\.pendingSince).min()
+            guard let first, first < own else { continue }
+            since[task.name] = first
+            delayed.insert(task.name)
         }
     }
 }

@@ -19,12 +19,7 @@ struct ScheduleStarts {
         let isReplaced: Bool
     }
 
-    /// How long a silent worker's load counts; without a limit, a killed canary would backdate later deploys.
-    private static let silenceLimit: Duration = .seconds(300)
-
     private let heartbeat: Heartbeat
-    /// The workers whose load of a line counts.
-    private let witnesses: [WorkerReport]
     /// Newest first.
     private let oldRuns: [OldRun]
     /// The last occurrence that each of this worker's lines ran on a previous schedule, newest first.
@@ -32,14 +27,6 @@ struct ScheduleStarts {
 
     init(_ heartbeat: Heartbeat, _ rollout: CrontabRollout) {
         self.heartbeat = heartbeat
-        witnesses =
-            heartbeat.present
-            + heartbeat.workers.reports.filter { report in
-                guard report.isDraining != true, let seen = report.seen, seen <= heartbeat.workers.now else {
-                    return false
-                }
-                return heartbeat.workers.now - seen < Self.silenceLimit + heartbeat.gaps.duration(since: seen)
-            }
         let own: Set<String> = Set(heartbeat.tasks.map(\.name))
         oldRuns = heartbeat.records.compactMap { name, record in
             guard !heartbeat.pending.since.isEmpty, !own.contains(name),
@@ -70,15 +57,11 @@ struct ScheduleStarts {
     }
 
     private func startAfterRemovedLines(of task: ScheduledTask) -> ScheduleStart? {
-        guard let loaded = task.scheduledSince, let own = heartbeat.pending.since[task.name] else { return nil }
+        guard let loaded = task.scheduledSince, let first = heartbeat.pending.since[task.name] else { return nil }
         let (record, now): (TaskRecord?, UnixTime) = (heartbeat.records[task.name], heartbeat.workers.now)
-        // A report from before the line's removal belongs to an earlier rollout.
-        let removal: UnixTime = record?.retirement?.time ?? UnixTime(milliseconds: 0)
-        let first: UnixTime = witnesses.filter { ($0.seen ?? now) >= removal }.compactMap { $0.definitions[task.name] }
-            .filter { $0.matches(task.announcement) }.compactMap(\.pendingSince).reduce(own, min)
-        guard first < own || heartbeat.pending.delayed.contains(task.name) else {
+        guard heartbeat.pending.delayed.contains(task.name) else {
             // No rollout has delayed it, though an outage of the ledger may have.
-            let time: UnixTime = record == nil ? own : mayHaveRun(task, since: loaded) ? now : loaded
+            let time: UnixTime = record == nil ? first : mayHaveRun(task, since: loaded) ? now : loaded
             return ScheduleStart(loaded: time, effective: time)
         }
         guard !task.timetable.countsFromEnd else { return ScheduleStart(loaded: now, effective: now) }

@@ -12,7 +12,6 @@ struct Heartbeat: Sendable {
     let live: [WorkerReport]
     /// Also those that were live before an outage of the ledger, because they may not have reconnected yet.
     let present: [WorkerReport]
-    let gaps: HeartbeatGaps
 
     /// Whether it may be a crontab line, and no worker would start it.
     func isAbandoned(_ task: String) -> Bool {

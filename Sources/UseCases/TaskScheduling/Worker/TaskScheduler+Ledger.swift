@@ -127,7 +127,7 @@ extension TaskScheduler {
         let offset = view.time(at: asked).map(clockOffset) ?? .zero
         var report = WorkerReport(worker: worker, clockOffset: offset.milliseconds, definitions: [:])
         for task in zone.tasks { report.definitions[task.name] = task.announcement }
-        let pending = PendingSchedules(zone.tasks, records, after: state.pending, at: estimatedLedgerTime)
+        var pending = PendingSchedules(zone.tasks, records, after: state.pending, at: estimatedLedgerTime)
         for (task, time) in pending.since { report.definitions[task]?.pendingSince = time }
         report.problemKeys = problems.map(\.key)
         if isDraining { report.isDraining = true }
@@ -145,6 +145,10 @@ extension TaskScheduler {
         let verdict = judgeClocks(own: offset, live)
         // A definition that came by a wrong clock would have no times until then.
         if verdict == .fit {
+            let present: [WorkerReport] = workers.reports.filter {
+                isAlive($0, at: workers.now - gaps.duration(since: $0.seen ?? workers.now))
+            }
+            pending.adoptLoads(of: zone.tasks, from: present)
             let heartbeat: Heartbeat = Heartbeat(
                 tasks: zone.tasks,
                 scope: state.scope,
@@ -153,10 +157,7 @@ extension TaskScheduler {
                 records: records,
                 workers: workers,
                 live: live,
-                present: workers.reports.filter {
-                    isAlive($0, at: workers.now - gaps.duration(since: $0.seen ?? workers.now))
-                },
-                gaps: gaps
+                present: present
             )
             try await compareDefinitions(heartbeat)
             heartbeats.tell(heartbeat)
