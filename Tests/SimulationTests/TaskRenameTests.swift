@@ -622,6 +622,22 @@ struct TaskRenameTests {
         #expect(fleet.starts.count == 2 && fleet.violations.isEmpty)
     }
 
+    /// The ledger is down from just after the start at minute 1 until after minute 2.
+    @Test(arguments: [(10, 2), (70, 1)])
+    func onlyTheRunItselfCausesAnOverlapInALedgerOutage(runSeconds: Int64, runCount: Int) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        fleet.runSeconds = runSeconds...runSeconds
+        let name = try fleet.deploy(["1,2 * * * * tool x"])[0]
+        fleet.wait(44)
+        fleet.disconnected = [0]
+        fleet.wait(75)
+        fleet.disconnected = []
+        fleet.wait(60)
+        #expect(fleet.starts.count == runCount)
+        #expect(try fleet.omissions(of: name).contains(.overlap) == (runCount == 1))
+    }
+
     @Test
     func aLedgerOutageDoesNotEndARollout() throws {
         let fleet = CrontabFleet(seed: 1)

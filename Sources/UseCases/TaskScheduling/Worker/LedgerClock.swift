@@ -71,10 +71,12 @@ struct RunClock: Sendable {
         self.runtime = runtime
     }
 
-    /// The end of the run, if it ends when the ledger shows this time.
-    func end(_ time: UnixTime) -> UnixTime {
+    /// The end of the run, if it is recorded when the ledger shows this time.
+    ///
+    /// - Parameter returned: when the body returned; nil if it is still running.
+    func end(_ time: UnixTime, returned: ContinuousClock.Instant? = nil) -> UnixTime {
         guard let start else { return time }
-        return min(time, start + (runtime.now() - asked))
+        return min(time, start + ((returned ?? runtime.now()) - asked))
     }
 }
 

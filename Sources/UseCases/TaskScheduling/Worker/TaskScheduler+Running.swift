@@ -289,6 +289,8 @@ extension TaskScheduler {
         under lease: Lease<Fenced>
     ) async {
         guard let attempt = run.holder?.attemptIdentifier else { return }
+        // What is due during an outage of the ledger does not overlap a run that has ended.
+        let returned = runtime.now()
         let leaseEnd = lease.validUntil
         let lockEnd = leaseEnd + configuration.patienceWithLedger
         await Task(executorPreference: runtime.executor) { [self] in
@@ -297,7 +299,8 @@ extension TaskScheduler {
             while true {
                 do {
                     let ended = try await decide(about: task.name) { record, now, timetable in
-                        if record.finish(attempt, as: ending, at: clock.end(now), by: try? timetable()) {
+                        let end: UnixTime = clock.end(now, returned: returned)
+                        if record.finish(attempt, as: ending, at: end, by: try? timetable()) {
                             return nil as RunRecord?
                         }
                         return record.last?.holder?.attemptIdentifier == attempt ? record.last : nil
