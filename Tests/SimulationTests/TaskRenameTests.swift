@@ -600,6 +600,71 @@ struct TaskRenameTests {
         #expect(fleet.starts.count == 1)
     }
 
+    /// Worker 0 loads the line before minute 3, and is cut off until the task has run and been forgotten.
+    @Test(arguments: [[], ["30 * * * * tool x", "3 * * * * tool x -a"]])
+    func aLoadFromBeforeAForgetRepeatsNothing(laterVersions: [String]) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        try fleet.load("30 * * * * tool x", on: 1)
+        fleet.wait(10)
+        let name = try fleet.deploy(["3 * * * * tool x -a"])[0]
+        fleet.wait(200)
+        fleet.disconnected = [0]
+        try fleet.load("3 * * * * tool x -a", on: 1)
+        fleet.wait(60)
+        #expect(fleet.starts.count == 1)
+        fleet.stop(1, isKilled: true)
+        try fleet.ask { try await $0.forget(name, in: "s") }
+        fleet.disconnected = []
+        for text in laterVersions {
+            try fleet.load(text, on: 1)
+            fleet.wait(30)
+        }
+        fleet.wait(60)
+        #expect(fleet.starts.count == 1 && fleet.violations.isEmpty)
+    }
+
+    /// The old line runs minute 3, so the history that is forgotten is the only evidence of that run.
+    @Test
+    func aForgottenOldLineIsNotRepeated() throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        let old = "3 * * * * tool x"
+        try fleet.load(old, on: 1)
+        fleet.wait(10)
+        _ = try fleet.deploy(["3 * * * * tool x -a"])
+        fleet.disconnected = [0]
+        fleet.wait(230)
+        fleet.stop(1, isKilled: true)
+        let name = try fleet.entries(old)[0].name
+        try fleet.ask { try await $0.forget(name, in: "s") }
+        fleet.disconnected = []
+        fleet.wait(60)
+        #expect(fleet.starts.count == 1 && fleet.violations.isEmpty)
+    }
+
+    /// Minute 3 passes between the loads, and the worker with the later load reconnects first.
+    @Test(arguments: [false, true])
+    func aLineAddedDuringAnOutageKeepsItsFirstLoad(isRestored: Bool) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        let (old, new) = ("@daily poll y", "@daily poll y\n3 * * * * tool x")
+        for text in [isRestored ? new : old, old] {
+            for number in 0...1 { try fleet.load(text, on: number) }
+            fleet.wait(20)
+        }
+        fleet.disconnected = [0, 1]
+        _ = try fleet.deploy([new])
+        fleet.wait(200)
+        try fleet.load(new, on: 1)
+        fleet.wait(10)
+        fleet.disconnected = [0]
+        fleet.wait(4)
+        fleet.disconnected = []
+        fleet.wait(60)
+        #expect(fleet.starts.count == 1 && fleet.violations.isEmpty)
+    }
+
     /// Minute 3 passes in the second rollout of the same schedule.
     @Test
     func aKilledWorkerDoesNotDateALaterRollout() throws {

@@ -294,7 +294,10 @@ struct LedgerConformance: Sendable {
                 record.news = [.run(Self.run("ended", minute: 1)), .omission(Self.omission(minute: 2))]
             }
         }
+        let before = try await ledger.tasks(of: scheduler, named: []).now
         let answers = [try await secondLedger.forget(task), try await ledger.forget(task)]
+        let reading = try await ledger.decide(about: task, lookingUp: nil) { _, reading in reading }
+        try expect(reading.lastForget.map { $0 >= before } == true, "a decision does not see the time of a forget")
         try expect(answers == [true, false], "a task was forgotten twice, with the answers \(answers)")
         let (forgotten, kept) = (try await record(of: task), try await record(of: other))
         try expect(forgotten == nil, "a task that was forgotten is still there")
@@ -373,6 +376,8 @@ struct LedgerConformance: Sendable {
             seen.map(\.worker) == [first.worker, second.worker] && seen.first?.definitions == first.definitions,
             "a look does not find what the workers said: \(seen)"
         )
+        let lastForget = try await ledger.report(first, of: scheduler).lastForget
+        try expect(lastForget != nil, "a heartbeat does not see the time of a forget")
     }
 
     /// What all workers said, in the order of their names, without the times, which are looked at here.

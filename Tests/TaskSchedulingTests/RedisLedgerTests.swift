@@ -116,6 +116,7 @@ struct RedisLedgerTests {
     func whatComesLateIsRefused() async throws {
         try await Self.withServer { server in
             let ledger = try await RedisLedger(server.url)
+            let missing = try await ledger.read(Self.task)
             try await Self.add(in: ledger)
             var version = try await ledger.read(Self.task)
             var late = try #require(version.record)
@@ -127,6 +128,7 @@ struct RedisLedgerTests {
             version = try await ledger.read(Self.task)
             #expect(try await ledger.forget(Self.task))
             #expect(try await !ledger.keep(late, of: Self.task, inPlaceOf: version))
+            #expect(try await !ledger.keep(late, of: Self.task, inPlaceOf: missing))
             try await Self.add(in: ledger)
             #expect(try await !ledger.keep(late, of: Self.task, inPlaceOf: version))
             let record = try await ledger.tasks(of: "s", named: nil).records["t"]

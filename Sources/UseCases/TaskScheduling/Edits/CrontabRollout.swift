@@ -10,6 +10,7 @@ struct CrontabRollout {
     enum Obstacle {
         case worker(String, has: String)
         case run(of: String)
+        case heartbeat(of: String)
     }
 
     struct Rename {
@@ -34,7 +35,10 @@ struct CrontabRollout {
 
     private typealias Line = LineMatching.Line
 
-    init(_ tasks: [ScheduledTask], _ records: [String: TaskRecord], _ scope: CrontabScope?, others: [WorkerReport]) {
+    init(_ heartbeat: Heartbeat, others: [WorkerReport]) {
+        let tasks: [ScheduledTask] = heartbeat.tasks
+        let records: [String: TaskRecord] = heartbeat.records
+        let scope: CrontabScope? = heartbeat.scope
         func holder(of name: String) -> WorkerReport? { others.first { $0.definitions[name] != nil } }
 
         let new: [ScheduledTask] = tasks.filter { records[$0.name]?.isRetired ?? ($0.definition.schedule != .never) }
@@ -94,6 +98,10 @@ struct CrontabRollout {
         // A line that merges several inherits from one, but waits for all.
         for (new, old) in LineMatching.merges(lines(new), running.filter { !paired.contains($0.name) }) {
             obstacles[new.name] = .run(of: old.name)
+        }
+        for task in new where obstacles[task.name] == nil {
+            guard let other = heartbeat.pending.workerWithUnknownLoad(of: task, among: others) else { continue }
+            obstacles[task.name] = .heartbeat(of: other.worker)
         }
         renames = renames.filter { obstacles[$0.new] == nil }
         for other in others where !candidates.isEmpty { compare(tasks, with: other, candidates, paired: paired) }
@@ -251,6 +259,7 @@ extension CrontabRollout.Obstacle: CustomStringConvertible {
         case .worker(let worker, let name):
             "\(worker) runs \(name), of which it may be an edit; give all workers the same files, or different scheduler names"
         case .run(let name): "\(name), of which it may be an edit, is still running"
+        case .heartbeat(let worker): "the next heartbeat of \(worker) may show an earlier load"
         }
     }
 }

@@ -38,7 +38,7 @@ struct PendingSchedules: Sendable {
 
     /// Takes over the earlier loads of other workers, so that they still count if those workers stop or lose the ledger.
     mutating func adoptLoads(of tasks: [ScheduledTask], from workers: [WorkerReport]) {
-        // A forgotten task may have run since a load that is still announced.
+        // A forgotten task may have run since a load that is still announced, and older releases do not store when they forget.
         for task in tasks where !forgotten.contains(task.name) {
             guard let own = since[task.name] else { continue }
             let announcement: WorkerReport.Definition = task.announcement
@@ -47,6 +47,16 @@ struct PendingSchedules: Sendable {
             guard let first, first < own else { continue }
             since[task.name] = first
             delayed.insert(task.name)
+        }
+    }
+
+    /// A worker that may have loaded the task before an occurrence, and has not announced that yet, as after a ledger outage.
+    func workerWithUnknownLoad(of task: ScheduledTask, among others: [WorkerReport]) -> WorkerReport? {
+        guard let first = since[task.name], !task.timetable.countsFromEnd else { return nil }
+        return others.first { other in
+            guard let seen = other.seen, !task.announcement.matches(other.definitions[task.name]) else { return false }
+            return task.timetable.next(after: task.timetable.place(at: seen)).map { $0.time <= min(first, time) }
+                ?? false
         }
     }
 }

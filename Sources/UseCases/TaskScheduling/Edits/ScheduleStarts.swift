@@ -7,6 +7,12 @@ struct ScheduleStart: Sendable {
     /// The occurrences between the two times are recorded as skipped.
     let loaded: UnixTime
     let effective: UnixTime
+
+    /// Also skips what a forgotten task may have run. A time long after `now` is from a clock that has been set back since.
+    func after(forget: UnixTime?, at now: UnixTime) -> ScheduleStart {
+        guard let forget, forget - now < .seconds(60) else { return self }
+        return ScheduleStart(loaded: loaded, effective: max(effective, min(forget, now)))
+    }
 }
 
 /// Decides which of the occurrences that were due during a rollout still run.
@@ -54,6 +60,7 @@ struct ScheduleStarts {
         let line = LineMatching.Line(task.name, task.definition, task.source)
         let taken: UnixTime? = LineMatching.first(of: rescheduled) { line.isVariant(of: $0.line) }?.time
         return ScheduleStart(loaded: start.loaded, effective: max(start.effective, taken ?? start.effective))
+            .after(forget: heartbeat.workers.lastForget, at: heartbeat.workers.now)
     }
 
     private func startAfterRemovedLines(of task: ScheduledTask) -> ScheduleStart? {

@@ -52,6 +52,8 @@ package protocol LedgerStorage: Sendable {
 
     /// Deletes the record of a task and its account. A worker that still has the task adds it again, as a new one.
     ///
+    /// The same step stores the time, as ``LedgerWorkers/lastForget``.
+    ///
     /// - Returns: whether there was one.
     func forget(_ task: TaskKey) async throws -> Bool
 
@@ -81,6 +83,8 @@ package struct LedgerReading: Sendable {
     var isMeasured = true
     /// The newest attempt that the account has of the occurrence that was looked up; nil if there is none.
     let former: RunRecord?
+    /// When a task of the scheduler was last forgotten; read only if the task has no record.
+    var lastForget: UnixTime?
 }
 
 /// Records as they were at one moment.
@@ -96,6 +100,8 @@ package struct LedgerTasks: Sendable {
 package struct LedgerWorkers: Sendable {
     let now: UnixTime
     let reports: [WorkerReport]
+    /// When a task of the scheduler was last forgotten, which deleted the evidence of its runs until then.
+    var lastForget: UnixTime?
 }
 
 /// What a worker says of itself, every few seconds.

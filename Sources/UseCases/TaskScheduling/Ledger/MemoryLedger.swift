@@ -39,6 +39,8 @@ package final class MemoryLedger: LedgerStorage {
         var accounts: [TaskKey: Account] = [:]
         /// What workers said last, by schedulers and their own names.
         var reports: [String: [String: WorkerReport]] = [:]
+        /// By scheduler.
+        var lastForgets: [String: UnixTime] = [:]
         /// One hub for each listener, in the order in which they came: in that order they are told.
         var listeners: [(scheduler: String, hub: EventHub<Void>)] = []
 
@@ -69,7 +71,8 @@ package final class MemoryLedger: LedgerStorage {
             let kept = state.records[task]
             let former = identifier.flatMap { state.accounts[task]?.runs[$0]?.last }
             var decided = kept
-            let answer = try decision(&decided, LedgerReading(now: now, former: former))
+            let lastForget: UnixTime? = kept == nil ? state.lastForgets[task.scheduler] : nil
+            let answer = try decision(&decided, LedgerReading(now: now, former: former, lastForget: lastForget))
             guard var record = decided else { return (answer, []) }
             let listeners = record.calls(forAttentionAfter: kept) ? state.hubs(of: task.scheduler) : []
             for entry in record.news { state.accounts[task, default: Account()].add(entry) }
@@ -103,7 +106,11 @@ package final class MemoryLedger: LedgerStorage {
             report.seen = now
             var reports = state.reports[scheduler] ?? [:]
             reports[worker.worker] = report
-            let workers = LedgerWorkers(now: now, reports: reports.values.sorted { $0.worker < $1.worker })
+            let workers = LedgerWorkers(
+                now: now,
+                reports: reports.values.sorted { $0.worker < $1.worker },
+                lastForget: state.lastForgets[scheduler]
+            )
             let kept = workers.heard(within: LedgerWorkers.longestAge).reports
             state.reports[scheduler] = Dictionary(uniqueKeysWithValues: kept.map { ($0.worker, $0) })
             return workers.heard(within: LedgerWorkers.longestAgeForWorkers)
@@ -113,7 +120,8 @@ package final class MemoryLedger: LedgerStorage {
     package func workers(of scheduler: String) async throws -> LedgerWorkers {
         state.withLock { state in
             let reports = (state.reports[scheduler] ?? [:]).values.sorted { $0.worker < $1.worker }
-            return LedgerWorkers(now: now, reports: reports).heard(within: LedgerWorkers.longestAge)
+            return LedgerWorkers(now: now, reports: reports, lastForget: state.lastForgets[scheduler])
+                .heard(within: LedgerWorkers.longestAge)
         }
     }
 
@@ -131,6 +139,7 @@ package final class MemoryLedger: LedgerStorage {
         let listeners: [EventHub<Void>]? = state.withLock { state in
             state.accounts[task] = nil
             guard state.records.removeValue(forKey: task) != nil else { return nil }
+            state.lastForgets[task.scheduler] = now
             return state.hubs(of: task.scheduler)
         }
         for listener in listeners ?? [] { listener.tell(()) }

@@ -74,7 +74,7 @@ final class RedisLedger: LedgerStorage {
 
     /// What a decision is made with.
     struct Version: Sendable {
-        /// Tells it from all others that the task had and will have; nil if the ledger does not know the task.
+        /// Tells it from all others that the task had and will have; without a record, the time of the last `forget`, or nil.
         fileprivate let identifier: String?
         let record: TaskRecord?
         let reading: LedgerReading
@@ -88,13 +88,14 @@ final class RedisLedger: LedgerStorage {
             [task.task, identifier ?? ""],
             isRead: true
         )
-        let parts = try reply.parts(count: 4)
+        let parts = try reply.parts(count: 5)
         return Version(
             identifier: try parts[1].text,
             record: try parts[2].text.map { try known.record($0, of: task) },
             reading: LedgerReading(
                 now: try parts[0].time,
-                former: try parts[3].text.flatMap { try AccountEntry(ledgerText: $0, task: task.task).attempt }
+                former: try parts[3].text.flatMap { try AccountEntry(ledgerText: $0, task: task.task).attempt },
+                lastForget: try parts[2].text == nil ? Self.time(parts[4]) : nil
             )
         )
     }
@@ -143,17 +144,18 @@ final class RedisLedger: LedgerStorage {
         try await server.examine()
         let keys = RedisLedgerKeys(scheduler: scheduler)
         let said = [worker.worker, try StoredJSON.text(of: worker), RedisLedgerKeys.version]
-        return try Self.workers(try await run(scripts.report, keys: [keys.workers, RedisLedgerKeys.layout], said))
+        let names: [String] = [keys.workers, RedisLedgerKeys.layout, keys.versions]
+        return try Self.workers(try await run(scripts.report, keys: names, said))
     }
 
     func workers(of scheduler: String) async throws -> LedgerWorkers {
         let keys = RedisLedgerKeys(scheduler: scheduler)
-        return try Self.workers(try await run(scripts.workers, keys: [keys.workers], [], isRead: true))
+        return try Self.workers(try await run(scripts.workers, keys: [keys.workers, keys.versions], [], isRead: true))
             .heard(within: LedgerWorkers.longestAge)
     }
 
     private static func workers(_ reply: RESPValue) throws -> LedgerWorkers {
-        let parts = try reply.parts(count: 2)
+        let parts = try reply.parts(count: 3)
         let reports = try parts[1].texts.map { text in
             // Its time stands before it.
             let json = text.drop { $0 != " " }
@@ -161,7 +163,11 @@ final class RedisLedger: LedgerStorage {
             report.seen = Int64(text[..<json.startIndex]).map { UnixTime(milliseconds: $0) }
             return report
         }
-        return LedgerWorkers(now: try parts[0].time, reports: reports)
+        return LedgerWorkers(now: try parts[0].time, reports: reports, lastForget: try time(parts[2]))
+    }
+
+    private static func time(_ value: RESPValue) throws -> UnixTime? {
+        try value.text.flatMap { Int64($0) }.map { UnixTime(milliseconds: $0) }
     }
 
     func changes(of scheduler: String) -> AsyncStream<Void> {

@@ -15,17 +15,20 @@ struct RedisLedgerScripts: Sendable {
         return redis.call('GET', KEYS[1])
         """
 
-    /// Answers the time, the version of a record, the record, and the newest attempt of an occurrence that has ended.
+    /// Answers the time, the version of a record, the record, the newest attempt of an occurrence that has ended, and the time of the
+    /// last `forget`. That time is the version of a missing record, so that a `forget` makes a pending decision fail.
     ///
     /// KEYS: tasks, versions, entries, attempts. ARGV: task, occurrence.
     let read =
         RedisDataServer.clock + """
             local attempt = redis.call('HGET', KEYS[4], ARGV[2])
+            local forgotten = redis.call('HGET', KEYS[2], '')
             return {
                 now,
-                redis.call('HGET', KEYS[2], ARGV[1]),
+                redis.call('HGET', KEYS[2], ARGV[1]) or forgotten,
                 redis.call('HGET', KEYS[1], ARGV[1]),
-                attempt and redis.call('HGET', KEYS[3], attempt)
+                attempt and redis.call('HGET', KEYS[3], attempt),
+                forgotten
             }
             """
 
@@ -35,7 +38,7 @@ struct RedisLedgerScripts: Sendable {
     /// channel to tell of it; then for each entry its name, its occurrence if it is an attempt, the time that it is about, its
     /// end, and the entry itself.
     var keep = """
-        if (redis.call('HGET', KEYS[2], ARGV[1]) or '') ~= ARGV[2] then return 0 end
+        if (redis.call('HGET', KEYS[2], ARGV[1]) or redis.call('HGET', KEYS[2], '') or '') ~= ARGV[2] then return 0 end
         if ARGV[5] ~= '' then redis.call('PUBLISH', ARGV[5], '') end
         for place = 6, #ARGV, 5 do
             local name, occurrence, time, ended, entry = unpack(ARGV, place, place + 4)
@@ -75,15 +78,19 @@ struct RedisLedgerScripts: Sendable {
         return {redis.call('HGET', KEYS[1], ARGV[1]), entries}
         """
 
-    /// Deletes a task and its account, and answers how many tasks there were.
+    /// Deletes a task and its account, stores the time, and returns how many tasks there were.
+    ///
+    /// A server that is out of memory accepts the `HSET` only because a deletion precedes it.
     ///
     /// KEYS: tasks, versions, entries, attempts, times, ends. ARGV: task, the channel to tell of it.
-    let forget = """
-        redis.call('PUBLISH', ARGV[2], '')
-        redis.call('UNLINK', KEYS[3], KEYS[4], KEYS[5], KEYS[6])
-        redis.call('HDEL', KEYS[2], ARGV[1])
-        return redis.call('HDEL', KEYS[1], ARGV[1])
-        """
+    let forget =
+        RedisDataServer.clock + """
+            redis.call('PUBLISH', ARGV[2], '')
+            redis.call('UNLINK', KEYS[3], KEYS[4], KEYS[5], KEYS[6])
+            if redis.call('HGET', KEYS[1], ARGV[1]) then redis.call('HSET', KEYS[2], '', string.format('%.0f', now)) end
+            redis.call('HDEL', KEYS[2], ARGV[1])
+            return redis.call('HDEL', KEYS[1], ARGV[1])
+            """
 
     /// Deletes entries that ended before a time, 1,000 at most, and answers how many there were.
     ///
@@ -100,22 +107,22 @@ struct RedisLedgerScripts: Sendable {
         return #names
         """
 
-    /// Answers the time, and what workers have said, each behind its time.
+    /// Answers the time, what workers have said, each behind its time, and the time of the last `forget`.
     ///
-    /// KEYS: workers.
+    /// KEYS: workers, versions.
     let workers =
         RedisDataServer.clock + """
             local reports = redis.call('HGETALL', KEYS[1])
             local said = {}
             for place = 2, #reports, 2 do table.insert(said, reports[place]) end
-            return {now, said}
+            return {now, said, redis.call('HGET', KEYS[2], '')}
             """
 
-    /// Writes down what a worker says, and answers the time, and what all have said for the last hour, each behind its time.
+    /// Writes down what a worker says, and returns the same as ``workers`` for the last hour.
     ///
     /// It also restores the layout key after a loss of data, because readers find the ledger by that key.
     ///
-    /// KEYS: workers, layout. ARGV: worker, its report, the version of the layout.
+    /// KEYS: workers, layout, versions. ARGV: worker, its report, the version of the layout.
     let report =
         RedisDataServer.clock + """
             redis.call('SET', KEYS[2], ARGV[3], 'NX')
@@ -130,6 +137,6 @@ struct RedisLedgerScripts: Sendable {
                     table.insert(recent, reports[place + 1])
                 end
             end
-            return {now, recent}
+            return {now, recent, redis.call('HGET', KEYS[3], '')}
             """
 }

@@ -37,7 +37,8 @@ extension SQLLedger {
     ) throws -> LedgerWorkers {
         let rows = try transaction.rows(
             """
-            SELECT worker, definitions, clock_offset_ms, is_draining, seen_ms, \(sql: transaction.dialect.clock) AS now
+            SELECT worker, definitions, clock_offset_ms, is_draining, seen_ms, \(sql: transaction.dialect.clock) AS now,
+                (\(sql: lastForget(in: scheduler))) AS last_forget
             FROM schedule_workers
             WHERE scheduler = \(scheduler) AND seen_ms >= \(sql: transaction.dialect.clock) - \(age.milliseconds)
             ORDER BY worker
@@ -45,7 +46,26 @@ extension SQLLedger {
         )
         // Told with the reports, which saves a question every few seconds; none of them is from later than now.
         let now = try rows.last?.get("now") ?? transaction.time()
-        return LedgerWorkers(now: now, reports: try rows.map { try WorkerReport($0, known) })
+        return LedgerWorkers(
+            now: now,
+            reports: try rows.map { try WorkerReport($0, known) },
+            lastForget: try rows.last?.get("last_forget", as: UnixTime?.self)
+        )
+    }
+
+    /// Stores the time in a row of no scheduler, which needs no migration, and which older releases neither read nor purge.
+    static func recordForget(in scheduler: String, _ transaction: any SQLTransaction) throws {
+        try transaction.run(
+            """
+            INSERT INTO schedule_workers (scheduler, worker, definitions, clock_offset_ms, is_draining, seen_ms)
+            VALUES ('', \(scheduler), '{}', 0, 1, \(sql: transaction.dialect.clock))
+            ON CONFLICT (scheduler, worker) DO UPDATE SET seen_ms = excluded.seen_ms
+            """
+        )
+    }
+
+    static func lastForget(in scheduler: String) -> SQL {
+        "SELECT seen_ms FROM schedule_workers WHERE scheduler = '' AND worker = \(scheduler)"
     }
 
     /// Deletes what workers said that are gone for long.

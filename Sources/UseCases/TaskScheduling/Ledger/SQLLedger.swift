@@ -76,8 +76,10 @@ struct SQLLedger: LedgerStorage {
             let count = try transaction.run("DELETE FROM schedule_tasks WHERE \(sql: task.condition)")
             try transaction.run("DELETE FROM schedule_runs WHERE \(sql: task.condition)")
             try transaction.run("DELETE FROM schedule_omissions WHERE \(sql: task.condition)")
-            if count > 0 { try transaction.announceChange(of: task.topic) }
-            return count > 0
+            guard count > 0 else { return false }
+            try Self.recordForget(in: task.scheduler, transaction)
+            try transaction.announceChange(of: task.topic)
+            return true
         }
     }
 
@@ -119,7 +121,9 @@ extension SQLLedger {
         // Asked behind the lock, which may have been waited for.
         let former = try identifier.flatMap { try newestRun(of: $0, task, in: transaction) }
         var decided = kept
-        let answer = try decision(&decided, LedgerReading(now: now, former: former))
+        let lastForget: UnixTime? =
+            try kept == nil ? transaction.row(Self.lastForget(in: task.scheduler))?.get("seen_ms") : nil
+        let answer = try decision(&decided, LedgerReading(now: now, former: former, lastForget: lastForget))
         guard let decided, decided != kept || known.isInDoubt(task) else { return (answer, nil) }
         let change = try RecordChange(decided, of: task, isNew: kept == nil, at: now)
         var version: KnownRecords.Version?

@@ -159,6 +159,7 @@ extension LedgerWorkers {
 
     /// Without what is older than that.
     func heard(within age: Duration) -> LedgerWorkers {
-        LedgerWorkers(now: now, reports: reports.filter { $0.seen.map { now - $0 <= age } ?? false })
+        let recent: [WorkerReport] = reports.filter { $0.seen.map { now - $0 <= age } ?? false }
+        return LedgerWorkers(now: now, reports: recent, lastForget: lastForget)
     }
 }

@@ -11,12 +11,7 @@ extension TaskScheduler {
     func compareDefinitions(_ heartbeat: Heartbeat) async throws {
         let workers: LedgerWorkers = heartbeat.workers
         let active: [WorkerReport] = heartbeat.present.filter { $0.isDraining != true }
-        let rollout: CrontabRollout = CrontabRollout(
-            heartbeat.tasks,
-            heartbeat.records,
-            heartbeat.scope,
-            others: active.filter { $0.worker != worker }
-        )
+        let rollout: CrontabRollout = CrontabRollout(heartbeat, others: active.filter { $0.worker != worker })
         let starts = ScheduleStarts(heartbeat, rollout)
         let waiting: Set<String> = try await apply(rollout, starts, heartbeat)
         // A reload since the heartbeat holds its tasks until the next one.
@@ -74,7 +69,10 @@ extension TaskScheduler {
                 )
                 new.source = task.source?.replacing(nil)
                 new.lastStarted = new.source == nil ? nil : new.cursor.time
-                if let start { new.supersede(through: start.effective, by: task.timetable) }
+                // Since the heartbeat, the task may have run on another worker and been forgotten.
+                if let start = start?.after(forget: reading.lastForget, at: reading.now) {
+                    new.supersede(through: start.effective, by: task.timetable)
+                }
                 record = new
                 return (Registration.adopted, new, reading)
             }
