@@ -432,6 +432,8 @@ struct TaskRenameTests {
     func anOccurrenceThatARolloutDelaysStillRuns(versions: [String], endsWithStop: Bool) throws {
         let fleet = CrontabFleet(seed: 1)
         defer { fleet.end() }
+        // An old line that runs every minute is running when the rollout ends.
+        fleet.runSeconds = 25...25
         _ = try fleet.deploy(versions.dropLast())
         try fleet.load(versions[versions.count - 2], on: 1)
         fleet.wait(10)

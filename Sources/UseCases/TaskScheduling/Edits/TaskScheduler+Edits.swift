@@ -6,6 +6,14 @@ import Synchronization
 
 /// Applies the edits of crontabs to the ledger.
 extension TaskScheduler {
+    struct Wait {
+        let since: UnixTime
+        /// Since when only a run has been in the way; until then, the old line did the work.
+        var behindRunSince: UnixTime?
+        /// Set once the wait has lasted too long.
+        var problem: WorkerProblem?
+    }
+
     struct CrontabState {
         var scope: CrontabScope?
         /// As of the last heartbeat that was applied.
@@ -13,8 +21,8 @@ extension TaskScheduler {
         var gaps: HeartbeatGaps = HeartbeatGaps()
         /// The tasks that the ledger lacked, or had retired, at the previous heartbeat, and its time.
         var arriving: (names: Set<String>, time: UnixTime)?
-        /// The tasks that wait for their predecessors: since when, and the problem once that has lasted too long.
-        var blocked: [String: (since: UnixTime, problem: WorkerProblem?)] = [:]
+        /// The tasks that wait for their predecessors.
+        var blocked: [String: Wait] = [:]
 
         var problems: [WorkerProblem] {
             let rejected: [WorkerProblem] = (scope?.rejections ?? [:]).map {
@@ -92,11 +100,14 @@ extension TaskScheduler {
 
     private func noteBlockedTasks(of rollout: CrontabRollout, _ heartbeat: Heartbeat) {
         crontabs.withLock { state in
-            let known: [String: (since: UnixTime, problem: WorkerProblem?)] = exchange(&state.blocked, with: [:])
+            let known: [String: Wait] = exchange(&state.blocked, with: [:])
             for task in heartbeat.tasks {
                 guard let obstacle = rollout.obstacles[task.name] else { continue }
-                let since: UnixTime = known[task.name]?.since ?? heartbeat.workers.now
-                state.blocked[task.name] = (since, obstacle.problem(of: task, since: since, heartbeat))
+                let now: UnixTime = heartbeat.workers.now
+                var wait = Wait(since: known[task.name]?.since ?? now)
+                if case .run = obstacle { wait.behindRunSince = known[task.name]?.behindRunSince ?? now }
+                wait.problem = obstacle.problem(of: task, since: wait.behindRunSince ?? wait.since, heartbeat)
+                state.blocked[task.name] = wait
             }
         }
     }
