@@ -32,6 +32,8 @@ final class CrontabFleet: @unchecked Sendable {
     var runSeconds: ClosedRange<Int64> = 1...25
     private(set) var starts: [Start] = []
     private(set) var incidents: [ScheduleIncident] = []
+    /// How each reported run ended.
+    private(set) var endings: [RunRecord.State] = []
     var violations: [String] = []
     private let node: SimulatedNode
     private var workers: [Int: (client: SimulatedClient, scheduler: TaskScheduler, task: Task<Void, Never>)] = [:]
@@ -124,9 +126,12 @@ final class CrontabFleet: @unchecked Sendable {
         )
         let stream = scheduler.incidentHub.listen()
         let listener = client.run { for await incident in stream { self.incidents.append(incident) } }
+        let events = scheduler.eventHub.listen()
+        let recorder = client.run { for await case .ended(_, let run) in events { self.endings.append(run.state) } }
         let task = client.run {
             try? await scheduler.run()
             listener.cancel()
+            recorder.cancel()
             if self.exitsImmediately { return client.kill() }
             await client.redlock.shutdown()
         }

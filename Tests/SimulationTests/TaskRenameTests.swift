@@ -667,6 +667,22 @@ struct TaskRenameTests {
         #expect(fleet.starts.count == 1 && fleet.violations.isEmpty)
     }
 
+    /// Worker 1 takes over the run of minute 1, whose end worker 0 cannot record.
+    @Test
+    func aLossDuringAnOutageIsReportedOnce() throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        fleet.runSeconds = 20...20
+        _ = try fleet.deploy(["1 * * * * tool x"])
+        fleet.wait(45)
+        fleet.disconnected = [0]
+        try fleet.load("1 * * * * tool x", on: 1)
+        fleet.wait(300)
+        fleet.disconnected = []
+        fleet.wait(120)
+        #expect(fleet.endings == [.lost])
+    }
+
     /// Minute 3 passes in the second rollout of the same schedule.
     @Test
     func aKilledWorkerDoesNotDateALaterRollout() throws {

@@ -303,6 +303,8 @@ extension TaskScheduler {
                         if record.finish(attempt, as: ending, at: end, by: try? timetable()) {
                             return nil as RunRecord?
                         }
+                        // The worker that recorded a loss has reported it.
+                        guard record.last?.state != .lost || ending == .lost else { return nil }
                         return record.last?.holder?.attemptIdentifier == attempt ? record.last : nil
                     }
                     // The body has recorded its success itself, or the answer to this was lost: it was not told yet.
