@@ -8,7 +8,9 @@ struct ScheduleStart: Sendable {
     let loaded: UnixTime
     let effective: UnixTime
 
-    /// Also skips what a forgotten task may have run. A time long after `now` is from a clock that has been set back since.
+    /// Also skips what a forgotten task may have run.
+    ///
+    /// A time long after `now` is from a clock that has been set back since.
     func after(forget: UnixTime?, at now: UnixTime) -> ScheduleStart {
         guard let forget, forget - now < .seconds(60) else { return self }
         return ScheduleStart(loaded: loaded, effective: max(effective, min(forget, now)))

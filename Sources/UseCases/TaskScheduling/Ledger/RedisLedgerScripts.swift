@@ -16,7 +16,9 @@ struct RedisLedgerScripts: Sendable {
         """
 
     /// Answers the time, the version of a record, the record, the newest attempt of an occurrence that has ended, and the time of the
-    /// last `forget`. That time is the version of a missing record, so that a `forget` makes a pending decision fail.
+    /// last `forget`.
+    ///
+    /// That time is the version of a missing record, so that a `forget` makes a pending decision fail.
     ///
     /// KEYS: tasks, versions, entries, attempts. ARGV: task, occurrence.
     let read =
