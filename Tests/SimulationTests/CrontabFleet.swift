@@ -29,6 +29,8 @@ final class CrontabFleet: @unchecked Sendable {
     var rejections: [String: String] = [:]
     /// The workers that cannot reach the ledger.
     var disconnected: Set<Int> = []
+    /// The workers whose heartbeats wait before they are written.
+    var stalled: Set<Int> = []
     var runSeconds: ClosedRange<Int64> = 1...25
     private(set) var starts: [Start] = []
     private(set) var incidents: [ScheduleIncident] = []
@@ -115,7 +117,13 @@ final class CrontabFleet: @unchecked Sendable {
     private func start(_ number: Int) throws -> (SimulatedClient, TaskScheduler, Task<Void, Never>) {
         let client = makeClient()
         let route = ScheduleLedger(
-            Route(host: host, process: client.process, storage: ledger.storage) { self.disconnected.contains(number) }
+            Route(
+                host: host,
+                process: client.process,
+                storage: ledger.storage,
+                isDisconnected: { self.disconnected.contains(number) },
+                isStalled: { self.stalled.contains(number) }
+            )
         )
         let scheduler = try TaskScheduler(
             client.redlock,
@@ -163,6 +171,7 @@ private struct Route: LedgerStorage {
     let process: SimulatedProcess
     let storage: any LedgerStorage
     let isDisconnected: @Sendable () -> Bool
+    let isStalled: @Sendable () -> Bool
 
     private func send<Answer: Sendable>(_ request: @escaping @Sendable () async throws -> Answer) async throws -> Answer
     {
@@ -183,7 +192,9 @@ private struct Route: LedgerStorage {
         try await send { try await storage.tasks(of: scheduler, named: names) }
     }
     func report(_ worker: WorkerReport, of scheduler: String) async throws -> LedgerWorkers {
-        try await send { try await storage.report(worker, of: scheduler) }
+        guard isStalled() else { return try await send { try await storage.report(worker, of: scheduler) } }
+        while isStalled() { try await process.sleep(nanoseconds: .second / 10) }
+        return try await storage.report(worker, of: scheduler)
     }
     func schedulers() async throws -> Set<String> { try await storage.schedulers() }
     func workers(of scheduler: String) async throws -> LedgerWorkers { try await storage.workers(of: scheduler) }

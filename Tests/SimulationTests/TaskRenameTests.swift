@@ -667,6 +667,28 @@ struct TaskRenameTests {
         #expect(fleet.starts.count == 1 && fleet.violations.isEmpty)
     }
 
+    /// A heartbeat from before the first load is written after minute 3 and the second load.
+    @Test
+    func aStalledHeartbeatDoesNotHideALoad() throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        let (old, new) = ("@daily poll y", "@daily poll y\n3 * * * * tool x")
+        for number in 0...1 { try fleet.load(old, on: number) }
+        fleet.wait(171)
+        fleet.stalled = [0]
+        fleet.wait(6)
+        fleet.disconnected = [0]
+        try fleet.load(new, on: 0)
+        fleet.wait(3)
+        fleet.stalled = []
+        fleet.wait(1)
+        try fleet.load(new, on: 1)
+        fleet.wait(1)
+        fleet.disconnected = []
+        fleet.wait(60)
+        #expect(fleet.starts.count == 1)
+    }
+
     /// Worker 1 takes over the run of minute 1, whose end worker 0 cannot record.
     @Test
     func aLossDuringAnOutageIsReportedOnce() throws {

@@ -356,9 +356,9 @@ struct LedgerConformance: Sendable {
         let second = WorkerReport(worker: "worker 2", clockOffset: 1 << 40, definitions: [:], seen: nil)
         let firstReports = try await report(first, in: ledger)
         try expect(firstReports == [first], "a worker does not find its own report alone: \(firstReports)")
-        // What a worker says of the time at which it was seen does not count.
+        // A worker's time does not count if it is ahead of the ledger's.
         var secondWithTime = second
-        secondWithTime.seen = UnixTime(milliseconds: 1)
+        secondWithTime.seen = UnixTime(milliseconds: 1 << 50)
         let secondReports = try await report(secondWithTime, in: secondLedger)
         try expect(
             secondReports == [first, second],
@@ -376,8 +376,11 @@ struct LedgerConformance: Sendable {
             seen.map(\.worker) == [first.worker, second.worker] && seen.first?.definitions == first.definitions,
             "a look does not find what the workers said: \(seen)"
         )
-        let lastForget = try await ledger.report(first, of: scheduler).lastForget
-        try expect(lastForget != nil, "a heartbeat does not see the time of a forget")
+        for name in ["", "/forgotten"] { _ = try await ledger.forget(TaskKey(scheduler: scheduler, task: name)) }
+        first.seen = try await ledger.tasks(of: scheduler, named: []).now - .seconds(9)
+        let workers = try await ledger.report(first, of: scheduler)
+        try expect(workers.reports.contains(first), "a delayed heartbeat got a later time: \(workers)")
+        try expect(workers.lastForget != nil, "a heartbeat does not see the time of a forget")
     }
 
     /// What all workers said, in the order of their names, without the times, which are looked at here.

@@ -256,6 +256,8 @@ final class LedgerLink: LedgerStorage {
 
     func report(_ worker: WorkerReport, of scheduler: String) async throws -> LedgerWorkers {
         let state = try call()
+        var worker = worker
+        if state.hostAhead != .zero { worker.seen = nil }
         let workers = try await ledger.report(worker, of: scheduler)
         let reports = workers.reports.filter { !state.hidesOthers || $0.worker == worker.worker }.map { report in
             var report = report

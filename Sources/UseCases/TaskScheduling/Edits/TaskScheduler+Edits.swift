@@ -34,8 +34,9 @@ extension TaskScheduler {
 
     /// Replaces all tasks with those of the worker's files.
     package func replaceTasks(with tasks: [ScheduledTask], from scope: CrontabScope) throws(ScheduleError) {
-        let now: UnixTime = estimatedLedgerTime
         try crontabs.withLock { state throws(ScheduleError) in
+            // Under the lock, so that a heartbeat with a later time has these tasks.
+            let now: UnixTime = estimatedLedgerTime
             var scope: CrontabScope = scope
             try replaceTasks(with: scope.load(tasks, replacing: self.tasks, of: state.scope, at: now))
             state.scope = scope

@@ -121,7 +121,9 @@ package struct WorkerReport: Hashable, Sendable, Codable {
     var clockOffset: Int64
     /// What its code has, by the names of the tasks.
     var definitions: [String: Definition]
-    /// When it said so, by the ledger's clock, which writes it down.
+    /// When it said so, by the ledger's clock.
+    ///
+    /// The ledger stores the earlier of this and its own time, so that a delayed write does not make old contents look current.
     var seen: UnixTime?
     /// Whether it only lets its runs come to their end; nil stands for no.
     var isDraining: Bool?

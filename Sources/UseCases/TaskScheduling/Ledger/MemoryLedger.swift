@@ -103,7 +103,7 @@ package final class MemoryLedger: LedgerStorage {
         return state.withLock { state in
             let now = self.now
             var report = worker
-            report.seen = now
+            report.seen = min(worker.seen ?? now, now)
             var reports = state.reports[scheduler] ?? [:]
             reports[worker.worker] = report
             let workers = LedgerWorkers(

@@ -143,7 +143,8 @@ final class RedisLedger: LedgerStorage {
         // Its settings may have been changed while it runs.
         try await server.examine()
         let keys = RedisLedgerKeys(scheduler: scheduler)
-        let said = [worker.worker, try StoredJSON.text(of: worker), RedisLedgerKeys.version]
+        let seen: String = worker.seen.map { "\($0.milliseconds)" } ?? ""
+        let said = [worker.worker, try StoredJSON.text(of: worker), RedisLedgerKeys.version, seen]
         let names: [String] = [keys.workers, RedisLedgerKeys.layout, keys.versions]
         return try Self.workers(try await run(scripts.report, keys: names, said))
     }

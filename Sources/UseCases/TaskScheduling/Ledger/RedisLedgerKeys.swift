@@ -8,7 +8,7 @@
 /// | --- | --- | --- |
 /// | `layout` | string | the version of this table |
 /// | `SCHEDULER/tasks` | hash | the records, by task |
-/// | `SCHEDULER/versions` | hash | their versions, by task; under the empty name, the time of the last `forget` |
+/// | `SCHEDULER/versions` | hash | their versions, by task; under `/forgotten`, the time of the last `forget` |
 /// | `SCHEDULER/workers` | hash | what workers say of themselves |
 /// | `SCHEDULER/account/TASK/entries` | hash | the account of a task, by the names of its entries |
 /// | `SCHEDULER/account/TASK/attempts` | hash | the name of the newest entry about each occurrence that ran |

@@ -24,7 +24,7 @@ struct RedisLedgerScripts: Sendable {
     let read =
         RedisDataServer.clock + """
             local attempt = redis.call('HGET', KEYS[4], ARGV[2])
-            local forgotten = redis.call('HGET', KEYS[2], '')
+            local forgotten = redis.call('HGET', KEYS[2], '/forgotten')
             return {
                 now,
                 redis.call('HGET', KEYS[2], ARGV[1]) or forgotten,
@@ -40,7 +40,7 @@ struct RedisLedgerScripts: Sendable {
     /// channel to tell of it; then for each entry its name, its occurrence if it is an attempt, the time that it is about, its
     /// end, and the entry itself.
     var keep = """
-        if (redis.call('HGET', KEYS[2], ARGV[1]) or redis.call('HGET', KEYS[2], '') or '') ~= ARGV[2] then return 0 end
+        if (redis.call('HGET', KEYS[2], ARGV[1]) or redis.call('HGET', KEYS[2], '/forgotten') or '') ~= ARGV[2] then return 0 end
         if ARGV[5] ~= '' then redis.call('PUBLISH', ARGV[5], '') end
         for place = 6, #ARGV, 5 do
             local name, occurrence, time, ended, entry = unpack(ARGV, place, place + 4)
@@ -89,7 +89,8 @@ struct RedisLedgerScripts: Sendable {
         RedisDataServer.clock + """
             redis.call('PUBLISH', ARGV[2], '')
             redis.call('UNLINK', KEYS[3], KEYS[4], KEYS[5], KEYS[6])
-            if redis.call('HGET', KEYS[1], ARGV[1]) then redis.call('HSET', KEYS[2], '', string.format('%.0f', now)) end
+            if not redis.call('HGET', KEYS[1], ARGV[1]) then return 0 end
+            redis.call('HSET', KEYS[2], '/forgotten', string.format('%.0f', now))
             redis.call('HDEL', KEYS[2], ARGV[1])
             return redis.call('HDEL', KEYS[1], ARGV[1])
             """
@@ -117,18 +118,19 @@ struct RedisLedgerScripts: Sendable {
             local reports = redis.call('HGETALL', KEYS[1])
             local said = {}
             for place = 2, #reports, 2 do table.insert(said, reports[place]) end
-            return {now, said, redis.call('HGET', KEYS[2], '')}
+            return {now, said, redis.call('HGET', KEYS[2], '/forgotten')}
             """
 
     /// Writes down what a worker says, and returns the same as ``workers`` for the last hour.
     ///
     /// It also restores the layout key after a loss of data, because readers find the ledger by that key.
     ///
-    /// KEYS: workers, layout, versions. ARGV: worker, its report, the version of the layout.
+    /// KEYS: workers, layout, versions. ARGV: worker, its report, the version of the layout, the time of the report if known.
     let report =
         RedisDataServer.clock + """
             redis.call('SET', KEYS[2], ARGV[3], 'NX')
-            redis.call('HSET', KEYS[1], ARGV[1], string.format('%.0f ', now) .. ARGV[2])
+            local seen = math.min(tonumber(ARGV[4]) or now, now)
+            redis.call('HSET', KEYS[1], ARGV[1], string.format('%.0f ', seen) .. ARGV[2])
             local reports = redis.call('HGETALL', KEYS[1])
             local recent = {}
             for place = 1, #reports, 2 do
@@ -139,6 +141,6 @@ struct RedisLedgerScripts: Sendable {
                     table.insert(recent, reports[place + 1])
                 end
             end
-            return {now, recent, redis.call('HGET', KEYS[3], '')}
+            return {now, recent, redis.call('HGET', KEYS[3], '/forgotten')}
             """
 }

@@ -7,11 +7,13 @@ extension SQLLedger {
     func report(_ worker: WorkerReport, of scheduler: String) async throws -> LedgerWorkers {
         let definitions = try StoredJSON.text(of: worker.definitions)
         return try await database.write { [known] transaction in
+            let earlier: SQL = transaction.dialect == .postgreSQL ? "LEAST" : "min"
+            let seen: UnixTime = worker.seen ?? UnixTime(milliseconds: .max)
             try transaction.run(
                 """
                 INSERT INTO schedule_workers (scheduler, worker, definitions, clock_offset_ms, is_draining, seen_ms) VALUES (
                     \(scheduler), \(worker.worker), \(definitions), \(worker.clockOffset),
-                    \(worker.isDraining == true ? 1 : 0), \(sql: transaction.dialect.clock)
+                    \(worker.isDraining == true ? 1 : 0), \(sql: earlier)(\(sql: transaction.dialect.clock), CAST(\(seen) AS bigint))
                 )
                 ON CONFLICT (scheduler, worker) DO UPDATE SET
                     definitions = excluded.definitions, clock_offset_ms = excluded.clock_offset_ms,
@@ -53,19 +55,19 @@ extension SQLLedger {
         )
     }
 
-    /// Stores the time in a row of no scheduler, which needs no migration, and which older releases neither read nor purge.
+    /// Stores the time under a name that no scheduler can have, which needs no migration, and which older releases neither read nor purge.
     static func recordForget(in scheduler: String, _ transaction: any SQLTransaction) throws {
         try transaction.run(
             """
             INSERT INTO schedule_workers (scheduler, worker, definitions, clock_offset_ms, is_draining, seen_ms)
-            VALUES ('', \(scheduler), '{}', 0, 1, \(sql: transaction.dialect.clock))
+            VALUES ('/forgotten', \(scheduler), '{}', 0, 1, \(sql: transaction.dialect.clock))
             ON CONFLICT (scheduler, worker) DO UPDATE SET seen_ms = excluded.seen_ms
             """
         )
     }
 
     static func lastForget(in scheduler: String) -> SQL {
-        "SELECT seen_ms FROM schedule_workers WHERE scheduler = '' AND worker = \(scheduler)"
+        "SELECT seen_ms FROM schedule_workers WHERE scheduler = '/forgotten' AND worker = \(scheduler)"
     }
 
     /// Deletes what workers said that are gone for long.

@@ -115,23 +115,30 @@ extension TaskScheduler {
         }.value
     }
 
-    /// - Parameter recent: all records, if they were read a moment ago.
-    func report(after recent: [String: TaskRecord]? = nil) async throws {
+    /// - Parameters:
+    ///   - recent: all records, if they were read a moment ago.
+    ///   - repeatsIfLate: whether a heartbeat that a stall has outdated is sent again.
+    func report(after recent: [String: TaskRecord]? = nil, repeatsIfLate: Bool = true) async throws {
         // As they were before the workers are asked: a worker tells what its code has before it has that adopted. Of a definition
         // that came later, it would seem that no worker has it any more.
         let records: [String: TaskRecord] = if let recent { recent } else { try await read(nil) }
-        let (loaded, state): ([ScheduledTask], CrontabState) = crontabs.withLock { (tasks, $0) }
+        let (loaded, state, time): ([ScheduledTask], CrontabState, UnixTime) = crontabs.withLock {
+            (tasks, $0, estimatedLedgerTime)
+        }
         let zone: SharedTimeZone = SharedTimeZone(loaded, records, worker: worker)
         let problems: [WorkerProblem] = state.problems + (zone.problem.map { [$0] } ?? [])
         let asked = runtime.now()
         let offset = view.time(at: asked).map(clockOffset) ?? .zero
-        var report = WorkerReport(worker: worker, clockOffset: offset.milliseconds, definitions: [:])
+        var report = WorkerReport(worker: worker, clockOffset: offset.milliseconds, definitions: [:], seen: time)
         for task in zone.tasks { report.definitions[task.name] = task.announcement }
-        var pending = PendingSchedules(zone.tasks, records, after: state.pending, at: estimatedLedgerTime)
-        for (task, time) in pending.since { report.definitions[task]?.pendingSince = time }
+        var pending = PendingSchedules(zone.tasks, records, after: state.pending, at: time)
+        for (task, since) in pending.since { report.definitions[task]?.pendingSince = since }
         report.problemKeys = problems.map(\.key)
         if isDraining { report.isDraining = true }
         let workers = try await storage.report(report, of: name)
+        if repeatsIfLate, workers.now - time > configuration.reportInterval {
+            return try await self.report(repeatsIfLate: false)
+        }
         let gaps: HeartbeatGaps = crontabs.withLock { state in
             state.gaps.recordHeartbeat(at: workers.now, interval: configuration.reportInterval)
             return state.gaps
