@@ -689,6 +689,19 @@ struct TaskRenameTests {
         #expect(fleet.starts.count == 1)
     }
 
+    /// Minute 3 passes between the start of the worker and its first heartbeat.
+    @Test(arguments: [false, true])
+    func aWorkerThatStartsInAnOutageKeepsItsLoad(isStall: Bool) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        fleet.wait(170)
+        if isStall { fleet.stalled = [0] } else { fleet.disconnected = [0] }
+        _ = try fleet.deploy(["3 * * * * tool x"])
+        (fleet.stalled, fleet.disconnected) = ([], [])
+        fleet.wait(60)
+        #expect(fleet.starts.count == 1)
+    }
+
     /// Worker 1 takes over the run of minute 1, whose end worker 0 cannot record.
     @Test
     func aLossDuringAnOutageIsReportedOnce() throws {

@@ -13,7 +13,14 @@ struct PendingSchedules: Sendable {
     private var forgotten: Set<String> = []
     private let time: UnixTime
 
-    init(_ tasks: [ScheduledTask], _ records: [String: TaskRecord], after previous: Self?, at now: UnixTime) {
+    /// - Parameter initialLoads: the ledger's time of each load before the first heartbeat, by its recorded time.
+    init(
+        _ tasks: [ScheduledTask],
+        _ records: [String: TaskRecord],
+        after previous: Self?,
+        initialLoads: [UnixTime: UnixTime],
+        at now: UnixTime
+    ) {
         time = now
         for task in tasks {
             let record: TaskRecord? = records[task.name]
@@ -24,7 +31,9 @@ struct PendingSchedules: Sendable {
             guard let loaded = task.scheduledSince,
                 record?.isRetired == true || record?.definition.schedule != task.definition.schedule
             else { continue }
-            if let previous, previous.time < loaded, loaded <= now {
+            if previous == nil, let load = initialLoads[loaded] {
+                since[task.name] = load
+            } else if let previous, previous.time < loaded, loaded <= now {
                 since[task.name] = loaded
             } else if let known = previous?.since[task.name] {
                 since[task.name] = known

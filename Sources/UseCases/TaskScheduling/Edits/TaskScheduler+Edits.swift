@@ -18,6 +18,8 @@ extension TaskScheduler {
         var scope: CrontabScope?
         /// As of the last heartbeat that was applied.
         var pending: PendingSchedules?
+        /// The loads before the first heartbeat, by their recorded times, which may be from the host's clock.
+        var initialLoads: [UnixTime: ContinuousClock.Instant] = [:]
         var gaps: HeartbeatGaps = HeartbeatGaps()
         /// The tasks that the ledger lacked, or had retired, at the previous heartbeat, and its time.
         var arriving: (names: Set<String>, time: UnixTime)?
@@ -40,6 +42,7 @@ extension TaskScheduler {
             var scope: CrontabScope = scope
             try replaceTasks(with: scope.load(tasks, replacing: self.tasks, of: state.scope, at: now))
             state.scope = scope
+            if state.pending == nil { state.initialLoads[now] = runtime.now() }
         }
     }
 

@@ -97,7 +97,10 @@ extension TaskScheduler {
         while true {
             var pause = configuration.reportInterval
             do {
+                let start: ContinuousClock.Instant = runtime.now()
                 try await report()
+                // On a slow ledger, a whole interval more could make this worker seem gone.
+                pause = max(pause - (runtime.now() - start), pause / 5)
             } catch let error where isPassing(error) {
                 stand(aside: "the ledger cannot be used: \(error)", for: .ledger)
                 pause = min(pause, .seconds(1))
@@ -115,10 +118,8 @@ extension TaskScheduler {
         }.value
     }
 
-    /// - Parameters:
-    ///   - recent: all records, if they were read a moment ago.
-    ///   - repeatsIfLate: whether a heartbeat that a stall has outdated is sent again.
-    func report(after recent: [String: TaskRecord]? = nil, repeatsIfLate: Bool = true) async throws {
+    /// - Parameter recent: all records, if they were read a moment ago.
+    func report(after recent: [String: TaskRecord]? = nil) async throws {
         // As they were before the workers are asked: a worker tells what its code has before it has that adopted. Of a definition
         // that came later, it would seem that no worker has it any more.
         let records: [String: TaskRecord] = if let recent { recent } else { try await read(nil) }
@@ -131,14 +132,14 @@ extension TaskScheduler {
         let offset = view.time(at: asked).map(clockOffset) ?? .zero
         var report = WorkerReport(worker: worker, clockOffset: offset.milliseconds, definitions: [:], seen: time)
         for task in zone.tasks { report.definitions[task.name] = task.announcement }
-        var pending = PendingSchedules(zone.tasks, records, after: state.pending, at: time)
+        let initialLoads: [UnixTime: UnixTime] = state.initialLoads.mapValues { time - (asked - $0) }
+        var pending = PendingSchedules(zone.tasks, records, after: state.pending, initialLoads: initialLoads, at: time)
         for (task, since) in pending.since { report.definitions[task]?.pendingSince = since }
         report.problemKeys = problems.map(\.key)
         if isDraining { report.isDraining = true }
         let workers = try await storage.report(report, of: name)
-        if repeatsIfLate, workers.now - time > configuration.reportInterval {
-            return try await self.report(repeatsIfLate: false)
-        }
+        // After a long stall, not even this worker would count as live; the next heartbeat follows shortly.
+        guard isAlive(report, at: max(workers.now, time)) else { return }
         let gaps: HeartbeatGaps = crontabs.withLock { state in
             state.gaps.recordHeartbeat(at: workers.now, interval: configuration.reportInterval)
             return state.gaps
