@@ -87,6 +87,14 @@ final class CrontabFleet: @unchecked Sendable {
         try hidesFiles ? scheduler.replaceTasks(with: tasks) : scheduler.replaceTasks(with: tasks, from: scope)
     }
 
+    /// Sets the host clock of a worker, which starts without tasks if it is not running.
+    func stepClock(of number: Int, bySeconds seconds: Int64) throws {
+        let (client, _, _) = try workers[number] ?? start(number)
+        client.process.wallClock.step(by: seconds * .second, at: world.now)
+    }
+
+    func stepLedgerClock(bySeconds seconds: Int64) { host.process.wallClock.step(by: seconds * .second, at: world.now) }
+
     func stop(_ number: Int, isKilled: Bool = false) {
         guard let (client, scheduler, task) = workers.removeValue(forKey: number) else { return }
         guard isKilled else { return scheduler.drain() }

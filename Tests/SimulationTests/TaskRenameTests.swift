@@ -702,6 +702,56 @@ struct TaskRenameTests {
         #expect(fleet.starts.count == 1)
     }
 
+    /// The worker restarts with a wrong host clock before minute 3, and the clock is corrected before or after that minute.
+    @Test(arguments: [-3_600, 3_600], [20, 200])
+    func aWrongClockAtTheStartDoesNotDateAnEdit(error: Int64, duration: Int64) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        _ = try fleet.deploy(["30 * * * * tool x"])
+        fleet.stop(0)
+        fleet.wait(20)
+        try fleet.stepClock(of: 0, bySeconds: error)
+        try fleet.load("3 * * * * tool x", on: 0)
+        fleet.wait(duration)
+        try fleet.stepClock(of: 0, bySeconds: -error)
+        fleet.wait(200)
+        #expect(fleet.starts.map { $0.occurrence.time.milliseconds / 1_000 % 3_600 } == [180])
+    }
+
+    /// The line is absent at minute 3, and present at minute 7.
+    @Test(arguments: [-3_600, 3_600])
+    func aWrongClockAtTheStartDoesNotDateARestoredLine(error: Int64) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        let line = "3,7 * * * * tool x"
+        _ = try fleet.deploy([line, "#" + line])
+        fleet.stop(0)
+        fleet.wait(200)
+        try fleet.stepClock(of: 0, bySeconds: error)
+        _ = try fleet.deploy([line])
+        try fleet.stepClock(of: 0, bySeconds: -error)
+        fleet.wait(200)
+        #expect(fleet.starts.map { $0.occurrence.time.milliseconds / 1_000 % 3_600 } == [420])
+    }
+
+    /// The line is loaded between minutes 3 and 7, while the ledger's clock is wrong.
+    @Test(arguments: [-3_600, -120, 3_600], [nil, "@daily poll y", "30 * * * * tool x"])
+    func aWrongLedgerClockDoesNotDateALoad(error: Int64, previous: String?) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        if let previous { for number in 0...1 { try fleet.load(previous, on: number) } }
+        fleet.wait(200)
+        fleet.stepLedgerClock(bySeconds: error)
+        fleet.wait(10)
+        for number in 0...1 { try fleet.load("@daily poll y\n3,7 * * * * tool x", on: number) }
+        fleet.wait(20)
+        // One worker then finds a heartbeat from before the correction.
+        fleet.stop(1, isKilled: true)
+        fleet.stepLedgerClock(bySeconds: -error)
+        fleet.wait(250)
+        #expect(fleet.starts.map { $0.occurrence.time.milliseconds / 1_000 % 3_600 } == [420])
+    }
+
     /// Worker 1 takes over the run of minute 1, whose end worker 0 cannot record.
     @Test
     func aLossDuringAnOutageIsReportedOnce() throws {

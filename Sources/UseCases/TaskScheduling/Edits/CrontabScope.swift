@@ -54,6 +54,11 @@ package struct CrontabScope: Sendable {
         }
     }
 
+    /// Follows a step of the ledger's clock.
+    mutating func shift(by step: Duration) {
+        removals = removals.mapValues { time in time.map { $0 + step } }
+    }
+
     /// Returns the tasks of a load, with the times at which each was loaded and removed.
     mutating func load(
         _ tasks: [ScheduledTask],

@@ -11,16 +11,9 @@ struct PendingSchedules: Sendable {
     /// The tasks whose record this worker has seen, and those of them whose record is now deleted.
     private var recorded: Set<String> = []
     private var forgotten: Set<String> = []
-    private let time: UnixTime
+    private var time: UnixTime
 
-    /// - Parameter initialLoads: the ledger's time of each load before the first heartbeat, by its recorded time.
-    init(
-        _ tasks: [ScheduledTask],
-        _ records: [String: TaskRecord],
-        after previous: Self?,
-        initialLoads: [UnixTime: UnixTime],
-        at now: UnixTime
-    ) {
+    init(_ tasks: [ScheduledTask], _ records: [String: TaskRecord], after previous: Self?, at now: UnixTime) {
         time = now
         for task in tasks {
             let record: TaskRecord? = records[task.name]
@@ -31,9 +24,7 @@ struct PendingSchedules: Sendable {
             guard let loaded = task.scheduledSince,
                 record?.isRetired == true || record?.definition.schedule != task.definition.schedule
             else { continue }
-            if previous == nil, let load = initialLoads[loaded] {
-                since[task.name] = load
-            } else if let previous, previous.time < loaded, loaded <= now {
+            if previous.map({ $0.time < loaded }) ?? true, loaded <= now {
                 since[task.name] = loaded
             } else if let known = previous?.since[task.name] {
                 since[task.name] = known
@@ -45,14 +36,26 @@ struct PendingSchedules: Sendable {
         }
     }
 
+    /// Follows a step of the ledger's clock.
+    func shifted(by step: Duration) -> Self {
+        var shifted: Self = self
+        shifted.time = time + step
+        shifted.since = since.mapValues { $0 + step }
+        return shifted
+    }
+
     /// Takes over the earlier loads of other workers, so that they still count if those workers stop or lose the ledger.
-    mutating func adoptLoads(of tasks: [ScheduledTask], from workers: [WorkerReport]) {
+    mutating func adoptLoads(of tasks: [ScheduledTask], from workers: [WorkerReport], _ steps: ClockSteps) {
         // A forgotten task may have run since a load that is still announced, and older releases do not store when they forget.
         for task in tasks where !forgotten.contains(task.name) {
             guard let own = since[task.name] else { continue }
             let announcement: WorkerReport.Definition = task.announcement
-            let first: UnixTime? = workers.compactMap { $0.definitions[task.name] }
-                .filter { $0.matches(announcement) }.compactMap(\.pendingSince).min()
+            let first: UnixTime? = workers.compactMap { worker -> UnixTime? in
+                guard let definition = worker.definitions[task.name], definition.matches(announcement) else {
+                    return nil
+                }
+                return definition.pendingSince.map { $0 + steps.correction(of: worker) }
+            }.min()
             guard let first, first < own else { continue }
             since[task.name] = first
             delayed.insert(task.name)

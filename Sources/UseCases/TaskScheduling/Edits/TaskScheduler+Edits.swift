@@ -16,10 +16,9 @@ extension TaskScheduler {
 
     struct CrontabState {
         var scope: CrontabScope?
-        /// As of the last heartbeat that was applied.
+        /// As of the last heartbeat that was completed.
         var pending: PendingSchedules?
-        /// The loads before the first heartbeat, by their recorded times, which may be from the host's clock.
-        var initialLoads: [UnixTime: ContinuousClock.Instant] = [:]
+        var steps: ClockSteps = ClockSteps()
         var gaps: HeartbeatGaps = HeartbeatGaps()
         /// The tasks that the ledger lacked, or had retired, at the previous heartbeat, and its time.
         var arriving: (names: Set<String>, time: UnixTime)?
@@ -38,12 +37,32 @@ extension TaskScheduler {
     package func replaceTasks(with tasks: [ScheduledTask], from scope: CrontabScope) throws(ScheduleError) {
         try crontabs.withLock { state throws(ScheduleError) in
             // Under the lock, so that a heartbeat with a later time has these tasks.
-            let now: UnixTime = estimatedLedgerTime
+            let now: UnixTime = alignLoadTimes(in: &state)
             var scope: CrontabScope = scope
             try replaceTasks(with: scope.load(tasks, replacing: self.tasks, of: state.scope, at: now))
             state.scope = scope
-            if state.pending == nil { state.initialLoads[now] = runtime.now() }
         }
+    }
+
+    /// Returns the ledger's time, and moves the times of earlier loads if that time has stepped.
+    ///
+    /// Until the ledger has been read, the host's time stands in for it.
+    func alignLoadTimes(in state: inout CrontabState) -> UnixTime {
+        let instant: ContinuousClock.Instant = runtime.now()
+        let ledgerTime: UnixTime? = view.time(at: instant)
+        let now: UnixTime = ledgerTime ?? UnixTime(milliseconds: runtime.wallTime().milliseconds)
+        let step: Duration = state.steps.observe(now, at: instant, isFromLedger: ledgerTime != nil)
+        guard step != .zero, state.scope != nil else { return now }
+        state.scope?.shift(by: step)
+        state.pending = state.pending?.shifted(by: step)
+        taskSet.update { tasks in
+            for (name, task) in tasks {
+                tasks[name]?.scheduledSince = task.scheduledSince.map { $0 + step }
+                tasks[name]?.removal = task.removal.map { $0 + step }
+                if let source = task.source { tasks[name]?.source?.loaded = source.loaded + step }
+            }
+        }
+        return now
     }
 
     /// Returns the tasks that must not be registered yet.

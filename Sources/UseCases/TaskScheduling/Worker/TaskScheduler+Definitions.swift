@@ -48,7 +48,6 @@ extension TaskScheduler {
                 note((.unusable, "others run it: \(error)"), of: task)
             }
         }
-        crontabs.withLock { $0.pending = heartbeat.pending }
     }
 
     private func register(

@@ -123,8 +123,9 @@ extension TaskScheduler {
         // As they were before the workers are asked: a worker tells what its code has before it has that adopted. Of a definition
         // that came later, it would seem that no worker has it any more.
         let records: [String: TaskRecord] = if let recent { recent } else { try await read(nil) }
-        let (loaded, state, time): ([ScheduledTask], CrontabState, UnixTime) = crontabs.withLock {
-            (tasks, $0, estimatedLedgerTime)
+        let (loaded, state, time): ([ScheduledTask], CrontabState, UnixTime) = crontabs.withLock { state in
+            let time: UnixTime = alignLoadTimes(in: &state)
+            return (tasks, state, time)
         }
         let zone: SharedTimeZone = SharedTimeZone(loaded, records, worker: worker)
         let problems: [WorkerProblem] = state.problems + (zone.problem.map { [$0] } ?? [])
@@ -132,8 +133,7 @@ extension TaskScheduler {
         let offset = view.time(at: asked).map(clockOffset) ?? .zero
         var report = WorkerReport(worker: worker, clockOffset: offset.milliseconds, definitions: [:], seen: time)
         for task in zone.tasks { report.definitions[task.name] = task.announcement }
-        let initialLoads: [UnixTime: UnixTime] = state.initialLoads.mapValues { time - (asked - $0) }
-        var pending = PendingSchedules(zone.tasks, records, after: state.pending, initialLoads: initialLoads, at: time)
+        var pending = PendingSchedules(zone.tasks, records, after: state.pending, at: time)
         for (task, since) in pending.since { report.definitions[task]?.pendingSince = since }
         report.problemKeys = problems.map(\.key)
         if isDraining { report.isDraining = true }
@@ -156,7 +156,7 @@ extension TaskScheduler {
             let present: [WorkerReport] = workers.reports.filter {
                 isAlive($0, at: workers.now - gaps.duration(since: $0.seen ?? workers.now))
             }
-            pending.adoptLoads(of: zone.tasks, from: present)
+            pending.adoptLoads(of: zone.tasks, from: present, state.steps)
             let heartbeat: Heartbeat = Heartbeat(
                 tasks: zone.tasks,
                 scope: state.scope,
@@ -170,12 +170,9 @@ extension TaskScheduler {
             try await compareDefinitions(heartbeat)
             heartbeats.tell(heartbeat)
         }
+        // A reload or another heartbeat may have found a step of the clock meanwhile.
+        crontabs.withLock { $0.pending = pending.shifted(by: $0.steps.total - state.steps.total) }
         follow(verdict)
-    }
-
-    /// The host's time until the ledger has been read.
-    var estimatedLedgerTime: UnixTime {
-        view.time(at: runtime.now()) ?? UnixTime(milliseconds: runtime.wallTime().milliseconds)
     }
 
     /// How far the clock of this host is ahead of the ledger's.
