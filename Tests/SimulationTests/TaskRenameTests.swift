@@ -752,6 +752,63 @@ struct TaskRenameTests {
         #expect(fleet.starts.map { $0.occurrence.time.milliseconds / 1_000 % 3_600 } == [420])
     }
 
+    /// The old line runs minute 3, and is forgotten while the ledger's clock is wrong.
+    @Test(arguments: [-3_600, -120, 3_600])
+    func aForgetWithAWrongLedgerClockRepeatsNothing(error: Int64) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        let old = "3 * * * * tool x"
+        try fleet.load(old, on: 1)
+        fleet.wait(10)
+        _ = try fleet.deploy(["3 * * * * tool x -a"])
+        fleet.wait(190)
+        fleet.stepLedgerClock(bySeconds: error)
+        fleet.wait(10)
+        fleet.stop(1)
+        fleet.wait(20)
+        let name = try fleet.entries(old)[0].name
+        try fleet.ask { try await $0.forget(name, in: "s") }
+        fleet.wait(10)
+        fleet.stepLedgerClock(bySeconds: -error)
+        fleet.wait(200)
+        #expect(fleet.starts.count == 1 && fleet.violations.isEmpty)
+    }
+
+    /// Only the canary has the line at minute 3; it stops before the clock of its successor is corrected.
+    @Test
+    func aWorkerWithAWrongClockTakesOverALoad() throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        try fleet.load("30 * * * * tool x", on: 2)
+        fleet.wait(10)
+        _ = try fleet.deploy(["3 * * * * tool x"])
+        fleet.wait(200)
+        try fleet.stepClock(of: 1, bySeconds: 60)
+        try fleet.load("3 * * * * tool x", on: 1)
+        for number in [0, 2] {
+            fleet.wait(20)
+            fleet.stop(number)
+        }
+        try fleet.stepClock(of: 1, bySeconds: -60)
+        fleet.wait(60)
+        #expect(fleet.starts.count == 1)
+    }
+
+    /// The canary loads the line less than 12 seconds before minute 3.
+    @Test
+    func aPausedVirtualMachineKeepsItsLoad() throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        try fleet.load("30 * * * * tool x", on: 1)
+        fleet.wait(172)
+        _ = try fleet.deploy(["3 * * * * tool x"])
+        fleet.setContinuousClockBack(of: 0, bySeconds: 12)
+        fleet.wait(30)
+        try fleet.load("3 * * * * tool x", on: 1)
+        fleet.wait(60)
+        #expect(fleet.starts.count == 1)
+    }
+
     /// Worker 1 takes over the run of minute 1, whose end worker 0 cannot record.
     @Test
     func aLossDuringAnOutageIsReportedOnce() throws {

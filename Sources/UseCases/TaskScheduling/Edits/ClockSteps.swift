@@ -8,19 +8,23 @@ import Redlock
 struct ClockSteps: Sendable {
     /// The sum of all steps.
     private(set) var total: Duration = .zero
-    private var previous: (time: UnixTime, instant: ContinuousClock.Instant, isFromLedger: Bool)?
+    private var previous: (ledger: UnixTime?, host: UnixTime, instant: ContinuousClock.Instant)?
     /// The latest step of the ledger's clock, and the time that it would have shown without it.
     private var latest: (step: Duration, timeBefore: UnixTime)?
+    /// Drift and latency move the estimate by less.
+    static let noise: ClosedRange<Duration> = Duration.seconds(-1)...Duration.seconds(1)
 
     /// Returns the step since the previous call.
-    mutating func observe(_ time: UnixTime, at instant: ContinuousClock.Instant, isFromLedger: Bool) -> Duration {
-        defer { previous = (time, instant, isFromLedger) }
+    mutating func observe(ledger: UnixTime?, host: UnixTime, at instant: ContinuousClock.Instant) -> Duration {
+        defer { previous = (ledger, host, instant) }
         guard let previous else { return .zero }
-        let expected: UnixTime = previous.time + (instant - previous.instant)
-        let step: Duration = time - expected
-        if previous.isFromLedger {
-            // Drift and latency move the estimate by less.
-            guard step < .seconds(-1) || step > .seconds(1) else { return .zero }
+        let elapsed: Duration = instant - previous.instant
+        let expected: UnixTime = (previous.ledger ?? previous.host) + elapsed
+        let step: Duration = (ledger ?? host) - expected
+        if previous.ledger != nil {
+            // If both clocks moved forward, the continuous clock has stood still, as in a paused virtual machine.
+            let isPause: Bool = step > .zero && Self.noise.contains(host - (previous.host + elapsed) - step)
+            guard !Self.noise.contains(step), !isPause else { return .zero }
             latest = (step, expected)
         }
         total += step

@@ -11,6 +11,9 @@ struct PendingSchedules: Sendable {
     /// The tasks whose record this worker has seen, and those of them whose record is now deleted.
     private var recorded: Set<String> = []
     private var forgotten: Set<String> = []
+    /// When this worker noticed the latest `forget`, whose stored time may be from a wrong clock.
+    private(set) var forgetNoticed: UnixTime?
+    private var storedForget: UnixTime?
     private var time: UnixTime
 
     init(_ tasks: [ScheduledTask], _ records: [String: TaskRecord], after previous: Self?, at now: UnixTime) {
@@ -41,7 +44,14 @@ struct PendingSchedules: Sendable {
         var shifted: Self = self
         shifted.time = time + step
         shifted.since = since.mapValues { $0 + step }
+        shifted.forgetNoticed = forgetNoticed.map { $0 + step }
         return shifted
+    }
+
+    /// Compares the stored time of the last `forget` with that of the previous heartbeat.
+    mutating func noteForget(_ stored: UnixTime?, after previous: Self?) {
+        storedForget = stored
+        forgetNoticed = previous.flatMap { stored == nil || stored == $0.storedForget ? $0.forgetNoticed : time }
     }
 
     /// Takes over the earlier loads of other workers, so that they still count if those workers stop or lose the ledger.

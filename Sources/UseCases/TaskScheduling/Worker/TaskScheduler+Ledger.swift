@@ -151,12 +151,16 @@ extension TaskScheduler {
         }
         view.take(able, at: workers.now, asked: asked, answered: runtime.now())
         let verdict = judgeClocks(own: offset, live)
+        let present: [WorkerReport] = workers.reports.filter {
+            isAlive($0, at: workers.now - gaps.duration(since: $0.seen ?? workers.now))
+        }
+        pending.noteForget(workers.lastForget, after: state.pending)
+        // If the clock was set back during this heartbeat, the other workers may have moved their times already.
+        if workers.now - time >= ClockSteps.noise.lowerBound {
+            pending.adoptLoads(of: zone.tasks, from: present, state.steps)
+        }
         // A definition that came by a wrong clock would have no times until then.
         if verdict == .fit {
-            let present: [WorkerReport] = workers.reports.filter {
-                isAlive($0, at: workers.now - gaps.duration(since: $0.seen ?? workers.now))
-            }
-            pending.adoptLoads(of: zone.tasks, from: present, state.steps)
             let heartbeat: Heartbeat = Heartbeat(
                 tasks: zone.tasks,
                 scope: state.scope,
