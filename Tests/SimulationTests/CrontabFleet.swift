@@ -93,11 +93,6 @@ final class CrontabFleet: @unchecked Sendable {
         client.process.wallClock.step(by: seconds * .second, at: world.now)
     }
 
-    /// Loses time on a worker's continuous clock, as a pause of its virtual machine does.
-    func setContinuousClockBack(of number: Int, bySeconds seconds: Int64) {
-        workers[number]?.client.process.continuousClock.step(by: -seconds * .second, at: world.now)
-    }
-
     func stepLedgerClock(bySeconds seconds: Int64) { host.process.wallClock.step(by: seconds * .second, at: world.now) }
 
     func stop(_ number: Int, isKilled: Bool = false) {

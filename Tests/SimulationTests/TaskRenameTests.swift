@@ -753,8 +753,8 @@ struct TaskRenameTests {
     }
 
     /// The old line runs minute 3, and is forgotten while the ledger's clock is wrong.
-    @Test(arguments: [-3_600, -120, 3_600])
-    func aForgetWithAWrongLedgerClockRepeatsNothing(error: Int64) throws {
+    @Test(arguments: [-3_600, -120, 3_600], [false, true])
+    func aForgetWithAWrongLedgerClockRepeatsNothing(error: Int64, isHandedOver: Bool) throws {
         let fleet = CrontabFleet(seed: 1)
         defer { fleet.end() }
         let old = "3 * * * * tool x"
@@ -768,7 +768,9 @@ struct TaskRenameTests {
         fleet.wait(20)
         let name = try fleet.entries(old)[0].name
         try fleet.ask { try await $0.forget(name, in: "s") }
-        fleet.wait(10)
+        if isHandedOver { try fleet.load("3 * * * * tool x -a", on: 2) }
+        fleet.wait(15)
+        if isHandedOver { fleet.stop(0, isKilled: true) }
         fleet.stepLedgerClock(bySeconds: -error)
         fleet.wait(200)
         #expect(fleet.starts.count == 1 && fleet.violations.isEmpty)
@@ -794,19 +796,22 @@ struct TaskRenameTests {
         #expect(fleet.starts.count == 1)
     }
 
-    /// The canary loads the line less than 12 seconds before minute 3.
+    /// The line is loaded after minute 3 and waits for a rollout, while all clocks jump forward and back.
     @Test
-    func aPausedVirtualMachineKeepsItsLoad() throws {
+    func aReversedClockStepDoesNotMoveALoad() throws {
         let fleet = CrontabFleet(seed: 1)
         defer { fleet.end() }
         try fleet.load("30 * * * * tool x", on: 1)
-        fleet.wait(172)
-        _ = try fleet.deploy(["3 * * * * tool x"])
-        fleet.setContinuousClockBack(of: 0, bySeconds: 12)
-        fleet.wait(30)
-        try fleet.load("3 * * * * tool x", on: 1)
-        fleet.wait(60)
-        #expect(fleet.starts.count == 1)
+        fleet.wait(190)
+        _ = try fleet.deploy(["3,7 * * * * tool x"])
+        for step: Int64 in [120, -120] {
+            fleet.stepLedgerClock(bySeconds: step)
+            for number in 0...1 { try fleet.stepClock(of: number, bySeconds: step) }
+            fleet.wait(20)
+        }
+        try fleet.load("3,7 * * * * tool x", on: 1)
+        fleet.wait(200)
+        #expect(fleet.starts.map { $0.occurrence.time.milliseconds / 1_000 % 3_600 } == [420])
     }
 
     /// Worker 1 takes over the run of minute 1, whose end worker 0 cannot record.

@@ -11,13 +11,13 @@ struct PendingSchedules: Sendable {
     /// The tasks whose record this worker has seen, and those of them whose record is now deleted.
     private var recorded: Set<String> = []
     private var forgotten: Set<String> = []
-    /// When this worker noticed the latest `forget`, whose stored time may be from a wrong clock.
-    private(set) var forgetNoticed: UnixTime?
-    private var storedForget: UnixTime?
+    /// Nil until the ledger has answered a heartbeat.
+    private(set) var knownForget: WorkerReport.KnownForget?
     private var time: UnixTime
 
     init(_ tasks: [ScheduledTask], _ records: [String: TaskRecord], after previous: Self?, at now: UnixTime) {
         time = now
+        knownForget = previous?.knownForget
         for task in tasks {
             let record: TaskRecord? = records[task.name]
             if record != nil || previous?.recorded.contains(task.name) == true {
@@ -44,31 +44,36 @@ struct PendingSchedules: Sendable {
         var shifted: Self = self
         shifted.time = time + step
         shifted.since = since.mapValues { $0 + step }
-        shifted.forgetNoticed = forgetNoticed.map { $0 + step }
+        shifted.knownForget?.noticed = knownForget?.noticed.map { $0 + step }
         return shifted
     }
 
     /// Compares the stored time of the last `forget` with that of the previous heartbeat.
-    mutating func noteForget(_ stored: UnixTime?, after previous: Self?) {
-        storedForget = stored
-        forgetNoticed = previous.flatMap { stored == nil || stored == $0.storedForget ? $0.forgetNoticed : time }
+    mutating func noteForget(_ stored: UnixTime?) {
+        let isNew: Bool = knownForget != nil && stored != nil && stored != knownForget?.stored
+        knownForget = WorkerReport.KnownForget(stored: stored, noticed: isNew ? time : knownForget?.noticed)
     }
 
     /// Takes over the earlier loads of other workers, so that they still count if those workers stop or lose the ledger.
     mutating func adoptLoads(of tasks: [ScheduledTask], from workers: [WorkerReport], _ steps: ClockSteps) {
         // A forgotten task may have run since a load that is still announced, and older releases do not store when they forget.
         for task in tasks where !forgotten.contains(task.name) {
-            guard let own = since[task.name] else { continue }
+            guard since[task.name] != nil else { continue }
             let announcement: WorkerReport.Definition = task.announcement
-            let first: UnixTime? = workers.compactMap { worker -> UnixTime? in
-                guard let definition = worker.definitions[task.name], definition.matches(announcement) else {
-                    return nil
-                }
-                return definition.pendingSince.map { $0 + steps.correction(of: worker) }
-            }.min()
-            guard let first, first < own else { continue }
-            since[task.name] = first
-            delayed.insert(task.name)
+            for worker in workers {
+                guard let definition = worker.definitions[task.name], definition.matches(announcement) else { continue }
+                let correction: Duration = steps.correction(of: worker)
+                guard let load = definition.pendingSince.map({ $0 + correction }), let own = since[task.name],
+                    load < own
+                else { continue }
+                since[task.name] = load
+                delayed.insert(task.name)
+                // A forget between that load and the start of this worker applies here too.
+                guard let other = definition.knownForget, let known = knownForget, known.stored != nil,
+                    known.noticed == nil
+                else { continue }
+                knownForget?.noticed = other.stored == known.stored ? other.noticed.map { $0 + correction } : time
+            }
         }
     }
 

@@ -50,9 +50,8 @@ extension TaskScheduler {
     func alignLoadTimes(in state: inout CrontabState) -> UnixTime {
         let instant: ContinuousClock.Instant = runtime.now()
         let ledgerTime: UnixTime? = view.time(at: instant)
-        let hostTime: UnixTime = UnixTime(milliseconds: runtime.wallTime().milliseconds)
-        let now: UnixTime = ledgerTime ?? hostTime
-        let step: Duration = state.steps.observe(ledger: ledgerTime, host: hostTime, at: instant)
+        let now: UnixTime = ledgerTime ?? UnixTime(milliseconds: runtime.wallTime().milliseconds)
+        let step: Duration = state.steps.observe(now, at: instant, isFromLedger: ledgerTime != nil)
         guard step != .zero, state.scope != nil else { return now }
         state.scope?.shift(by: step)
         state.pending = state.pending?.shifted(by: step)

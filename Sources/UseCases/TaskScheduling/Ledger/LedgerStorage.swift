@@ -106,12 +106,22 @@ package struct LedgerWorkers: Sendable {
 
 /// What a worker says of itself, every few seconds.
 package struct WorkerReport: Hashable, Sendable, Codable {
+    /// What a worker knows of the scheduler's last `forget`.
+    struct KnownForget: Hashable, Sendable, Codable {
+        /// The time in the ledger, which may be from a wrong clock.
+        var stored: UnixTime?
+        /// When a worker saw that time change.
+        var noticed: UnixTime?
+    }
+
     /// A definition in the code of a worker.
     struct Definition: Hashable, Sendable, Codable {
         var digest: String
         var revision: Int?
         /// Since when the worker has had a schedule that is not yet in effect.
         var pendingSince: UnixTime?
+        /// Accompanies `pendingSince`, except in the worker's first heartbeat.
+        var knownForget: KnownForget?
 
         func matches(_ other: Definition?) -> Bool { digest == other?.digest && revision == other?.revision }
     }

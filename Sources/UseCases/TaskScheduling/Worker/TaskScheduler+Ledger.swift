@@ -134,7 +134,10 @@ extension TaskScheduler {
         var report = WorkerReport(worker: worker, clockOffset: offset.milliseconds, definitions: [:], seen: time)
         for task in zone.tasks { report.definitions[task.name] = task.announcement }
         var pending = PendingSchedules(zone.tasks, records, after: state.pending, at: time)
-        for (task, since) in pending.since { report.definitions[task]?.pendingSince = since }
+        for (task, since) in pending.since {
+            report.definitions[task]?.pendingSince = since
+            report.definitions[task]?.knownForget = pending.knownForget
+        }
         report.problemKeys = problems.map(\.key)
         if isDraining { report.isDraining = true }
         let workers = try await storage.report(report, of: name)
@@ -154,7 +157,7 @@ extension TaskScheduler {
         let present: [WorkerReport] = workers.reports.filter {
             isAlive($0, at: workers.now - gaps.duration(since: $0.seen ?? workers.now))
         }
-        pending.noteForget(workers.lastForget, after: state.pending)
+        pending.noteForget(workers.lastForget)
         // If the clock was set back during this heartbeat, the other workers may have moved their times already.
         if workers.now - time >= ClockSteps.noise.lowerBound {
             pending.adoptLoads(of: zone.tasks, from: present, state.steps)
