@@ -814,6 +814,29 @@ struct TaskRenameTests {
         #expect(fleet.starts.map { $0.occurrence.time.milliseconds / 1_000 % 3_600 } == [420])
     }
 
+    /// The line is loaded after minute 3; worker 2 is cut off while the ledger's clock is behind, and reports first.
+    @Test
+    func aWorkerThatMissedAClockStepCorrectsAnAdoptedLoad() throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        let line = "3,7 * * * * tool x"
+        try fleet.load("30 * * * * tool x", on: 1)
+        fleet.wait(190)
+        for number in [0, 2] { try fleet.load(line, on: number) }
+        fleet.wait(10)
+        fleet.disconnected = [2]
+        fleet.stepLedgerClock(bySeconds: -30)
+        fleet.wait(40)
+        fleet.disconnected = [0]
+        fleet.stepLedgerClock(bySeconds: 30)
+        fleet.wait(5)
+        fleet.disconnected = []
+        fleet.wait(20)
+        try fleet.load(line, on: 1)
+        fleet.wait(200)
+        #expect(fleet.starts.map { $0.occurrence.time.milliseconds / 1_000 % 3_600 } == [420])
+    }
+
     /// Worker 1 takes over the run of minute 1, whose end worker 0 cannot record.
     @Test
     func aLossDuringAnOutageIsReportedOnce() throws {

@@ -55,14 +55,18 @@ struct PendingSchedules: Sendable {
     }
 
     /// Takes over the earlier loads of other workers, so that they still count if those workers stop or lose the ledger.
-    mutating func adoptLoads(of tasks: [ScheduledTask], from workers: [WorkerReport], _ steps: ClockSteps) {
+    mutating func adoptLoads(
+        of tasks: [ScheduledTask],
+        from workers: [WorkerReport],
+        correction: (WorkerReport) -> Duration
+    ) {
         // A forgotten task may have run since a load that is still announced, and older releases do not store when they forget.
         for task in tasks where !forgotten.contains(task.name) {
             guard since[task.name] != nil else { continue }
             let announcement: WorkerReport.Definition = task.announcement
             for worker in workers {
                 guard let definition = worker.definitions[task.name], definition.matches(announcement) else { continue }
-                let correction: Duration = steps.correction(of: worker)
+                let correction: Duration = correction(worker)
                 guard let load = definition.pendingSince.map({ $0 + correction }), let own = since[task.name],
                     load < own
                 else { continue }

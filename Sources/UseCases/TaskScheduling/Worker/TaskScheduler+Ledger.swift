@@ -160,7 +160,9 @@ extension TaskScheduler {
         pending.noteForget(workers.lastForget)
         // If the clock was set back during this heartbeat, the other workers may have moved their times already.
         if workers.now - time >= ClockSteps.noise.lowerBound {
-            pending.adoptLoads(of: zone.tasks, from: present, state.steps)
+            pending.adoptLoads(of: zone.tasks, from: present) {
+                state.steps.correction(of: $0, at: workers.now, offset: offset, tolerance: configuration.clockTolerance)
+            }
         }
         // A definition that came by a wrong clock would have no times until then.
         if verdict == .fit {
