@@ -815,26 +815,46 @@ struct TaskRenameTests {
     }
 
     /// The line is loaded after minute 3; worker 2 is cut off while the ledger's clock is behind, and reports first.
-    @Test
-    func aWorkerThatMissedAClockStepCorrectsAnAdoptedLoad() throws {
+    @Test(arguments: [false, true])
+    func aMissedClockStepRunsNothingFromBeforeALoad(hostsStep: Bool) throws {
         let fleet = CrontabFleet(seed: 1)
         defer { fleet.end() }
         let line = "3,7 * * * * tool x"
         try fleet.load("30 * * * * tool x", on: 1)
         fleet.wait(190)
         for number in [0, 2] { try fleet.load(line, on: number) }
-        fleet.wait(10)
-        fleet.disconnected = [2]
-        fleet.stepLedgerClock(bySeconds: -30)
         fleet.wait(40)
-        fleet.disconnected = [0]
-        fleet.stepLedgerClock(bySeconds: 30)
-        fleet.wait(5)
+        for (number, step, duration): (Int, Int64, Int64) in [(2, -30, 40), (0, 30, 5)] {
+            fleet.disconnected = [number]
+            fleet.stepLedgerClock(bySeconds: step)
+            for host in 0...2 where hostsStep { try fleet.stepClock(of: host, bySeconds: step) }
+            fleet.wait(duration)
+        }
         fleet.disconnected = []
         fleet.wait(20)
         try fleet.load(line, on: 1)
         fleet.wait(200)
         #expect(fleet.starts.map { $0.occurrence.time.milliseconds / 1_000 % 3_600 } == [420])
+    }
+
+    /// The canary loads the line just before minute 3, and is killed before the second worker starts.
+    @Test(arguments: [(4, 1), (-60, 1), (60, 0)])
+    func theLoadOfASkewedCanaryRunsOrIsRecorded(error: Int64, runCount: Int) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        try fleet.load("30 * * * * tool x", on: 2)
+        fleet.wait(177)
+        try fleet.stepClock(of: 0, bySeconds: error)
+        let name = try fleet.deploy(["3 * * * * tool x"])[0]
+        fleet.stop(0, isKilled: true)
+        fleet.wait(5)
+        try fleet.stepClock(of: 1, bySeconds: -3)
+        try fleet.load("3 * * * * tool x", on: 1)
+        fleet.wait(20)
+        fleet.stop(2)
+        fleet.wait(60)
+        #expect(fleet.starts.count == runCount)
+        #expect(try fleet.omissions(of: name).count == 1)
     }
 
     /// Worker 1 takes over the run of minute 1, whose end worker 0 cannot record.

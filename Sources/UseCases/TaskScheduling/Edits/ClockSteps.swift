@@ -31,15 +31,9 @@ struct ClockSteps: Sendable {
         return step
     }
 
-    /// How much too early the times in another worker's heartbeat may be, because the clock was set forward after it.
-    ///
-    /// - Parameter offset: how far this host's clock is ahead of the ledger's now.
-    func correction(of report: WorkerReport, at now: UnixTime, offset: Duration, tolerance: Duration) -> Duration {
-        guard let seen = report.seen else { return .zero }
-        let observed: Duration = latest.flatMap { seen <= $0.timeBefore ? $0.step : nil } ?? .zero
-        // A step that this worker missed shows in the offsets. So does a wrong host clock, but no step exceeds the heartbeat's age.
-        let skew: Duration = .milliseconds(report.clockOffset) - offset
-        let missed: Duration = skew > tolerance ? min(skew, now - seen) : .zero
-        return max(observed, missed, .zero)
+    /// How much too early the times in another worker's heartbeat are, if the clock was set forward after it.
+    func correction(of report: WorkerReport) -> Duration {
+        guard let latest, let seen = report.seen, seen <= latest.timeBefore else { return .zero }
+        return max(latest.step, .zero)
     }
 }

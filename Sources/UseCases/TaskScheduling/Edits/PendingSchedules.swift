@@ -12,12 +12,13 @@ struct PendingSchedules: Sendable {
     private var recorded: Set<String> = []
     private var forgotten: Set<String> = []
     /// Nil until the ledger has answered a heartbeat.
-    private(set) var knownForget: WorkerReport.KnownForget?
+    private(set) var context: WorkerReport.LoadContext?
     private var time: UnixTime
 
     init(_ tasks: [ScheduledTask], _ records: [String: TaskRecord], after previous: Self?, at now: UnixTime) {
         time = now
-        knownForget = previous?.knownForget
+        context = previous?.context
+        if previous?.since.isEmpty == true { context?.clockStep = 0 }
         for task in tasks {
             let record: TaskRecord? = records[task.name]
             if record != nil || previous?.recorded.contains(task.name) == true {
@@ -44,21 +45,26 @@ struct PendingSchedules: Sendable {
         var shifted: Self = self
         shifted.time = time + step
         shifted.since = since.mapValues { $0 + step }
-        shifted.knownForget?.noticed = knownForget?.noticed.map { $0 + step }
+        shifted.context?.skipsThrough = context?.skipsThrough.map { $0 + step }
+        // The clock has shown these times before, perhaps before the load.
+        if step < ClockSteps.noise.lowerBound { shifted.context?.skipsThrough = shifted.time }
+        shifted.context?.clockStep += step.milliseconds
         return shifted
     }
 
     /// Compares the stored time of the last `forget` with that of the previous heartbeat.
     mutating func noteForget(_ stored: UnixTime?) {
-        let isNew: Bool = knownForget != nil && stored != nil && stored != knownForget?.stored
-        knownForget = WorkerReport.KnownForget(stored: stored, noticed: isNew ? time : knownForget?.noticed)
+        if let context, stored != nil, stored != context.lastForget { self.context?.skipsThrough = time }
+        context = context ?? WorkerReport.LoadContext()
+        context?.lastForget = stored
     }
 
     /// Takes over the earlier loads of other workers, so that they still count if those workers stop or lose the ledger.
     mutating func adoptLoads(
         of tasks: [ScheduledTask],
         from workers: [WorkerReport],
-        correction: (WorkerReport) -> Duration
+        _ steps: ClockSteps,
+        tolerance: Duration
     ) {
         // A forgotten task may have run since a load that is still announced, and older releases do not store when they forget.
         for task in tasks where !forgotten.contains(task.name) {
@@ -66,19 +72,33 @@ struct PendingSchedules: Sendable {
             let announcement: WorkerReport.Definition = task.announcement
             for worker in workers {
                 guard let definition = worker.definitions[task.name], definition.matches(announcement) else { continue }
-                let correction: Duration = correction(worker)
+                let correction: Duration = steps.correction(of: worker)
                 guard let load = definition.pendingSince.map({ $0 + correction }), let own = since[task.name],
                     load < own
                 else { continue }
                 since[task.name] = load
                 delayed.insert(task.name)
-                // A forget between that load and the start of this worker applies here too.
-                guard let other = definition.knownForget, let known = knownForget, known.stored != nil,
-                    known.noticed == nil
-                else { continue }
-                knownForget?.noticed = other.stored == known.stored ? other.noticed.map { $0 + correction } : time
+                let limit: UnixTime? = limit(ofLoadFrom: worker, definition.loadContext, correction, tolerance)
+                let latest: UnixTime? = [context?.skipsThrough, limit].compactMap { $0 }.max()
+                context?.skipsThrough = latest
             }
         }
+    }
+
+    /// The time through which occurrences are skipped, and recorded as such, after another worker's load is adopted.
+    private func limit(
+        ofLoadFrom worker: WorkerReport,
+        _ other: WorkerReport.LoadContext?,
+        _ correction: Duration,
+        _ tolerance: Duration
+    ) -> UnixTime? {
+        // The ledger's clock may have been behind at that heartbeat, and corrected since without this worker seeing it.
+        let isSetBack: Bool = .milliseconds(other?.clockStep ?? 0) < ClockSteps.noise.lowerBound
+        if correction == .zero, isSetBack || .milliseconds(worker.clockOffset) > tolerance { return time }
+        guard let other else { return nil }
+        // That worker has not seen the last forget, which therefore followed its load.
+        if let stored = context?.lastForget, stored != other.lastForget { return time }
+        return other.skipsThrough.map { $0 + correction }
     }
 
     /// A worker that may have loaded the task before an occurrence, and has not announced that yet, as after a ledger outage.

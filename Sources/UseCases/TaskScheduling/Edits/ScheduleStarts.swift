@@ -63,7 +63,7 @@ struct ScheduleStarts {
         let taken: UnixTime? = LineMatching.first(of: rescheduled) { line.isVariant(of: $0.line) }?.time
         return ScheduleStart(loaded: start.loaded, effective: max(start.effective, taken ?? start.effective))
             .after(forget: heartbeat.workers.lastForget, at: heartbeat.workers.now)
-            .after(forget: heartbeat.pending.knownForget?.noticed, at: heartbeat.workers.now)
+            .after(forget: heartbeat.pending.context?.skipsThrough, at: heartbeat.workers.now)
     }
 
     private func startAfterRemovedLines(of task: ScheduledTask) -> ScheduleStart? {

@@ -106,12 +106,14 @@ package struct LedgerWorkers: Sendable {
 
 /// What a worker says of itself, every few seconds.
 package struct WorkerReport: Hashable, Sendable, Codable {
-    /// What a worker knows of the scheduler's last `forget`.
-    struct KnownForget: Hashable, Sendable, Codable {
-        /// The time in the ledger, which may be from a wrong clock.
-        var stored: UnixTime?
-        /// When a worker saw that time change.
-        var noticed: UnixTime?
+    /// What limits the catch-up from a worker's load times.
+    struct LoadContext: Hashable, Sendable, Codable {
+        /// The stored time of the last `forget` that the worker has seen, which may be from a wrong clock.
+        var lastForget: UnixTime?
+        /// Earlier occurrences may have run under a forgotten task, or may precede the load.
+        var skipsThrough: UnixTime?
+        /// The sum of the steps of the ledger's clock while schedules were pending, in milliseconds.
+        var clockStep: Int64 = 0
     }
 
     /// A definition in the code of a worker.
@@ -121,7 +123,7 @@ package struct WorkerReport: Hashable, Sendable, Codable {
         /// Since when the worker has had a schedule that is not yet in effect.
         var pendingSince: UnixTime?
         /// Accompanies `pendingSince`, except in the worker's first heartbeat.
-        var knownForget: KnownForget?
+        var loadContext: LoadContext?
 
         func matches(_ other: Definition?) -> Bool { digest == other?.digest && revision == other?.revision }
     }

@@ -136,7 +136,7 @@ extension TaskScheduler {
         var pending = PendingSchedules(zone.tasks, records, after: state.pending, at: time)
         for (task, since) in pending.since {
             report.definitions[task]?.pendingSince = since
-            report.definitions[task]?.knownForget = pending.knownForget
+            report.definitions[task]?.loadContext = pending.context
         }
         report.problemKeys = problems.map(\.key)
         if isDraining { report.isDraining = true }
@@ -160,9 +160,7 @@ extension TaskScheduler {
         pending.noteForget(workers.lastForget)
         // If the clock was set back during this heartbeat, the other workers may have moved their times already.
         if workers.now - time >= ClockSteps.noise.lowerBound {
-            pending.adoptLoads(of: zone.tasks, from: present) {
-                state.steps.correction(of: $0, at: workers.now, offset: offset, tolerance: configuration.clockTolerance)
-            }
+            pending.adoptLoads(of: zone.tasks, from: present, state.steps, tolerance: configuration.clockTolerance)
         }
         // A definition that came by a wrong clock would have no times until then.
         if verdict == .fit {
