@@ -45,9 +45,9 @@ struct PendingSchedules: Sendable {
         var shifted: Self = self
         shifted.time = time + step
         shifted.since = since.mapValues { $0 + step }
-        shifted.context?.skipsThrough = context?.skipsThrough.map { $0 + step }
-        // The clock has shown these times before, perhaps before the load.
-        if step < ClockSteps.noise.lowerBound { shifted.context?.skipsThrough = shifted.time }
+        // A clock that is set back has shown these times before, perhaps before the load.
+        shifted.context?.skipsThrough =
+            step < ClockSteps.noise.lowerBound ? time + step : context?.skipsThrough.map { $0 + step }
         shifted.context?.clockStep += step.milliseconds
         return shifted
     }
@@ -67,21 +67,27 @@ struct PendingSchedules: Sendable {
         tolerance: Duration
     ) {
         // A forgotten task may have run since a load that is still announced, and older releases do not store when they forget.
-        for task in tasks where !forgotten.contains(task.name) {
-            guard since[task.name] != nil else { continue }
+        for task in tasks where since[task.name] != nil && !forgotten.contains(task.name) {
             let announcement: WorkerReport.Definition = task.announcement
-            for worker in workers {
-                guard let definition = worker.definitions[task.name], definition.matches(announcement) else { continue }
-                let correction: Duration = steps.correction(of: worker)
-                guard let load = definition.pendingSince.map({ $0 + correction }), let own = since[task.name],
-                    load < own
-                else { continue }
-                since[task.name] = load
-                delayed.insert(task.name)
-                let limit: UnixTime? = limit(ofLoadFrom: worker, definition.loadContext, correction, tolerance)
-                let latest: UnixTime? = [context?.skipsThrough, limit].compactMap { $0 }.max()
-                context?.skipsThrough = latest
+            for worker in workers where announcement.matches(worker.definitions[task.name]) {
+                adoptLoad(of: task.name, from: worker, steps.correction(of: worker), tolerance)
             }
+        }
+    }
+
+    private mutating func adoptLoad(
+        of task: String,
+        from worker: WorkerReport,
+        _ correction: Duration,
+        _ tolerance: Duration
+    ) {
+        guard let definition = worker.definitions[task], let announced = definition.pendingSince,
+            let own = since[task], announced + correction < own
+        else { return }
+        since[task] = announced + correction
+        delayed.insert(task)
+        if let limit = limit(ofLoadFrom: worker, definition.loadContext, correction, tolerance) {
+            context?.skip(through: limit)
         }
     }
 

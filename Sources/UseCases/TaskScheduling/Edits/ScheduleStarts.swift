@@ -8,12 +8,12 @@ struct ScheduleStart: Sendable {
     let loaded: UnixTime
     let effective: UnixTime
 
-    /// Also skips what a forgotten task may have run.
+    /// Also skips the occurrences up to a time, such as that of a `forget`.
     ///
     /// A time long after `now` is from a clock that has been set back since.
-    func after(forget: UnixTime?, at now: UnixTime) -> ScheduleStart {
-        guard let forget, forget - now < .seconds(60) else { return self }
-        return ScheduleStart(loaded: loaded, effective: max(effective, min(forget, now)))
+    func skipping(through end: UnixTime?, at now: UnixTime) -> ScheduleStart {
+        guard let end, end - now < .seconds(60) else { return self }
+        return ScheduleStart(loaded: loaded, effective: max(effective, min(end, now)))
     }
 }
 
@@ -62,8 +62,8 @@ struct ScheduleStarts {
         let line = LineMatching.Line(task.name, task.definition, task.source)
         let taken: UnixTime? = LineMatching.first(of: rescheduled) { line.isVariant(of: $0.line) }?.time
         return ScheduleStart(loaded: start.loaded, effective: max(start.effective, taken ?? start.effective))
-            .after(forget: heartbeat.workers.lastForget, at: heartbeat.workers.now)
-            .after(forget: heartbeat.pending.context?.skipsThrough, at: heartbeat.workers.now)
+            .skipping(through: heartbeat.workers.lastForget, at: heartbeat.workers.now)
+            .skipping(through: heartbeat.pending.context?.skipsThrough, at: heartbeat.workers.now)
     }
 
     private func startAfterRemovedLines(of task: ScheduledTask) -> ScheduleStart? {

@@ -114,6 +114,8 @@ package struct WorkerReport: Hashable, Sendable, Codable {
         var skipsThrough: UnixTime?
         /// The sum of the steps of the ledger's clock while schedules were pending, in milliseconds.
         var clockStep: Int64 = 0
+
+        mutating func skip(through time: UnixTime) { skipsThrough = max(skipsThrough ?? time, time) }
     }
 
     /// A definition in the code of a worker.

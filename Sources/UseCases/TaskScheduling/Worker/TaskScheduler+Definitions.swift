@@ -69,7 +69,7 @@ extension TaskScheduler {
                 new.source = task.source?.replacing(nil)
                 new.lastStarted = new.source == nil ? nil : new.cursor.time
                 // Since the heartbeat, the task may have run on another worker and been forgotten.
-                if let start = start?.after(forget: reading.lastForget, at: reading.now) {
+                if let start = start?.skipping(through: reading.lastForget, at: reading.now) {
                     new.supersede(through: start.effective, by: task.timetable)
                 }
                 record = new
