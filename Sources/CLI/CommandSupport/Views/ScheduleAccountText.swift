@@ -82,7 +82,7 @@ package struct ScheduleAccountText {
         case .workerLost: "the worker of the previous run was lost"
         case .missed: "no worker could start it in time"
         case .paused: "it was paused"
-        case .superseded: "its schedule was changed or removed"
+        case .superseded: "its schedule was changed or removed, or was not yet in effect"
         }
     }
 
