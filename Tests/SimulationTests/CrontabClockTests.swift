@@ -82,6 +82,29 @@ struct CrontabClockTests {
         #expect(fleet.starts.count == 1 && fleet.violations.isEmpty)
     }
 
+    /// The canary is killed after its first heartbeat, and the clock is wrong only during the `forget`.
+    @Test(arguments: [-3_600, 0, 3_600])
+    func aForgetAfterAFirstHeartbeatRepeatsNothing(error: Int64) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        fleet.runSeconds = 1...1
+        let (old, new) = ("3 * * * * tool x", "3 * * * * tool x -a")
+        try fleet.load(old, on: 1)
+        fleet.wait(179)
+        try fleet.load(new, on: 0)
+        fleet.wait(3)
+        for number in 0...1 { fleet.stop(number, isKilled: number == 0) }
+        fleet.wait(1)
+        let name = try fleet.entries(old)[0].name
+        fleet.stepLedgerClock(bySeconds: error)
+        try fleet.ask { try await $0.forget(name, in: "s") }
+        fleet.stepLedgerClock(bySeconds: -error)
+        try fleet.load(new, on: 2)
+        fleet.wait(60)
+        #expect(fleet.starts.count == 1 && fleet.violations.isEmpty)
+        #expect(try fleet.omissions(of: fleet.entries(new)[0].name) == [.superseded])
+    }
+
     /// Only the canary has the line at minute 3; it stops before the clock of its successor is corrected.
     @Test
     func aWorkerWithAWrongClockTakesOverALoad() throws {

@@ -11,7 +11,7 @@ struct PendingSchedules: Sendable {
     /// The tasks whose record this worker has seen, and those of them whose record is now deleted.
     private var recorded: Set<String> = []
     private var forgotten: Set<String> = []
-    /// Nil until the ledger has answered a heartbeat.
+    /// Nil until the time of the last `forget` has been read.
     private(set) var context: WorkerReport.LoadContext?
     private var time: UnixTime
 
@@ -52,7 +52,7 @@ struct PendingSchedules: Sendable {
         return shifted
     }
 
-    /// Compares the stored time of the last `forget` with that of the previous heartbeat.
+    /// Compares the stored time of the last `forget` with that of the previous read.
     mutating func noteForget(_ stored: UnixTime?) {
         if let context, stored != nil, stored != context.lastForget { self.context?.skipsThrough = time }
         context = context ?? WorkerReport.LoadContext()

@@ -124,7 +124,7 @@ package struct WorkerReport: Hashable, Sendable, Codable {
         var revision: Int?
         /// Since when the worker has had a schedule that is not yet in effect.
         var pendingSince: UnixTime?
-        /// Accompanies `pendingSince`, except in the worker's first heartbeat.
+        /// Accompanies `pendingSince`.
         var loadContext: LoadContext?
 
         func matches(_ other: Definition?) -> Bool { digest == other?.digest && revision == other?.revision }

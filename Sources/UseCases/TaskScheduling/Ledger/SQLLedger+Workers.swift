@@ -48,11 +48,11 @@ extension SQLLedger {
         )
         // Told with the reports, which saves a question every few seconds; none of them is from later than now.
         let now = try rows.last?.get("now") ?? transaction.time()
-        return LedgerWorkers(
-            now: now,
-            reports: try rows.map { try WorkerReport($0, known) },
-            lastForget: try rows.last?.get("last_forget", as: UnixTime?.self)
-        )
+        let forgotten: UnixTime? =
+            if let row = rows.last { try row.get("last_forget", as: UnixTime?.self) } else {
+                try transaction.row(lastForget(in: scheduler))?.get("seen_ms")
+            }
+        return LedgerWorkers(now: now, reports: try rows.map { try WorkerReport($0, known) }, lastForget: forgotten)
     }
 
     /// Stores the time under a name that no scheduler can have, which needs no migration, and which older releases neither read nor purge.
