@@ -105,6 +105,24 @@ struct CrontabClockTests {
         #expect(try fleet.omissions(of: fleet.entries(new)[0].name) == [.superseded])
     }
 
+    /// The canary completes no heartbeat until the old line has run minute 3 and is forgotten.
+    @Test(arguments: [-3_600, 0, 3_600])
+    func aForgetDuringAFirstHeartbeatRepeatsNothing(error: Int64) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        fleet.stalled = [0]
+        let name = try fleet.beginRename()
+        fleet.wait(200)
+        fleet.stop(1, isKilled: true)
+        fleet.wait(20)
+        fleet.stepLedgerClock(bySeconds: error)
+        try fleet.ask { try await $0.forget(name, in: "s") }
+        fleet.stepLedgerClock(bySeconds: -error)
+        fleet.stalled = []
+        fleet.wait(60)
+        #expect(fleet.starts.count == 1 && fleet.violations.isEmpty)
+    }
+
     /// Only the canary has the line at minute 3; it stops before the clock of its successor is corrected.
     @Test
     func aWorkerWithAWrongClockTakesOverALoad() throws {

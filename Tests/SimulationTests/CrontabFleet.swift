@@ -205,6 +205,10 @@ private struct Route: LedgerStorage {
         return try await storage.report(worker, of: scheduler)
     }
     func schedulers() async throws -> Set<String> { try await storage.schedulers() }
+    func lastForget(of scheduler: String) async throws -> UnixTime? {
+        try await send { try await storage.lastForget(of: scheduler) }
+    }
+
     func workers(of scheduler: String) async throws -> LedgerWorkers { try await storage.workers(of: scheduler) }
     func account(of task: TaskKey, since start: UnixTime?, through end: UnixTime?, limit: Int) async throws
         -> [AccountEntry]

@@ -298,8 +298,8 @@ struct LedgerConformance: Sendable {
         let answers = [try await secondLedger.forget(task), try await ledger.forget(task)]
         let reading = try await ledger.decide(about: task, lookingUp: nil) { _, reading in reading }
         try expect(reading.lastForget.map { $0 >= before } == true, "a decision does not see the time of a forget")
-        let workers = try await ledger.workers(of: scheduler)
-        try expect(workers.lastForget == reading.lastForget, "a starting worker does not see the time of a forget")
+        let lastForget = try await ledger.lastForget(of: scheduler)
+        try expect(lastForget == reading.lastForget, "a starting worker does not see the time of a forget")
         try expect(answers == [true, false], "a task was forgotten twice, with the answers \(answers)")
         let (forgotten, kept) = (try await record(of: task), try await record(of: other))
         try expect(forgotten == nil, "a task that was forgotten is still there")

@@ -145,6 +145,10 @@ struct MistakenLedger: LedgerStorage {
         return LedgerWorkers(now: workers.now, reports: workers.reports.filter { $0.worker == worker.worker })
     }
 
+    func lastForget(of scheduler: String) async throws -> UnixTime? {
+        try await ledger.lastForget(of: self.scheduler(scheduler))
+    }
+
     func workers(of scheduler: String) async throws -> LedgerWorkers {
         let workers = try await ledger.workers(of: self.scheduler(scheduler))
         return mistake == .tellsNoOtherWorkers ? LedgerWorkers(now: workers.now, reports: []) : workers

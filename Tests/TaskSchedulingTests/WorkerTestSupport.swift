@@ -267,6 +267,10 @@ final class LedgerLink: LedgerStorage {
         return LedgerWorkers(now: workers.now - state.hostAhead, reports: reports)
     }
 
+    func lastForget(of scheduler: String) async throws -> UnixTime? {
+        try await ledger.lastForget(of: scheduler)
+    }
+
     func workers(of scheduler: String) async throws -> LedgerWorkers { try await ledger.workers(of: scheduler) }
 
     func account(of task: TaskKey, since start: UnixTime?, through end: UnixTime?, limit: Int) async throws

@@ -12,7 +12,7 @@ struct PendingSchedules: Sendable {
     private var recorded: Set<String> = []
     private var forgotten: Set<String> = []
     /// Nil until the time of the last `forget` has been read.
-    private(set) var context: WorkerReport.LoadContext?
+    var context: WorkerReport.LoadContext?
     private var time: UnixTime
 
     init(_ tasks: [ScheduledTask], _ records: [String: TaskRecord], after previous: Self?, at now: UnixTime) {

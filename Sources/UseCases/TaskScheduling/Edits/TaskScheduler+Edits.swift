@@ -18,6 +18,8 @@ extension TaskScheduler {
         var scope: CrontabScope?
         /// As of the last heartbeat that was completed.
         var pending: PendingSchedules?
+        /// The context of the loads until a heartbeat is completed.
+        var initialContext: WorkerReport.LoadContext?
         var steps: ClockSteps = ClockSteps()
         var gaps: HeartbeatGaps = HeartbeatGaps()
         /// The tasks that the ledger lacked, or had retired, at the previous heartbeat, and its time.
@@ -31,6 +33,13 @@ extension TaskScheduler {
             }
             return (rejected + blocked.values.compactMap(\.problem)).sorted { $0.subject < $1.subject }
         }
+    }
+
+    /// Reads the time of the last `forget` once, so that every later one is recognized as a change, whatever the clock showed.
+    func readInitialContext() async throws {
+        guard crontabs.withLock({ $0.scope != nil && $0.initialContext == nil }) else { return }
+        let context = WorkerReport.LoadContext(lastForget: try await storage.lastForget(of: name))
+        crontabs.withLock { $0.initialContext = $0.initialContext ?? context }
     }
 
     /// Replaces all tasks with those of the worker's files.

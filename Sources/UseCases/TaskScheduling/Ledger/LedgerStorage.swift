@@ -41,6 +41,9 @@ package protocol LedgerStorage: Sendable {
     /// What the workers of a scheduler have said of themselves for the last day.
     func workers(of scheduler: String) async throws -> LedgerWorkers
 
+    /// When a task of the scheduler was last forgotten.
+    func lastForget(of scheduler: String) async throws -> UnixTime?
+
     /// The account of a task, the newest entries first.
     ///
     /// - Parameters:

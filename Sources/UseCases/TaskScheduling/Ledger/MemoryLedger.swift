@@ -117,6 +117,10 @@ package final class MemoryLedger: LedgerStorage {
         }
     }
 
+    package func lastForget(of scheduler: String) async throws -> UnixTime? {
+        state.withLock { $0.lastForgets[scheduler] }
+    }
+
     package func workers(of scheduler: String) async throws -> LedgerWorkers {
         state.withLock { state in
             let reports = (state.reports[scheduler] ?? [:]).values.sorted { $0.worker < $1.worker }

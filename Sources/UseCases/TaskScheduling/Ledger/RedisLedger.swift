@@ -149,6 +149,11 @@ final class RedisLedger: LedgerStorage {
         return try Self.workers(try await run(scripts.report, keys: names, said))
     }
 
+    func lastForget(of scheduler: String) async throws -> UnixTime? {
+        let key: String = server.connection.keyTag + RedisLedgerKeys(scheduler: scheduler).versions
+        return try Self.time(try await server.ask(["HGET", key, "/forgotten"], isRead: true))
+    }
+
     func workers(of scheduler: String) async throws -> LedgerWorkers {
         let keys = RedisLedgerKeys(scheduler: scheduler)
         return try Self.workers(try await run(scripts.workers, keys: [keys.workers, keys.versions], [], isRead: true))

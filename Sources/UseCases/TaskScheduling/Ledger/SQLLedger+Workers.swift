@@ -25,6 +25,10 @@ extension SQLLedger {
         }
     }
 
+    func lastForget(of scheduler: String) async throws -> UnixTime? {
+        try await database.read { try $0.row(Self.lastForget(in: scheduler))?.get("seen_ms") }
+    }
+
     func workers(of scheduler: String) async throws -> LedgerWorkers {
         try await database.read { [known] transaction in
             try Self.workers(of: scheduler, within: LedgerWorkers.longestAge, in: transaction, known)
@@ -48,11 +52,11 @@ extension SQLLedger {
         )
         // Told with the reports, which saves a question every few seconds; none of them is from later than now.
         let now = try rows.last?.get("now") ?? transaction.time()
-        let forgotten: UnixTime? =
-            if let row = rows.last { try row.get("last_forget", as: UnixTime?.self) } else {
-                try transaction.row(lastForget(in: scheduler))?.get("seen_ms")
-            }
-        return LedgerWorkers(now: now, reports: try rows.map { try WorkerReport($0, known) }, lastForget: forgotten)
+        return LedgerWorkers(
+            now: now,
+            reports: try rows.map { try WorkerReport($0, known) },
+            lastForget: try rows.last?.get("last_forget", as: UnixTime?.self)
+        )
     }
 
     /// Stores the time under a name that no scheduler can have, which needs no migration, and which older releases neither read nor purge.

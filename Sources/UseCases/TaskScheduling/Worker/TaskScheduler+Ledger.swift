@@ -120,9 +120,7 @@ extension TaskScheduler {
 
     /// - Parameter recent: all records, if they were read a moment ago.
     func report(after recent: [String: TaskRecord]? = nil) async throws {
-        // A load is announced with the last forget, so that other workers recognize a later one by any clock.
-        let isFirst: Bool = crontabs.withLock { $0.scope != nil && $0.pending == nil }
-        let baseline: LedgerWorkers? = isFirst ? try await storage.workers(of: name) : nil
+        try await readInitialContext()
         // As they were before the workers are asked: a worker tells what its code has before it has that adopted. Of a definition
         // that came later, it would seem that no worker has it any more.
         let records: [String: TaskRecord] = if let recent { recent } else { try await read(nil) }
@@ -137,7 +135,7 @@ extension TaskScheduler {
         var report = WorkerReport(worker: worker, clockOffset: offset.milliseconds, definitions: [:], seen: time)
         for task in zone.tasks { report.definitions[task.name] = task.announcement }
         var pending = PendingSchedules(zone.tasks, records, after: state.pending, at: time)
-        if let baseline { pending.noteForget(baseline.lastForget) }
+        if pending.context == nil { pending.context = state.initialContext }
         for (task, since) in pending.since {
             report.definitions[task]?.pendingSince = since
             report.definitions[task]?.loadContext = pending.context

@@ -73,6 +73,10 @@ struct LedgerRoute: LedgerStorage {
         try await ledger.carryOut(for: self) { try await ledger.memory.report(worker, of: scheduler) }
     }
 
+    func lastForget(of scheduler: String) async throws -> UnixTime? {
+        try await ledger.carryOut(for: self) { try await ledger.memory.lastForget(of: scheduler) }
+    }
+
     func workers(of scheduler: String) async throws -> LedgerWorkers {
         try await ledger.carryOut(for: self) { try await ledger.memory.workers(of: scheduler) }
     }
