@@ -123,6 +123,26 @@ struct CrontabClockTests {
         #expect(fleet.starts.count == 1 && fleet.violations.isEmpty)
     }
 
+    /// One heartbeat of the canary is in flight while the old line runs minute 3 and is forgotten.
+    @Test(arguments: [-3_600, 0, 3_600])
+    func aForgetDuringADelayedHeartbeatRepeatsNothing(error: Int64) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        fleet.runSeconds = 1...1
+        let name = try fleet.beginRename()
+        fleet.wait(143)
+        fleet.stalled = [0]
+        fleet.wait(9)
+        fleet.stop(1)
+        fleet.wait(1)
+        fleet.stepLedgerClock(bySeconds: error)
+        try fleet.ask { try await $0.forget(name, in: "s") }
+        fleet.stepLedgerClock(bySeconds: -error)
+        fleet.stalled = []
+        fleet.wait(60)
+        #expect(fleet.starts.count == 1 && fleet.violations.isEmpty)
+    }
+
     /// Only the canary has the line at minute 3; it stops before the clock of its successor is corrected.
     @Test
     func aWorkerWithAWrongClockTakesOverALoad() throws {

@@ -14,6 +14,8 @@ struct PendingSchedules: Sendable {
     /// Nil until the time of the last `forget` has been read.
     var context: WorkerReport.LoadContext?
     private var time: UnixTime
+    /// How long after `time` the ledger answered; a `forget` that the answer shows can be that late.
+    private var latency: Duration = .zero
 
     init(_ tasks: [ScheduledTask], _ records: [String: TaskRecord], after previous: Self?, at now: UnixTime) {
         time = now
@@ -53,8 +55,9 @@ struct PendingSchedules: Sendable {
     }
 
     /// Compares the stored time of the last `forget` with that of the previous read.
-    mutating func noteForget(_ stored: UnixTime?) {
-        if let context, stored != nil, stored != context.lastForget { self.context?.skipsThrough = time }
+    mutating func noteForget(_ stored: UnixTime?, latency: Duration) {
+        self.latency = latency
+        if let context, stored != nil, stored != context.lastForget { self.context?.skipsThrough = time + latency }
         context = context ?? WorkerReport.LoadContext()
         context?.lastForget = stored
     }
@@ -103,7 +106,7 @@ struct PendingSchedules: Sendable {
         if correction == .zero, isSetBack || .milliseconds(worker.clockOffset) > tolerance { return time }
         guard let other else { return nil }
         // That worker has not seen the last forget, which therefore followed its load.
-        if let stored = context?.lastForget, stored != other.lastForget { return time }
+        if let stored = context?.lastForget, stored != other.lastForget { return time + latency }
         return other.skipsThrough.map { $0 + correction }
     }
 

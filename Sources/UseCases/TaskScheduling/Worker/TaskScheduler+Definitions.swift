@@ -42,7 +42,7 @@ extension TaskScheduler {
                 }
             }
             do {
-                note(try await register(task, support, seen, from: start), of: task)
+                note(try await register(task, support, seen, from: start, lastForget: workers.lastForget), of: task)
             } catch let error as ScheduleError where error.code == .newerSchema {
                 // The other tasks go on.
                 note((.unusable, "others run it: \(error)"), of: task)
@@ -54,7 +54,8 @@ extension TaskScheduler {
         _ task: ScheduledTask,
         _ support: DefinitionSupport,
         _ seen: TaskRecord?,
-        from start: ScheduleStart?
+        from start: ScheduleStart?,
+        lastForget: UnixTime?
     ) async throws -> Registration {
         let asked = runtime.now()
         let (registration, record, reading) = try await storage.decide(about: key(of: task.name), lookingUp: nil) {
@@ -69,7 +70,8 @@ extension TaskScheduler {
                 new.source = task.source?.replacing(nil)
                 new.lastStarted = new.source == nil ? nil : new.cursor.time
                 // Since the heartbeat, the task may have run on another worker and been forgotten.
-                if let start = start?.skipping(through: reading.lastForget, at: reading.now) {
+                let limit: UnixTime? = reading.lastForget == lastForget ? nil : reading.now
+                if let start = start?.skipping(through: limit, at: reading.now) {
                     new.supersede(through: start.effective, by: task.timetable)
                 }
                 record = new

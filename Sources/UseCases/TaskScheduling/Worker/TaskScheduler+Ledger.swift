@@ -159,7 +159,7 @@ extension TaskScheduler {
         let present: [WorkerReport] = workers.reports.filter {
             isAlive($0, at: workers.now - gaps.duration(since: $0.seen ?? workers.now))
         }
-        pending.noteForget(workers.lastForget)
+        pending.noteForget(workers.lastForget, latency: runtime.now() - asked)
         // If the clock was set back during this heartbeat, the other workers may have moved their times already.
         if workers.now - time >= ClockSteps.noise.lowerBound {
             pending.adoptLoads(of: zone.tasks, from: present, state.steps, tolerance: configuration.clockTolerance)
