@@ -124,8 +124,8 @@ struct CrontabClockTests {
     }
 
     /// One heartbeat of the canary is in flight while the old line runs minute 3 and is forgotten.
-    @Test(arguments: [-3_600, 0, 3_600])
-    func aForgetDuringADelayedHeartbeatRepeatsNothing(error: Int64) throws {
+    @Test(arguments: [-3_600, 0, 3_600], [false, true])
+    func aForgetDuringADelayedHeartbeatRepeatsNothing(error: Int64, isWrongAtReply: Bool) throws {
         let fleet = CrontabFleet(seed: 1)
         defer { fleet.end() }
         fleet.runSeconds = 1...1
@@ -137,6 +137,10 @@ struct CrontabClockTests {
         fleet.wait(1)
         fleet.stepLedgerClock(bySeconds: error)
         try fleet.ask { try await $0.forget(name, in: "s") }
+        if isWrongAtReply {
+            fleet.stalled = []
+            fleet.wait(10)
+        }
         fleet.stepLedgerClock(bySeconds: -error)
         fleet.stalled = []
         fleet.wait(60)

@@ -14,8 +14,9 @@ struct PendingSchedules: Sendable {
     /// Nil until the time of the last `forget` has been read.
     var context: WorkerReport.LoadContext?
     private var time: UnixTime
-    /// How long after `time` the ledger answered; a `forget` that the answer shows can be that late.
     private var latency: Duration = .zero
+    /// When the ledger answered the heartbeat; a `forget` that the answer shows can be that late.
+    private var replyTime: UnixTime { time + latency }
 
     init(_ tasks: [ScheduledTask], _ records: [String: TaskRecord], after previous: Self?, at now: UnixTime) {
         time = now
@@ -49,7 +50,7 @@ struct PendingSchedules: Sendable {
         shifted.since = since.mapValues { $0 + step }
         // A clock that is set back has shown these times before, perhaps before the load.
         shifted.context?.skipsThrough =
-            step < ClockSteps.noise.lowerBound ? time + step : context?.skipsThrough.map { $0 + step }
+            step < ClockSteps.noise.lowerBound ? replyTime + step : context?.skipsThrough.map { $0 + step }
         shifted.context?.clockStep += step.milliseconds
         return shifted
     }
@@ -57,9 +58,10 @@ struct PendingSchedules: Sendable {
     /// Compares the stored time of the last `forget` with that of the previous read.
     mutating func noteForget(_ stored: UnixTime?, latency: Duration) {
         self.latency = latency
-        if let context, stored != nil, stored != context.lastForget { self.context?.skipsThrough = time + latency }
-        context = context ?? WorkerReport.LoadContext()
-        context?.lastForget = stored
+        var updated: WorkerReport.LoadContext = context ?? WorkerReport.LoadContext(lastForget: stored)
+        if stored != nil, stored != updated.lastForget { updated.skipsThrough = replyTime }
+        updated.lastForget = stored
+        context = updated
     }
 
     /// Takes over the earlier loads of other workers, so that they still count if those workers stop or lose the ledger.
@@ -106,7 +108,7 @@ struct PendingSchedules: Sendable {
         if correction == .zero, isSetBack || .milliseconds(worker.clockOffset) > tolerance { return time }
         guard let other else { return nil }
         // That worker has not seen the last forget, which therefore followed its load.
-        if let stored = context?.lastForget, stored != other.lastForget { return time + latency }
+        if let stored = context?.lastForget, stored != other.lastForget { return replyTime }
         return other.skipsThrough.map { $0 + correction }
     }
 
