@@ -1,0 +1,88 @@
+BEGIN TRANSACTION;
+CREATE TABLE "fencing_tokens"
+    (resource text NOT NULL PRIMARY KEY, token bigint NOT NULL);
+INSERT INTO "fencing_tokens" VALUES('report',41);
+CREATE TABLE saga_barrier (
+    saga text NOT NULL,
+    step text NOT NULL,
+    phase text NOT NULL,
+    reply text NOT NULL,
+    busy_until_ms bigint,
+    PRIMARY KEY (saga, step)
+);
+INSERT INTO "saga_barrier" VALUES('01a2aefc-bf7f-7bf0-b6d5-85e58205d9cc','direct','done','null',NULL);
+INSERT INTO "saga_barrier" VALUES('01a2aefc-bf7f-7bf0-b6d5-85e58205d9cc','pay','done','null',NULL);
+CREATE TABLE saga_barrier_epoch (refuse_before_ms bigint NOT NULL);
+INSERT INTO "saga_barrier_epoch" VALUES(0);
+CREATE TABLE saga_barrier_shards (
+    shard text NOT NULL PRIMARY KEY,
+    token bigint NOT NULL,
+    refuse_before_ms bigint NOT NULL
+);
+INSERT INTO "saga_barrier_shards" VALUES('direct',41,0);
+INSERT INTO "saga_barrier_shards" VALUES('saga/52e415fa67/order@1/0',1799092469467791,0);
+CREATE TABLE saga_coordinators (
+    version text NOT NULL,
+    coordinator text NOT NULL,
+    name text NOT NULL,
+    takes_shards bigint NOT NULL,
+    until_ms bigint NOT NULL,
+    PRIMARY KEY (version, coordinator)
+);
+INSERT INTO "saga_coordinators" VALUES('order@1','c9afd6ee1a9e9553','vm:8853',1,1799092479472);
+CREATE TABLE saga_definitions (version text NOT NULL PRIMARY KEY, plan text NOT NULL);
+INSERT INTO "saga_definitions" VALUES('order@1','{"compensationOrder":"skippingStuckSteps","name":"order","number":1,"shardCount":1,"stages":[{"role":"retriable","steps":["pay"]},{"role":"retriable","steps":["ship"]}]}');
+CREATE TABLE saga_events (
+    saga text NOT NULL,
+    number bigint NOT NULL,
+    at_ms bigint NOT NULL,
+    kind text NOT NULL,
+    step text,
+    operation text,
+    participant text,
+    detail text,
+    author text NOT NULL,
+    token bigint,
+    PRIMARY KEY (saga, number)
+);
+INSERT INTO "saga_events" VALUES('01a2aefc-bf7f-7bf0-b6d5-85e58205d9cc',1,1799092469475,'performed','pay','retriableAction','database',NULL,'vm:8853',1799092469467791);
+CREATE TABLE saga_log (identity text NOT NULL, refuse_before_ms bigint NOT NULL);
+INSERT INTO "saga_log" VALUES('52e415fa67',1796500469465);
+CREATE TABLE saga_marks (
+    resource text NOT NULL,
+    saga text NOT NULL,
+    step text NOT NULL,
+    until_ms bigint NOT NULL,
+    PRIMARY KEY (resource, saga, step)
+);
+CREATE TABLE saga_shards (
+    shard text NOT NULL PRIMARY KEY,
+    token bigint NOT NULL,
+    coordinator text NOT NULL
+);
+INSERT INTO "saga_shards" VALUES('order@1/0',1799092469467791,'c9afd6ee1a9e9553');
+CREATE TABLE sagas (
+    id text NOT NULL PRIMARY KEY,
+    version text NOT NULL,
+    shard text NOT NULL,
+    state text NOT NULL,
+    input text NOT NULL,
+    trace text,
+    progress text,
+    event_count bigint NOT NULL DEFAULT 0,
+    write_id bigint,
+    started_ms bigint NOT NULL,
+    deadline_ms bigint NOT NULL,
+    due_ms bigint,
+    ended_ms bigint
+);
+INSERT INTO "sagas" VALUES('01a2aefc-bf7f-7bf0-b6d5-85e58205d9cc','order@1','order@1/0','running','7',NULL,'{"stage":1,"steps":{"pay":{"answer":{"json":"null"},"isInDoubt":false,"isUndone":false}}}',1,7270581773443951994,1799092469459,1799096069459,1799092469459,NULL);
+CREATE TABLE schema_versions
+(component text NOT NULL PRIMARY KEY, version bigint NOT NULL);
+INSERT INTO "schema_versions" VALUES('saga_log',1);
+INSERT INTO "schema_versions" VALUES('saga_log+additions',1);
+INSERT INTO "schema_versions" VALUES('saga_barrier',1);
+INSERT INTO "schema_versions" VALUES('saga_barrier+additions',1);
+CREATE INDEX sagas_open ON sagas (version, due_ms) WHERE ended_ms IS NULL;
+CREATE INDEX saga_marks_by_saga ON saga_marks (saga);
+COMMIT;
