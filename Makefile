@@ -71,7 +71,7 @@ export SWIFT_DETERMINISTIC_HASHING = 1
 .NOTPARALLEL:
 .PHONY: help build release install uninstall deb dist alerts endurance test test-only test-full lint check format docs examples demo shop report
 .PHONY: benchmarks bench trials trial simulator simulate mutated-simulator mutants mutant-controls quickstart necessity model soak sanitize maintenance failovers late-kills gates cron-comparison clean
-.PHONY: requirements python-packages requirements-for-simulator requirements-for-tests
+.PHONY: previous-release requirements python-packages requirements-for-simulator requirements-for-tests
 
 help: ## Lists these targets (the default)
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' Makefile
@@ -207,11 +207,21 @@ cron-comparison: release ## Runs crontabs under Debian's cron and under a worker
 alerts: requirements-for-tests examples ## Stages incidents, and checks the alerts of a real Prometheus (half an hour)
 	Tests/Trials/alerts.py $(COMMAND)
 
-# make endurance PREVIOUS=/usr/bin/redlock MINUTES=90
+PREVIOUS_COMMIT = b3bd242a
+PREVIOUS = .build/previous/$(PREVIOUS_COMMIT)/bin/redlock
+previous-release: $(PREVIOUS) ## Builds the command of the last release, for upgrade tests, and prints where it is
+	@echo $(PREVIOUS)
+
+$(PREVIOUS):
+	mkdir -p .build/previous/sources
+	git archive $(PREVIOUS_COMMIT) | tar -x -C .build/previous/sources
+	$(MAKE) -C .build/previous/sources install PREFIX="$(CURDIR)/.build/previous/$(PREVIOUS_COMMIT)" REDLOCK_COMMIT=$(PREVIOUS_COMMIT)
+	rm -rf .build/previous/sources
+
 # Redis keys level off after an hour, the retention of a session's counter.
 MINUTES ?= 90
-endurance: requirements-for-tests examples ## Runs everything together through maintenance and an upgrade from the command PREVIOUS
-	Tests/Trials/endurance.py $(COMMAND) $(or $(PREVIOUS),$(error PREVIOUS must be the path of the last release's command)) $(MINUTES)
+endurance: requirements-for-tests examples $(PREVIOUS) ## Runs everything together through maintenance and an upgrade from the last release
+	Tests/Trials/endurance.py $(COMMAND) $(abspath $(PREVIOUS)) $(MINUTES)
 
 # make failovers EVENTS=crash ROUNDS=5
 EVENTS ?= switchover crash partition freeze replicas

@@ -379,14 +379,17 @@ let integrationTests: [Target] = [
             "TestSupport", "TrialSupport",
         ]
     ),
-    tests(
-        "ExampleTests",
-        [
+    // Sees the package as a user's program does.
+    .testTarget(
+        name: "ExampleTests",
+        dependencies: [
             "FencedStorage", "HummingbirdSessionManagement", "InventoryManagement", "LeaderElection", "LocalRedis",
             "MicroservicesCoordination", "RedisTransport", "Redlock", "RedlockTesting", "ResourceAllocation",
             "SagaHTTP", "SagaTesting", "ServiceSupport", "SessionManagement", "TaskScheduling", "TestSupport", grdb,
-            httpTypes, hummingbird, logging, serviceLifecycle, unixSignals,
-        ]
+            httpTypes, hummingbird, logging, nioCore, nioPosix, serviceLifecycle, unixSignals,
+        ],
+        packageAccess: false,
+        swiftSettings: strict
     ),
     tests(
         "IntegrationTests",
@@ -400,20 +403,20 @@ let integrationTests: [Target] = [
 
 /// These need Lua, the benchmarks, or the command with all of its traits.
 let toolTests: [Target] = [
-    executable("Tests/Compatibility/ClientOfRelease3", ["FencedStorage", "MicroservicesCoordination", "Redlock"]),
-    executable(
-        "Tests/Compatibility/ClientOfRelease2",
-        [
-            "FencedStorage", "InventoryManagement", "LeaderElection", "MicroservicesCoordination", "Redlock",
-            "ResourceAllocation", "SessionManagement", "TaskScheduling",
-        ]
+    .executableTarget(
+        name: "StoreClient",
+        dependencies: ["FencedStorage", "MicroservicesCoordination", "Redlock", "SessionManagement"],
+        path: "Tests/Compatibility/StoreClient",
+        packageAccess: false,
+        swiftSettings: base
     ),
     tests(
         "RedlockCLITests",
         [
-            "ClientOfRelease2", "ClientOfRelease3", "CommandSupport", "Dashboard", "FencedStorage", "HTMLMarkup",
+            "StoreClient", "CommandSupport", "Dashboard", "FencedStorage", "HTMLMarkup",
             "Hiredis",
-            "InventoryManagement", "LocalRedis", "MicroservicesCoordination", "ProcessSupervision", "RedisTransport",
+            "InventoryManagement", "LocalRedis", "LockCore", "MicroservicesCoordination", "ProcessSupervision",
+            "RedisTransport",
             "Redlock", "RedlockCLI", "RedlockTesting", "ResourceAllocation", "SessionManagement", "TaskScheduling",
             "TestSupport", "TrialSupport",
         ]

@@ -56,8 +56,10 @@ class Site:
             process.communicate(timeout=60)
 
     @contextmanager
-    def redis(self, name, count):
-        line, _ = self.call("redlock", f"local up --nodes {count} --directory {name}")
+    def redis(self, name, count, options=""):
+        line, _ = self.call(
+            "redlock", f"local up --nodes {count} --directory {name} {options}"
+        )
         try:
             yield shlex.split(line)[1].partition("=")[2].split(",")
         finally:
@@ -87,13 +89,16 @@ class Site:
             self.run("schedule list")
 
     def sessions(self):
-        return self.call("ClientOfRelease2", "sessions")[0].split()
+        return self.call("StoreClient", "sessions")[0].split()
 
     def sagas(self):
-        self.call("ClientOfRelease2", f"sagas {SAGA} crash")
+        self.call("StoreClient", f"sagas {SAGA} crash")
 
     def waits(self):
-        self.call("ClientOfRelease3", SAGA)
+        self.call("StoreClient", f"waits {SAGA}")
+
+    def marks(self):
+        self.call("StoreClient", f"marks {SAGA}")
 
     def stock(self):
         self.run("stock init")

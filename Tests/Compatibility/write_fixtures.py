@@ -4,7 +4,7 @@
 
     write_fixtures.py BUILD FOLDER POSTGRESQL
 
-BUILD has redlock and the clients of the releases. POSTGRESQL is the URL of a new, private server, without a database.
+BUILD has redlock and StoreClient. POSTGRESQL is the URL of a new, private server, without a database.
 """
 
 import json
@@ -15,7 +15,10 @@ import subprocess
 import sys
 from pathlib import Path
 
+import deploys
 from scenario import site_of
+
+SQL_ONLY = ("waits", "marks", "stock", "pools")
 
 
 def redis(url, *command):
@@ -48,11 +51,15 @@ def main(build, folder, postgresql):
 
     def fill(module, kind, url):
         site.use(url)
-        if values := getattr(site, module)():
+        if module == "rename":
+            deploys.rename(site, url)
+        elif module == "rollout":
+            deploys.rollout(site)
+        elif values := getattr(site, module)():
             cookies[kind] = dict(zip(("ada", "bob"), values))
 
     with site_of(build) as site, site.redis("data", 1) as [data]:
-        for module in ("ledger", "sessions", "sagas", "waits", "stock", "pools"):
+        for module in ("ledger", "rename", "rollout", "sessions", "sagas", *SQL_ONLY):
             fill(module, "sqlite", f"sqlite:{module}.db")
             lines = sqlite3.connect(site.folder / f"{module}.db").iterdump()
             (folder / f"{module}.sqlite.sql").write_text("\n".join(lines) + "\n")
@@ -65,12 +72,12 @@ def main(build, folder, postgresql):
             (folder / f"{module}.postgresql.sql").write_text(
                 re.sub(r"(?m)^(--.*|\\.*)?\n", "", dump)
             )
-            if module not in ("waits", "stock", "pools"):
+            if module not in SQL_ONLY:
                 redis(data, "FLUSHALL")
                 fill(module, "redis", data)
                 (folder / f"{module}.redis.json").write_text(dump_redis(data))
         (folder / "cookies.json").write_text(json.dumps(cookies, indent=1) + "\n")
-        site.call("ClientOfRelease2", "file guarded.txt")
+        site.call("StoreClient", "file guarded.txt")
         for name in ("guarded.txt", "guarded.txt.fence"):
             shutil.copyfile(site.folder / name, folder / name)
         for node in site.nodes:
@@ -81,6 +88,7 @@ def main(build, folder, postgresql):
         site.environment["REDLOCK_REDIS"] = ",".join(named)
         site.run("init", "--max-ttl 1h")
         site.locks("--ttl 1h --max-ttl 1h")
+        site.run("fence", "raised --at-least 4000000000000000")
         for number, node in enumerate(site.nodes, 1):
             (folder / f"node-{number}.redis.json").write_text(dump_redis(node))
             redis(node, "FLUSHALL")
@@ -88,6 +96,24 @@ def main(build, folder, postgresql):
         site.run("init", "--online --max-ttl 1s --failover-bound 1s")
         for number, node in enumerate(site.nodes, 1):
             (folder / f"grown-{number}.redis.json").write_text(dump_redis(node))
+        write_witnesses(site, folder)
+    for path in folder.iterdir():
+        path.write_text(path.read_text().replace(str(site.folder), "/srv/cron"))
+
+
+def write_witnesses(site, folder):
+    """Dumps the primary of a Sentinel group with acknowledged votes."""
+    with site.redis("group", 3, "--topology sentinel") as [group]:
+        site.environment["REDLOCK_REDIS"] = group
+        site.run("init", "--update --yes --acknowledged-votes --max-ttl 1s")
+        site.run("run", "report --max-ttl 1s --wait-quarantine -c true")
+        sentinel, service = re.search(r"//([^/]+)/(\w+)", group).groups()
+        address = redis(
+            f"redis://{sentinel}", "SENTINEL", "GET-MASTER-ADDR-BY-NAME", service
+        )
+        (folder / "witnesses.redis.json").write_text(
+            dump_redis("redis://" + ":".join(address))
+        )
 
 
 if __name__ == "__main__":

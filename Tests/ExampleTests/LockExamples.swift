@@ -54,16 +54,18 @@ struct LockExamples {
     @Test
     func waitsForALimitedTimeOrNotAtAll() async throws {
         try await Self.withClient { redlock in
-            // Gives up after five seconds.
-            try await redlock.withLock("invoices/42", options: LockOptions(wait: .atMost(.seconds(5)))) { _ in
-                try await sendInvoice()
-            }
-            // Leaves the work to the client that does it already.
-            do {
-                try await redlock.withLock("invoices/42", options: LockOptions(wait: .never)) { _ in
-                    try await sendInvoice()
+            let holder = try await redlock.acquire("invoices/42", renewal: .automatic)
+            for wait in [WaitPolicy.atMost(.milliseconds(200)), .never] {
+                let error = await #expect(throws: RedlockError.self) {
+                    try await redlock.withLock("invoices/42", options: LockOptions(wait: wait)) { _ in
+                        _ = Issue.record("the body ran beside the holder")
+                    }
                 }
-            } catch let error as RedlockError where error.code == .timedOut {}
+                #expect(error?.code == .timedOut)
+            }
+            async let token = redlock.withLock("invoices/42", ttl: .seconds(20), wait: .seconds(30)) { $0.fencingToken }
+            await holder.release()
+            #expect(try await token > holder.fencingToken)
         }
     }
 
@@ -214,7 +216,19 @@ struct LockExamples {
             let redlock = try CompatibleRedlockClient(nodes: nodes)
             try await redlock.withLock("invoices/42") { lease in
                 print("valid for another \(lease.remaining)")
+                // hide
+                for server in servers.servers {
+                    try await eventually { try await server.send("EXISTS", "invoices/42") == "1" }
+                    #expect(try await server.send("SET", "invoices/42", "rival", "NX", "PX", "60000") == nil)
+                }
+                // show
             }
+            for server in servers.servers {
+                try await eventually {
+                    try await server.send("SET", "invoices/42", "rival", "NX", "PX", "60000") == "OK"
+                }
+            }
+            #expect(try await redlock.tryAcquire("invoices/42") == nil)
             await redlock.shutdown()
         }
     }

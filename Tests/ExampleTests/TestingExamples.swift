@@ -28,11 +28,15 @@ struct TestingExamples {
             try await withFaultProxy(target: .init(port: servers[0].port)) { proxy in
                 let nodes = ["redis://127.0.0.1:\(proxy.port)"]
                 try await RedlockClient.enrolNewSet(nodes: nodes)
-                let redlock = try RedlockClient(nodes: nodes)
-                let options = LockOptions(ttl: .seconds(1))
-                let lease = try await redlock.acquire("invoices/42", options: options, renewal: .automatic)
-                await proxy.set(.stall)
-                print("lost: \(await lease.ended())")
+                let redlock = try RedlockClient(nodes: nodes, configuration: .init(nodeTimeout: .seconds(1)))
+                let lease = try await redlock.acquire("invoices/42")
+                await proxy.set(.stall, direction: .toClient)
+                await lease.release()
+                // The server got the release, and the client no reply.
+                #expect(try await servers[0].send("EXISTS", "redlock:lock:invoices/42") == "0")
+                if case .unconfirmed = lease.releaseOutcome {} else { Issue.record("a reply arrived") }
+                try await proxy.cut()
+                try await proxy.heal()
                 await redlock.shutdown()
             }
         }

@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import LocalRedis
 import Logging
+import NIOCore
+import NIOPosix
 import Redlock
 import ServiceLifecycle
+import TestSupport
 import Testing
 import UnixSignals
 
@@ -122,10 +126,19 @@ struct UsingLocksExamples {
 
     @Test
     func runsOnTheEventLoop() async throws {
-        try await LockExamples.withClient { redlock in
+        try await withLocalRedis(nodes: 1) { servers in
+            try await RedlockClient.enrolNewSet(nodes: servers.urls)
+            let loop = MultiThreadedEventLoopGroup.singleton.next()
+            let redlock = try RedlockClient(nodes: servers.urls, eventLoopGroup: loop)
+            let wasOnLoop = Shared(false)
+            @Sendable func print(_ token: FencingToken) { wasOnLoop.change { $0 = loop.inEventLoop } }
             try await withTaskExecutorPreference(redlock.taskExecutor) {
                 try await redlock.withLock("invoices/42") { lease in print(lease.fencingToken) }
             }
+            #expect(wasOnLoop.value)
+            try await redlock.withLock("invoices/42") { lease in print(lease.fencingToken) }
+            #expect(!wasOnLoop.value)
+            await redlock.shutdown()
         }
     }
 

@@ -6,6 +6,7 @@
     import Foundation
     import Hiredis
     import LocalRedis
+    import LockCore
     import Redlock
     import SessionManagement
     import TestSupport
@@ -17,7 +18,7 @@
         enum Store: String, CaseIterable { case sqlite, postgresql, redis }
 
         /// The folders of fixtures: earlier commits, and the releases.
-        static let versions = [".", "0.2.0", "0.3.0"]
+        static let versions = [".", "0.2.0", "0.3.0", "0.4.0"]
 
         @Test(arguments: versions)
         func nodes(of version: String) async throws {
@@ -53,6 +54,9 @@
                 #expect(try await client.tryAcquire("archive") == nil)
                 let last = try #require(try await client.inspect("report").lastFencingToken)
                 #expect(try await client.withLock("report") { $0.fencingToken } > last)
+                if version >= "0.4.0" {
+                    #expect(try await client.withLock("raised") { $0.fencingToken.rawValue } > 4_000_000_000_000_000)
+                }
                 await client.shutdown()
             }
         }
@@ -67,7 +71,7 @@
                         list.contains("succeeded") && list.contains("exit code 1") && list.contains("\"broken\""),
                         "\(list)"
                     )
-                    if version == "0.3.0" {
+                    if version >= "0.3.0" {
                         #expect(try await run("schedule logs report", environment).output.contains("no paper"))
                     }
                     try Data(scheduledTask("backup", "true").utf8).write(to: folder.appending(path: "crontab"))
@@ -142,10 +146,10 @@
             }
         }
 
-        @Test
-        func nodesWithAFailoverBoundAfterAnOnlineChange() async throws {
+        @Test(arguments: versions.dropFirst(2))
+        func nodesWithAFailoverBoundAfterAnOnlineChange(of version: String) async throws {
             try await withLocalRedis(nodes: 3) { redis in
-                for index in 0..<3 { try Fixture("0.3.0/grown-\(index + 1).redis.json").load(into: redis[index]) }
+                for index in 0..<3 { try Fixture("\(version)/grown-\(index + 1).redis.json").load(into: redis[index]) }
                 let urls = (0..<3).map { "\(redis[$0].url)#127.0.0.1:740\($0 + 1)" }.joined(separator: ",")
                 #expect(try await run("run --max-ttl 1s a -- true", ["REDLOCK_REDIS": urls]).exitCode == 0)
                 let record = try #require(try await redis[0].send("GET", "redlock:node"))
@@ -156,13 +160,75 @@
             }
         }
 
+        @Test(arguments: Store.allCases, ["rename", "rollout"])
+        func ledger(in store: Store, during deploy: String) async throws {
+            try await withStore(store, "0.4.0/\(deploy)") { url, folder in
+                try await withEnrolledRedis(nodes: 1) { (redis) async throws in
+                    let environment = ["REDLOCK_LEDGER": url, "REDLOCK_REDIS": redis[0].url]
+                    let (old, new) = ("echo~85721553", "echo~d7a5e94f")
+                    #expect(try await run("schedule runs \(old)", environment).output.contains("trigger/once"))
+                    if deploy == "rollout" {
+                        #expect(try await run("schedule failures", environment).output.contains("/srv/cron/broken"))
+                    }
+                    let crontab = "CRON_TZ=UTC\n0 0 29 2 * echo backup --full\n#: name=report\n0 2 29 2 * true\n"
+                    try Data(crontab.utf8).write(to: folder.appending(path: "jobs"))
+                    let worker = try Executable.Running(
+                        ["schedule", "run", folder.path + "/jobs", "--worker", "new"],
+                        environment: Executable.environment([], environment)
+                    )
+                    try await eventually("the edited line has the pause of the old one") {
+                        let list = try await run("schedule list", environment).output
+                        return list.contains("continues as \(new)") && list.contains(/(?s)d7a5e94f +paused.*"audit"/)
+                    }
+                    #expect(try await run("schedule trigger \(new) --key once --wait", environment).exitCode == 0)
+                    #expect(
+                        try await run("schedule runs \(new)", environment).output.ranges(of: "succeeded").count == 1
+                    )
+                    withExtendedLifetime(worker) {}
+                }
+            }
+        }
+
+        @Test
+        func witnesses() async throws {
+            let fixture = try Fixture("0.4.0/witnesses.redis.json")
+            let text = try #require(fixture.commands.first { $0[1] == "redlock:node" }?[2])
+            let record = try #require(NodeRecord(text: text))
+            #expect(record.text == text && record.acknowledgesVotes)
+            #expect(record.group?.witnesses?.members.map(\.isCounted) == [true, true])
+        }
+
         @Test(arguments: [Store.sqlite, .postgresql])
-        func waitingSaga(in store: Store) async throws {
-            try await withStore(store, "0.3.0/waits") { url, _ in
+        func heldMarks(in store: Store) async throws {
+            try await withStore(store, "0.4.0/marks") { url, _ in
                 try await withEnrolledRedis(nodes: 1) { redis in
                     let result = try await Executable.Running(
-                        program: BuiltProgram.path("ClientOfRelease3"),
-                        ["01a2aefc-bf7f-7bf0-b6d5-85e58205d9cc"],
+                        program: BuiltProgram.path("StoreClient"),
+                        ["marks", "01a2aefc-bf7f-7bf0-b6d5-85e58205d9cc"],
+                        environment: Executable.environment(redis.urls, ["REDLOCK_SAGAS": url])
+                    ).result()
+                    #expect(result.output == "1\npay\ncompleted\n0\n", "\(result)")
+                }
+            }
+        }
+
+        @Test
+        func aProgramKeepsItsOwnFormsOfValues() async throws {
+            let result = try await Executable.Running(
+                program: BuiltProgram.path("StoreClient"),
+                ["values"],
+                environment: Executable.environment()
+            ).result()
+            #expect(result.output == "ABCDEF00-0000-4000-8000-000000000000 60.0\ntrue\n", "\(result)")
+        }
+
+        @Test(arguments: [Store.sqlite, .postgresql], versions.dropFirst(2))
+        func waitingSaga(in store: Store, of version: String) async throws {
+            try await withStore(store, "\(version)/waits") { url, _ in
+                try await withEnrolledRedis(nodes: 1) { redis in
+                    let result = try await Executable.Running(
+                        program: BuiltProgram.path("StoreClient"),
+                        ["waits", "01a2aefc-bf7f-7bf0-b6d5-85e58205d9cc"],
                         environment: Executable.environment(redis.urls, ["REDLOCK_SAGAS": url])
                     ).result()
                     #expect(result.output == "pay\ncompleted\n", "\(result)")
@@ -175,7 +241,7 @@
             try await withStore(store, "\(version)/sagas") { url, _ in
                 try await withEnrolledRedis(nodes: 1) { redis in
                     let result = try await Executable.Running(
-                        program: BuiltProgram.path("ClientOfRelease2"),
+                        program: BuiltProgram.path("StoreClient"),
                         ["sagas", "01a2aefc-bf7f-7bf0-b6d5-85e58205d9cc"],
                         environment: Executable.environment(redis.urls, ["REDLOCK_SAGAS": url])
                     ).result()
@@ -343,8 +409,12 @@
             return try #require(cookies[store]?[user])
         }
 
+        var commands: [[String]] {
+            get throws { try JSONDecoder().decode([[String]].self, from: Data(text.utf8)) }
+        }
+
         func load(into server: LocalRedisServer) throws {
-            let commands = try JSONDecoder().decode([[String]].self, from: Data(text.utf8))
+            let commands = try commands
             let replies = try RawConnection(path: server.unixSocketPath).exchange(
                 commands.flatMap(RawConnection.encoded),
                 replyCount: commands.count

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// swift-format-ignore-file: AllPublicDeclarationsHaveDocumentation
 
 import Foundation
 import LocalRedis
@@ -10,13 +11,13 @@ import LocalRedis
 #endif
 
 /// A PostgreSQL server of its own, in a folder of its own, that ends with the process that started it.
-package final class PostgreSQLServer: Sendable {
+public final class PostgreSQLServer: Sendable {
     /// What stands in the way of a server.
-    package struct Failure: Error, CustomStringConvertible {
-        package let description: String
+    public struct Failure: Error, CustomStringConvertible {
+        public let description: String
     }
 
-    package let port: Int
+    public let port: Int
     /// Says whether the server takes connections.
     private let readyCheck: String
     private let folder: URL
@@ -24,13 +25,13 @@ package final class PostgreSQLServer: Sendable {
     private let lifeline: Pipe
 
     /// The connection string, over TCP without TLS.
-    package var url: String { "host=127.0.0.1 port=\(port) user=redlock dbname=postgres sslmode=disable" }
+    public var url: String { "host=127.0.0.1 port=\(port) user=redlock dbname=postgres sslmode=disable" }
 
     /// The same as the command takes it.
-    package var address: String { "postgresql://redlock@127.0.0.1:\(port)/postgres" }
+    public var address: String { "postgresql://redlock@127.0.0.1:\(port)/postgres" }
 
     /// The last lines of what the server wrote.
-    package var log: String {
+    public var log: String {
         let text = (try? String(contentsOf: folder.appending(path: "log"), encoding: .utf8)) ?? ""
         return text.split(separator: "\n").suffix(20).joined(separator: "\n")
     }
@@ -38,7 +39,7 @@ package final class PostgreSQLServer: Sendable {
     /// Starts a server with settings of the form `name=value`.
     ///
     /// - Parameter tlsFile: returns the paths of `server.crt` and `server.key`, to enable TLS.
-    package init(
+    public init(
         settings: [String],
         tlsFile: ((String) -> String)? = nil,
         primary: PostgreSQLServer? = nil,
@@ -109,13 +110,13 @@ package final class PostgreSQLServer: Sendable {
     }
 
     /// The process of the server itself; nil before it was started.
-    package var processID: Int32? {
+    public var processID: Int32? {
         let text = try? String(contentsOf: folder.appending(path: "pid"), encoding: .utf8)
         return text.flatMap { Int32($0.trimmingCharacters(in: .whitespacesAndNewlines)) }
     }
 
     /// Makes a further database, and answers its connection string.
-    package func newDatabase(_ name: String) throws -> String {
+    public func newDatabase(_ name: String) throws -> String {
         guard Self.shell("'\(try Self.folderOfPrograms())/createdb' -h 127.0.0.1 -p \(port) -U redlock \(name)") else {
             throw Failure(description: "the database \(name) was not made: \(log)")
         }
@@ -123,7 +124,7 @@ package final class PostgreSQLServer: Sendable {
     }
 
     /// Runs the statements of a file.
-    package func run(file: String) throws {
+    public func run(file: String) throws {
         let psql = "'\(try Self.folderOfPrograms())/psql' -qX -v ON_ERROR_STOP=1 -o /dev/null"
         guard Self.shell("\(psql) -f '\(file)' '\(url)'") else {
             throw Failure(description: "\(file) was refused: \(log)")
@@ -131,7 +132,7 @@ package final class PostgreSQLServer: Sendable {
     }
 
     /// Ends the server as a crash does, and returns when it is there again with all that was committed.
-    package func crash() async throws {
+    public func crash() async throws {
         guard let processID else { throw Failure(description: "the server was never started") }
         kill(processID, SIGQUIT)
         guard try await becomesReady(insteadOf: processID) else {
@@ -149,12 +150,12 @@ package final class PostgreSQLServer: Sendable {
     }
 
     /// Crashes the server for good.
-    package func halt() {
+    public func halt() {
         try? lifeline.fileHandleForWriting.close()
         process.waitUntilExit()
     }
 
-    package func stop() {
+    public func stop() {
         halt()
         try? FileManager.default.removeItem(at: folder)
         PortChooser.giveBack(port)

@@ -2,12 +2,12 @@
 
 #if Hummingbird
 
-    package import Hummingbird
+    public import Hummingbird
     import Logging
     import NIOCore
 
     /// Runs the body while routes are served on a free port of this machine; it is given their URL.
-    package func withService<Value>(
+    public func withService<Value>(
         _ router: Router<BasicRequestContext>,
         _ body: (_ url: String) async throws -> Value
     ) async throws -> Value {

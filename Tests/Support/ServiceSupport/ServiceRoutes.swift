@@ -1,32 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
+// swift-format-ignore-file: AllPublicDeclarationsHaveDocumentation
 
 #if Hummingbird
 
-    package import HTTPTypes
-    package import Hummingbird
+    public import HTTPTypes
+    public import Hummingbird
     import Logging
     import NIOEmbedded
 
     /// The routes of a service, which answer without a network.
     ///
     /// Hummingbird's own module for tests brings an HTTP client with it that takes longer to build than the service.
-    package struct ServiceRoutes<Context: InitializableFromSource & RequestContext>: Sendable
+    public struct ServiceRoutes<Context: InitializableFromSource & RequestContext>: Sendable
     where Context.Source == ApplicationRequestContextSource {
         /// What a route answered.
-        package struct Answer: Sendable {
-            package let status: HTTPResponse.Status
-            package var headers: HTTPFields = [:]
-            package let body: String
+        public struct Answer: Sendable {
+            public let status: HTTPResponse.Status
+            public var headers: HTTPFields = [:]
+            public let body: String
         }
 
         private let responder: RouterResponder<Context>
 
-        package init(_ router: Router<Context>) {
+        public init(_ router: Router<Context>) {
             responder = router.buildResponder()
         }
 
         /// Asks for a path.
-        package func ask(
+        public func ask(
             _ method: HTTPRequest.Method,
             _ path: String,
             headers: HTTPFields = [:],

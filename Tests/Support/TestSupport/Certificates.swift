@@ -3,19 +3,19 @@
 import Foundation
 
 /// Two authorities, server certificates for localhost and a client certificate, in a directory of their own.
-package struct Certificates {
+public struct Certificates {
     /// openssl is not there, or could not make the certificates.
-    package struct Failure: Error {}
+    public struct Failure: Error {}
 
     private let directory: URL
 
     /// What the encrypted keys of the client are encrypted with.
-    package static let passphrase = "correct-horse"
+    public static let passphrase = "correct-horse"
 
     /// The path of a file: `ca.crt`, `other-ca.crt`, `server.crt`, `server.key`, `client.crt`, `client.key`, the same key
     /// encrypted in both forms (`client-encrypted.key`, `client-traditional.key`), and `expired.crt`, made out as
     /// `server.crt` for the same key.
-    package func path(_ name: String) -> String { directory.appending(path: name).path }
+    public func path(_ name: String) -> String { directory.appending(path: name).path }
 
     fileprivate init(directory: URL) throws {
         self.directory = directory
@@ -49,6 +49,6 @@ package struct Certificates {
 }
 
 /// Makes certificates, runs `body` with them, and removes them.
-package func withCertificates(_ body: (Certificates) async throws -> Void) async throws {
+public func withCertificates(_ body: (Certificates) async throws -> Void) async throws {
     try await withFolder { try await body(Certificates(directory: $0)) }
 }

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+// swift-format-ignore-file: AllPublicDeclarationsHaveDocumentation
 
-package import Testing
+public import Testing
 
 /// What a test waited for did not happen.
-package struct Overdue: Error, CustomStringConvertible {
-    package let description: String
+public struct Overdue: Error, CustomStringConvertible {
+    public let description: String
 }
 
 /// Waits for a condition that must come true soon; if it does not, the test fails and ends instead of standing still.
-package func eventually(
+public func eventually(
     _ what: String = "what was waited for",
     within time: Duration = .seconds(30),
     sourceLocation: SourceLocation = #_sourceLocation,
@@ -26,6 +27,6 @@ package func eventually(
 }
 
 /// Waits, whether the task is cancelled or not.
-package func sleepEvenIfCancelled(for time: Duration = .milliseconds(10)) async {
+public func sleepEvenIfCancelled(for time: Duration = .milliseconds(10)) async {
     try? await Task.detached { try await Task.sleep(for: time) }.value
 }

@@ -7,7 +7,7 @@
 /// - Parameters:
 ///   - settings: what to set, as `name=value`.
 ///   - certificates: has the server offer TLS with them.
-package func withPostgreSQL<Result>(
+public func withPostgreSQL<Result>(
     settings: [String] = ["fsync=off"],
     certificates: Certificates? = nil,
     standbyOf primary: PostgreSQLServer? = nil,
