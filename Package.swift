@@ -3,22 +3,20 @@ import PackageDescription
 
 // MARK: Build modes
 
-/// The build of `make test`: warnings are errors, and the code that the simulator runs is optimised.
+/// The build of `make test`: warnings are errors, and the simulator and the tests of the command are included.
 let isTestBuild: Bool = Context.environment["REDLOCK_TEST_BUILD"] == "1"
-/// Adds the simulator, the benchmarks and `toolTests`.
-let hasTools: Bool = isTestBuild || Context.environment["REDLOCK_TOOLS"] == "1"
+/// Also includes the benchmarks. In a test build, it optimises the code that the simulator runs.
+let hasTools: Bool = Context.environment["REDLOCK_TOOLS"] == "1"
 /// The commit that `redlock --version` prints.
 let commit: String? = Context.environment["REDLOCK_COMMIT"]
 
 let base: [SwiftSetting] =
-    [
-        .swiftLanguageMode(.v6), .enableUpcomingFeature("ExistentialAny"),
-
-    ] + (isTestBuild ? [.treatAllWarnings(as: .error)] : [])
+    [.swiftLanguageMode(.v6), .enableUpcomingFeature("ExistentialAny")]
+    + (isTestBuild ? [.treatAllWarnings(as: .error), .unsafeFlags(["-enable-testing"])] : [])
 /// Keeps dependencies out of the API of a module; the parts of the command have no API, and do without it.
 let strict: [SwiftSetting] =
     base + [.enableUpcomingFeature("InternalImportsByDefault"), .enableUpcomingFeature("MemberImportVisibility")]
-let optimised: [SwiftSetting] = strict + (isTestBuild ? [.unsafeFlags(["-O"])] : [])
+let optimised: [SwiftSetting] = strict + (isTestBuild && hasTools ? [.unsafeFlags(["-O"])] : [])
 
 // MARK: Dependencies
 
@@ -214,8 +212,7 @@ let examples: [Target] = [
 
 let unitTests: [Target] = [
     library("Tests/Support/PostgreSQLLauncher", ["LocalRedis"]),
-    .target(name: "CSerialTests", path: "Tests/Support/CSerialTests"),
-    library("Tests/Support/TestSupport", ["CSerialTests", "Hiredis", "LocalRedis", "PostgreSQLLauncher", "Redlock"]),
+    library("Tests/Support/TestSupport", ["Hiredis", "LocalRedis", "PostgreSQLLauncher", "Redlock"]),
     tests("HiredisTests", ["CHiredis", "Hiredis", "RedlockTesting"]),
     tests("LockCoreTests", ["LockCore", "RedlockTesting", "TestSupport"]),
     tests("LocalRedisTests", ["CSpawn", "LocalRedis"]),
@@ -275,6 +272,10 @@ let benchmarks: [Target] = [
     ),
     .executableTarget(name: "ServerLimit", dependencies: ["CHiredis"], path: "Tests/Benchmarks/ServerLimit"),
     .executableTarget(name: "DelayProxy", path: "Tests/Benchmarks/DelayProxy"),
+    tests(
+        "RedlockBenchmarksTests",
+        ["HTMLMarkup", "Hiredis", "LocalRedis", "LockCore", "Redlock", "RedlockBenchmarks", "TestSupport"]
+    ),
 ]
 
 let testPrograms: [Target] = [
@@ -401,7 +402,7 @@ let integrationTests: [Target] = [
     ),
 ]
 
-/// These need Lua, the benchmarks, or the command with all of its traits.
+/// These need Lua, or the command with all of its traits.
 let toolTests: [Target] = [
     .executableTarget(
         name: "StoreClient",
@@ -420,10 +421,6 @@ let toolTests: [Target] = [
             "Redlock", "RedlockCLI", "RedlockTesting", "ResourceAllocation", "SessionManagement", "TaskScheduling",
             "TestSupport", "TrialSupport",
         ]
-    ),
-    tests(
-        "RedlockBenchmarksTests",
-        ["HTMLMarkup", "Hiredis", "LocalRedis", "LockCore", "Redlock", "RedlockBenchmarks", "TestSupport"]
     ),
     tests(
         "SimulationTests",
@@ -495,8 +492,9 @@ let package = Package(
     )
 )
 
+if isTestBuild || hasTools { package.targets += simulator + toolTests }
 if hasTools {
-    package.targets += simulator + benchmarks + toolTests
+    package.targets += benchmarks
     package.dependencies.append(
         .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift", .upToNextMinor(from: "0.2.0"))
     )
