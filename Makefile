@@ -23,14 +23,17 @@ DESTDIR ?=
 # What stands in front of the steps that write below PREFIX: the build runs without it.
 SUDO ?=
 
-# The build of the tests: everything, for debugging, with what simulated worlds consist of optimised.
-# It has only as much debug information as a backtrace needs. SwiftPM needs its index to link the tests.
-# Whole modules compile faster than their files one by one, and the model checker runs ten times as fast.
-TEST_OPTIONS = $(ALL_GUARDS) -debug-info-format none $(addprefix -Xswiftc ,-gline-tables-only -index-ignore-system-modules \
-	-disable-batch-mode -whole-module-optimization -num-threads 2 -no-emit-module-separately-wmo)
-TEST_FLAGS = $(TEST_OPTIONS) $(SWIFT_FLAGS)
-TEST_BUILD = REDLOCK_TEST_BUILD=1 swift build $(TEST_FLAGS)
-TEST_PROGRAMS = "$$($(TEST_BUILD) --show-bin-path)"
+# Only as much debug information as a backtrace needs.
+COMMON_TEST_OPTIONS = $(ALL_GUARDS) --disable-index-store -debug-info-format none -Xswiftc -gline-tables-only
+# The build of make test. The release configuration compiles whole modules, which is faster, and omits the validation that
+# ArgumentParser repeats on each start of a debug command. -Onone keeps assertions and exclusivity checks.
+TEST_OPTIONS = $(COMMON_TEST_OPTIONS) --configuration release --scratch-path .build/tests -Xswiftc -Onone -Xcc -O0
+# The build of make test-full and the tools: for debugging, with the simulated modules optimised.
+FULL_OPTIONS = $(COMMON_TEST_OPTIONS) $(addprefix -Xswiftc ,-disable-batch-mode -whole-module-optimization -num-threads 2 \
+	-no-emit-module-separately-wmo)
+FULL_FLAGS = $(FULL_OPTIONS) $(SWIFT_FLAGS)
+FULL = REDLOCK_TEST_BUILD=1 REDLOCK_TOOLS=1
+FULL_BUILD = $(FULL) swift build $(FULL_FLAGS)
 
 # The benchmarks and the C program that they compare with, beside each other. They measure no TLS, and build without it, as
 # that would take longer than all the rest; so they have a folder of their own. Only some need the scheduler.
@@ -52,13 +55,13 @@ RELEASE_FLAGS += --static-swift-stdlib -Xlinker --no-export-dynamic
 # To instantiate a type from its mangled name, the runtime scans every protocol conformance, which dominates startup.
 RELEASE_FLAGS += -Xswiftc -Xfrontend -Xswiftc -disable-concrete-type-metadata-mangled-name-accessors
 BENCHMARK_FLAGS += --static-swift-stdlib
-TEST_OPTIONS += -Xswiftc -use-ld=lld
+COMMON_TEST_OPTIONS += -Xswiftc -use-ld=lld
 endif
 
-SIMULATOR = $(TEST_PROGRAMS)/RedlockSimulator
+SIMULATOR = "$$($(FULL_BUILD) --show-bin-path)"/RedlockSimulator
 # A copy of the package with all mutants in it.
 MUTATED = .build/mutated
-MUTATED_SIMULATOR = "$$($(TEST_BUILD) --package-path $(MUTATED) --show-bin-path)/RedlockSimulator"
+MUTATED_SIMULATOR = "$$($(FULL_BUILD) --package-path $(MUTATED) --show-bin-path)/RedlockSimulator"
 # make simulate SEEDS=100000    make simulate SEED=17    make simulate FAULTS=restart,stall    make simulate OPERATORS=1
 SEEDS ?= 20000
 # make necessity WORLDS=100
@@ -104,15 +107,16 @@ dist: requirements ## Makes the tarball, the Debian package, licence notices and
 	swift build $(RELEASE_FLAGS) --product redlock --pkg-config-path $(STATIC_LIBRARIES)
 	@.scripts/dist $(COMMAND) .build/dist
 
-test: requirements-for-tests lint check ## Runs everything CI runs: lint, layers, all tests, the demo, simulated worlds
+test: requirements-for-tests lint check ## Runs the linters, the tests, the demo and a short simulation
 	@.scripts/test $(TEST_OPTIONS)
 
-test-full: requirements-for-tests lint check ## Runs all of it as often as it ever is, and the benchmarks (an hour)
-	@REDLOCK_TEST_FULL=1 .scripts/test $(TEST_OPTIONS)
+test-full: requirements-for-tests lint check ## Also runs the long simulations, the mutants and the benchmarks (two hours)
+	@$(FULL) REDLOCK_TEST_FULL=1 .scripts/test $(FULL_OPTIONS)
 
 # make test-only FILTER=IntegrationTests.LockTests
 test-only: requirements-for-tests python-packages ## Runs the tests that match FILTER, in the build of make test
-	REDLOCK_TEST_BUILD=1 swift test --no-parallel $(TEST_FLAGS) --filter '$(or $(FILTER),.)'
+	REDLOCK_TEST_BUILD=1 swift build --build-tests $(TEST_OPTIONS) $(SWIFT_FLAGS)
+	.scripts/run_tests.py --long --filter '$(FILTER)' .build/tests/release/redlockPackageTests.xctest
 
 lint: python-packages ## Checks the formatting and the style of the sources
 	swift format lint --strict --recursive $(SOURCES)
@@ -175,8 +179,8 @@ report: ## Proves and measures all, and shows it on one page (an hour); with QUO
 	@.scripts/report $(if $(QUOTE),--quote) $(STAGES)
 
 trials: requirements-for-tests ## Runs the short form of the six use-case trials, with their controls (ten minutes)
-	$(TEST_BUILD) --build-tests
-	REDLOCK_TEST_BUILD=1 swift test --skip-build --no-parallel $(TEST_FLAGS) --filter TrialTests
+	$(FULL_BUILD) --build-tests
+	$(FULL) swift test --skip-build --no-parallel $(FULL_FLAGS) --filter TrialTests
 
 # The tests of each trial, and the program that it needs optimised.
 trial.election = ElectionTrialTests
@@ -189,8 +193,8 @@ trial.topology = (Topology|Growth)TrialTests
 
 trial: requirements-for-tests ## Runs the chaos test NAME on real servers (a quarter of an hour); see docs/simulator.md
 	$(if $(word 2,$(entry)),swift build $(BENCHMARK_FLAGS) --product $(word 2,$(entry)))
-	$(if $(word 2,$(entry)),REDLOCK_TRIAL_PROGRAMS="$$(swift build $(BENCHMARK_FLAGS) --show-bin-path)") REDLOCK_TEST_BUILD=1 \
-		REDLOCK_$(shell echo $(NAME) | tr a-z A-Z)_TRIAL=full swift test $(TEST_FLAGS) --filter '$(firstword $(entry))'
+	$(if $(word 2,$(entry)),REDLOCK_TRIAL_PROGRAMS="$$(swift build $(BENCHMARK_FLAGS) --show-bin-path)") $(FULL) \
+		REDLOCK_$(shell echo $(NAME) | tr a-z A-Z)_TRIAL=full swift test $(FULL_FLAGS) --filter '$(firstword $(entry))'
 
 maintenance: release ## Runs jobs through restarts, rotations, DNS outages and packet loss (four minutes; Linux)
 	Tests/Trials/maintenance.py $(COMMAND)
@@ -230,26 +234,22 @@ failovers: release ## Fails Sentinel groups and clusters over under contention (
 	for topology in sentinel cluster; do for event in $(EVENTS); do \
 		Tests/Trials/failover.py $(COMMAND) $$topology $$event $(ROUNDS) || exit; done; done
 
-# The former names. A pattern rule with two targets would run only one of `make pool-bench pool-trial`.
-$(foreach kind,bench trial,$(eval %-$(kind): ; @$$(MAKE) --no-print-directory $(kind) NAME=$$*))
-instructions timetables: %: %-bench ;
-
 simulator: requirements-for-simulator
-	$(TEST_BUILD) --product RedlockSimulator
+	$(FULL_BUILD) --product RedlockSimulator
 
 simulate: simulator ## Runs the client in SEEDS simulated worlds, or tells of the world of one SEED; only with some FAULTS
 	@$(SIMULATOR) simulate --seeds $(SEEDS) $(if $(SEED),--seed $(SEED)) $(if $(FAULTS),--faults $(FAULTS)) $(if $(OPERATORS),--operators) $(if $(TOPOLOGIES),--topologies) $(if $(MAINTENANCE),--maintenance)
 
 mutated-simulator: requirements-for-simulator
 	.scripts/mutate.py $(MUTATED)
-	$(TEST_BUILD) --package-path $(MUTATED) --product RedlockSimulator
+	$(FULL_BUILD) --package-path $(MUTATED) --product RedlockSimulator
 
 mutants: mutated-simulator ## Applies the mutants to a copy of the sources, and checks that the simulator finds each
 	@$(MUTATED_SIMULATOR) mutants
 
 mutant-controls: requirements-for-tests ## Runs the tests on real servers whose controls need a mutant
 	.scripts/mutate.py $(MUTATED)
-	REDLOCK_TEST_BUILD=1 swift test --package-path $(MUTATED) --no-parallel $(TEST_FLAGS) \
+	$(FULL) swift test --package-path $(MUTATED) --no-parallel $(FULL_FLAGS) \
 		--filter 'KnownSagaDefectsTests|CrashPointTests/.*Found|TrialTests/(without|commonMistakes|largeClaims)'
 
 necessity: mutated-simulator ## Breaks every assumption, with the guard against it and without
@@ -259,12 +259,12 @@ model: mutated-simulator ## Tries everything that can happen to a small set of n
 	@$(MUTATED_SIMULATOR) model
 
 soak: requirements-for-tests ## Runs the long form of the tests of load and deadlines
-	REDLOCK_TEST_BUILD=1 REDLOCK_SOAK=1 swift test --no-parallel $(TEST_FLAGS) --filter "SoakTests|LossTests"
+	$(FULL) REDLOCK_SOAK=1 swift test --no-parallel $(FULL_FLAGS) --filter "SoakTests|LossTests"
 
 # make sanitize SANITIZERS=thread FILTER=DescendantTests
 SANITIZERS ?= address thread
 sanitize: requirements-for-tests ## Runs the engine, transport, store and supervision tests under ASan and TSan (over an hour)
-	for sanitizer in $(SANITIZERS); do .scripts/sanitize $$sanitizer $(TEST_FLAGS) || exit; done
+	for sanitizer in $(SANITIZERS); do .scripts/sanitize $$sanitizer $(FULL_FLAGS) || exit; done
 
 clean: ## Removes everything that was built
 	rm -rf .build

@@ -5,7 +5,7 @@ import PackageDescription
 
 /// The build of `make test`: warnings are errors, and the simulator and the tests of the command are included.
 let isTestBuild: Bool = Context.environment["REDLOCK_TEST_BUILD"] == "1"
-/// Also includes the benchmarks. In a test build, it optimises the code that the simulator runs.
+/// Includes the benchmarks, and makes a test build optimise the code that the simulator runs.
 let hasTools: Bool = Context.environment["REDLOCK_TOOLS"] == "1"
 /// The commit that `redlock --version` prints.
 let commit: String? = Context.environment["REDLOCK_COMMIT"]
@@ -404,6 +404,7 @@ let integrationTests: [Target] = [
 
 /// These need Lua, or the command with all of its traits.
 let toolTests: [Target] = [
+    // No test depends on it: SwiftPM would link its conformances into the test bundle.
     .executableTarget(
         name: "StoreClient",
         dependencies: ["FencedStorage", "MicroservicesCoordination", "Redlock", "SessionManagement"],
@@ -414,7 +415,7 @@ let toolTests: [Target] = [
     tests(
         "RedlockCLITests",
         [
-            "StoreClient", "CommandSupport", "Dashboard", "FencedStorage", "HTMLMarkup",
+            "CommandSupport", "Dashboard", "FencedStorage", "HTMLMarkup",
             "Hiredis",
             "InventoryManagement", "LocalRedis", "LockCore", "MicroservicesCoordination", "ProcessSupervision",
             "RedisTransport",

@@ -17,15 +17,25 @@ jobs:
       image: swift:6.3-bookworm
       # The supervision tests need a process that reaps orphans.
       options: --init
-    timeout-minutes: 180
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [test, test-full]
+    timeout-minutes: 300
     steps:
       - uses: actions/checkout@v4
       - run: apt-get update && apt-get install -y --no-install-recommends make procps tzdata
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: make test
-      - if: github.ref_type == 'tag'
+      # The repositories of the dependencies; every run resolves their versions and builds them anew.
+      - uses: actions/cache@v4
+        with:
+          path: ~/.cache/org.swift.swiftpm
+          key: swiftpm-${{ hashFiles('Package.swift') }}
+          restore-keys: swiftpm-
+      - run: make ${{ matrix.target }}
+      - if: github.ref_type == 'tag' && matrix.target == 'test'
         run: make dist TAG="$GITHUB_REF_NAME" REPOSITORY="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
-      - if: github.ref_type == 'tag'
+      - if: github.ref_type == 'tag' && matrix.target == 'test'
         uses: actions/upload-artifact@v4
         with:
           name: dist

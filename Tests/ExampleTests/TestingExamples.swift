@@ -4,11 +4,12 @@ import FencedStorage
 import LocalRedis
 import Redlock
 import RedlockTesting
+import TestSupport
 import Testing
 
 /// The examples of the landing pages of LocalRedis and RedlockTesting, and of "Test your code against lost leases and dead
 /// servers".
-@Suite(.serialized)
+@Suite(.tags(.deadline), .serialized)
 struct TestingExamples {
     @Test
     func startsPrivateServers() async throws {

@@ -275,7 +275,7 @@
             #expect(error?.description.contains("hunter2") == false && error?.description.contains("ss@") == false)
         }
 
-        @Test
+        @Test(.tags(.deadline))
         func cancelledWriteLeavesNothing() async throws {
             try await withStore { store, _ in
                 let isInside = AsyncStream.makeStream(of: Void.self)

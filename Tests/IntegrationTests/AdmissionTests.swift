@@ -90,7 +90,7 @@ struct AdmissionTests {
 
     /// The holder notices at its next renewal, and no other client is granted the lock before every lock that the nodes
     /// may have forgotten has ended.
-    @Test
+    @Test(.tags(.deadline))
     func majorityThatIsEmptiedServesTheQuarantine() async throws {
         let (lost, granted) = try await timesAfterEmptying(RedlockClient.self, nodes: [0, 1])
         #expect(lost < .milliseconds(900), "TTL / 3 after the last renewal")

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Redlock
 
-@Suite(.serialized)
+@Suite(.tags(.load), .serialized)
 struct BackpressureTests {
     @Test
     func burstIsGrantedBesideAHeldLease() async throws {

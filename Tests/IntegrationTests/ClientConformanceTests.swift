@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 /// What must hold both for the in-memory client and on real servers.
-@Suite(.timeLimit(.minutes(3)))
+@Suite(.tags(.deadline), .timeLimit(.minutes(3)))
 struct ClientConformanceTests {
     struct Site: Sendable {
         let one: RedlockClient

@@ -8,7 +8,7 @@
     import Testing
 
     /// Clocks that jump while a lock is held: the node has no vote, and no other client gets the lock because of it.
-    @Suite(.serialized)
+    @Suite(.tags(.deadline), .serialized)
     struct ClockTests {
         struct Jump: Sendable, CustomTestStringConvertible {
             let nodes: Int

@@ -25,9 +25,7 @@ struct CounterMemoryTests {
     }
 
     @Test
-    func countersStayForAWeekUnlessOlderClientsAreRuledOut() async throws {
-        let file = URL(filePath: #filePath + "/../../Support/Fixtures/0.3.0/acquire.lua").standardized
-        let releasedScript = try String(contentsOf: file, encoding: .utf8)
+    func countersStayForAWeekAfterAClockStep() async throws {
         try await withLocalRedis(nodes: 1) { redis in
             try await RedlockClient.enrolled(redis).shutdown()
             func expectRetention(of name: String, advice: String?) async throws {
@@ -41,19 +39,12 @@ struct CounterMemoryTests {
                 await client.shutdown()
             }
             try await expectRetention(of: "a", advice: nil)
-            try await redis[0].send("SCRIPT", "LOAD", releasedScript)
-            for name in ["a", "b"] { try await expectRetention(of: name, advice: "SCRIPT FLUSH") }
-            try await redis[0].send("SCRIPT", "FLUSH")
-            try await expectRetention(of: "after a restart", advice: "delete redlock:high-water-ignored")
-            try await redis[0].send("DEL", "redlock:high-water-ignored")
-            try await expectRetention(of: "c", advice: nil)
-            try await redis[0].send("ACL", "SETUSER", "default", "-script", "+script|load")
-            try await expectRetention(of: "d", advice: "+script|exists")
             try await redis[0].send(
                 "SET",
                 "redlock:high-water",
                 "\(Int(Date().timeIntervalSince1970) + 3_600) 0 300000"
             )
+            try await redis[0].send("DEL", "redlock:high-water-recent")
             try await expectRetention(of: "after a clock step", advice: "delete redlock:high-water on")
         }
     }
@@ -94,44 +85,6 @@ struct CounterMemoryTests {
             try await redis[0].send("ACL", "SETUSER", "default", "resetkeys", "~redlock:node", "~redlock:*:team/*")
             try await client.withLock("team/a") { _ in }
             #expect(Int(try await redis[0].send("TTL", "team/a".fenceKey) ?? "") ?? 0 > 600_000)
-            await client.shutdown()
-        }
-    }
-
-    @Test(arguments: ["lock", "fence", "inspect"], ["~redlock:none", "~redlock:high-water-*"])
-    func aUserWithoutTheMarkExtendsTheRetentionForOtherUsers(action: String, keys: String) async throws {
-        try await withLocalRedis(nodes: 1) { redis in
-            try await RedlockClient.enrolled(redis).shutdown()
-            let rules = ["~redlock:node", "~redlock:raised-fences", "~redlock:*:team/*", keys, "&*", "+@all"]
-            try await redis[0].send(["ACL", "SETUSER", "team", "on", ">hunter2"] + rules)
-            let url = redis.urls[0].replacing("://", with: "://team:hunter2@")
-            let team = try RedlockClient(nodes: [url], configuration: .patient)
-            switch action {
-            case "lock": try await team.withLock("team/a") { _ in }
-            case "fence": _ = try await team.raiseFence(of: "team/a", toAtLeast: FencingToken(rawValue: 1))
-            default: _ = try await team.inspect("team/a")
-            }
-            await team.shutdown()
-
-            let client = try RedlockClient(nodes: redis.urls, configuration: .patient)
-            try await client.withLock("team/b") { _ in }
-            let left = Int(try await redis[0].send("TTL", "team/b".fenceKey) ?? "") ?? 0
-            #expect((left > 600_000) == (action != "inspect"))
-            await client.shutdown()
-        }
-    }
-
-    @Test
-    func anOlderClientOnOneNodeIsRecordedOnAll() async throws {
-        let file = URL(filePath: #filePath + "/../../Support/Fixtures/0.3.0/acquire.lua").standardized
-        try await withLocalRedis(nodes: 3) { redis in
-            try await RedlockClient.enrolled(redis).shutdown()
-            try await redis[1].send("SCRIPT", "LOAD", String(contentsOf: file, encoding: .utf8))
-            let client = try RedlockClient(nodes: redis.urls, configuration: .patient)
-            try await client.withLock("a") { _ in }
-            for server in redis.servers {
-                try await eventually { try await server.send("EXISTS", "redlock:high-water-ignored") == "1" }
-            }
             await client.shutdown()
         }
     }

@@ -8,7 +8,7 @@ import Testing
 @testable import Redlock
 
 /// Locks that are had in turn.
-@Suite(.serialized)
+@Suite(.tags(.load), .serialized)
 struct FairnessTests {
     private static let fair = LockOptions(isFair: true)
     /// A turn lasts half a node timeout, which must cover the scheduling delays of a loaded machine.

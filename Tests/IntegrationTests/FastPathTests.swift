@@ -8,7 +8,7 @@ import Testing
 
 @testable import Redlock
 
-@Suite(.timeLimit(.minutes(2)))
+@Suite(.tags(.load), .timeLimit(.minutes(2)))
 struct FastPathTests {
 
     @Test

@@ -12,7 +12,7 @@ import Testing
 @testable import Redlock
 
 /// Tasks of one client that wait for one lock: they stand in line, and hand the lock over to each other.
-@Suite(.serialized)
+@Suite(.tags(.load), .serialized)
 struct HandOverTests {
     /// What the tasks saw that held the lock, in order.
     private final class Book: Sendable {

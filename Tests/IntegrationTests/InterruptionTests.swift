@@ -180,7 +180,7 @@ struct InterruptionTests {
         }
     }
 
-    @Test
+    @Test(.tags(.deadline))
     func longOutageEndsTheWaiting() async throws {
         var configuration = RedlockConfiguration.patient
         configuration.outageTolerance = .seconds(1)

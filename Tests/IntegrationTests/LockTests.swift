@@ -2,6 +2,7 @@
 
 import LocalRedis
 import Redlock
+import TestSupport
 import Testing
 
 /// The same suite over every layout of nodes: alone, three, five, and five of which two are dead.
@@ -74,7 +75,7 @@ struct LockTests {
         }
     }
 
-    @Test(arguments: Layout.allCases)
+    @Test(.tags(.deadline), arguments: Layout.allCases)
     func timesOutAndNamesTheHolder(_ layout: Layout) async throws {
         try await layout.withClient { client, _ in
             let lease = try await client.acquire("report", options: LockOptions(label: "the night job"))

@@ -14,7 +14,7 @@ struct LossTests {
         ProcessInfo.processInfo.environment["REDLOCK_SOAK"] == nil ? .milliseconds(200) : nil
 
     /// All servers are frozen while many bodies run; each body must be cancelled before its lease ends.
-    @Test(arguments: 0..<5)
+    @Test(.tags(.deadline), arguments: 0..<5)
     func bodyIsCancelledBeforeValidityEnds(_ round: Int) async throws {
         try await Layout.five.withClient { client, redis in
             let lateness = Durations()
@@ -73,7 +73,7 @@ struct LossTests {
         }
     }
 
-    @Test
+    @Test(.tags(.deadline))
     func lockTakenAwayIsLostAtTheNextRenewal() async throws {
         try await Layout.three.withClient { client, redis in
             let began = ContinuousClock.now
@@ -104,7 +104,7 @@ struct LossTests {
         }
     }
 
-    @Test
+    @Test(.tags(.deadline))
     func maximumHoldEndsTheRenewal() async throws {
         try await Layout.three.withClient { client, _ in
             let began = ContinuousClock.now
@@ -135,7 +135,7 @@ struct LossTests {
         }
     }
 
-    @Test
+    @Test(.tags(.deadline))
     func leaseThatIsForgottenIsRenewedNoMore() async throws {
         try await Layout.three.withClient { client, _ in
             _ = try await client.acquire("forgotten", options: LockOptions(ttl: .seconds(1)), renewal: .automatic)

@@ -41,6 +41,7 @@ struct MinimumHoldTests {
 
     @Test(
         "A lock stays for exactly the rest of its minimum hold, longer or shorter than its TTL, and is free without one (control)",
+        .tags(.deadline),
         arguments: Kind.allCases
     )
     func lockStaysForTheRest(_ kind: Kind) async throws {

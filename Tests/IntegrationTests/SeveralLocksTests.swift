@@ -2,6 +2,7 @@
 
 import LocalRedis
 import RedlockTesting
+import TestSupport
 import Testing
 
 @testable import Redlock
@@ -86,7 +87,7 @@ struct SeveralLocksTests {
     }
 
     /// A waiter for several locks is woken by the holder of the missing lock, whichever lock that is by then.
-    @Test
+    @Test(.tags(.deadline))
     func isWokenByTheHolderOfTheMissingLock() async throws {
         try await Layout.five.withClient { waiter, redis in
             let (one, other) = (
@@ -113,7 +114,7 @@ struct SeveralLocksTests {
     }
 
     /// A waiter that is woken for a lock, and cannot have it because another is missing, leaves it to the next waiter.
-    @Test
+    @Test(.tags(.deadline))
     func waiterThatCannotHaveAllLeavesTheTurnToOthers() async throws {
         try await Layout.five.withClient { waiter, redis in
             let (one, other) = (

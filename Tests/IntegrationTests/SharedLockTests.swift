@@ -121,7 +121,7 @@ struct SharedLockTests {
     }
 
     /// A waiting writer gets the lock as soon as the earlier readers are gone, even if others come later.
-    @Test
+    @Test(.tags(.deadline))
     func waitingWriterIsNotStarved() async throws {
         try await Layout.five.withClient { writer, redis in
             let readers = try await RedlockClient.connected(4, to: redis)
@@ -166,7 +166,7 @@ struct SharedLockTests {
     }
 
     /// A writer that stops waiting lets in the readers that it kept out.
-    @Test(arguments: [true, false])
+    @Test(.tags(.deadline), arguments: [true, false])
     func readersEnterWhenTheWriterGivesUp(isShutDown: Bool) async throws {
         try await Layout.three.withClient { reader, redis in
             let clients = try await RedlockClient.connected(2, to: redis)
@@ -274,7 +274,7 @@ struct SharedLockTests {
     }
 
     /// A writer that waits behind readers has the lock as soon as the last of them has gone.
-    @Test
+    @Test(.tags(.deadline))
     func lastReaderWakesTheWriter() async throws {
         try await Layout.five.withClient { writer, redis in
             let readers = try await RedlockClient.connected(2, to: redis)
@@ -350,7 +350,7 @@ struct SharedLockTests {
     }
 
     /// A share that belongs to a process which died ends with its TTL, and with it the key.
-    @Test
+    @Test(.tags(.deadline))
     func deadReaderKeepsNoWriterOutForLonger() async throws {
         try await Layout.three.withClient { client, redis in
             let dead = try await client.acquire("data", mode: .shared, options: LockOptions(ttl: .seconds(2)))

@@ -12,7 +12,7 @@ import Testing
 struct SlotTests {
     private func key(_ slot: Int) -> String { "redlock:slot:00\(slot):gpu" }
 
-    @Test
+    @Test(.tags(.deadline))
     func thereAreAsManyAsThereAre() async throws {
         try await Layout.five.withClient { client, redis in
             let other = try await RedlockClient.connected(to: redis)

@@ -10,7 +10,7 @@ import Testing
 /// Many processes want one lock while servers are killed and restarted under them.
 ///
 /// The short form runs with every other test; `make soak` sets REDLOCK_SOAK and runs the long one.
-@Suite(.serialized)
+@Suite(.tags(.load, .long), .serialized)
 struct SoakTests {
     @Test
     func neverTwoInside() async throws {

@@ -10,7 +10,7 @@ import Testing
 @testable import Redlock
 
 /// Tasks that run on the event loop of their client.
-@Suite(.serialized)
+@Suite(.tags(.load), .serialized)
 struct TaskExecutorTests {
     /// Where each step of a task ran that locked something.
     private func loopsOfSteps(_ client: RedlockClient) async throws -> [(any EventLoop)?] {

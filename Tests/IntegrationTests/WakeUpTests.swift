@@ -8,7 +8,7 @@ import Testing
 @testable import Redlock
 
 /// Clients that wait for a lock of another one: the nodes wake who is to have it next.
-@Suite(.serialized)
+@Suite(.tags(.deadline), .serialized)
 struct WakeUpTests {
     /// How many clients wait on the node that knows of most.
     private func queued(_ name: String, _ redis: LocalRedisSet) async throws -> Int {

@@ -52,9 +52,6 @@
                 if !wasUsedBy030 { #expect(try await reserve(old.key, .fewestParcels).expiry == old.expiry) }
                 _ = try await reserve("new", .only(["berlin"]))
                 await #expect(throws: StockError.self) { try await reserve("new", .fewestParcels) }
-                // 0.3.0 finds the binding only there.
-                let rows = try await database.run("SELECT request FROM stock_holds WHERE name = 'new'")
-                #expect(try rows[0].get("request") == "refuse\n1 mug\u{1F}berlin")
             }
         }
 

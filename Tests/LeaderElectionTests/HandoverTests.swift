@@ -9,7 +9,7 @@ import TestSupport
 import Testing
 
 /// Who leads next: the candidate that a request names, or the one with the highest priority.
-@Suite(.serialized)
+@Suite(.tags(.load), .serialized)
 struct HandoverTests {
     /// A turn lasts half a node timeout, which must cover the scheduling delays of a loaded machine.
     private func withLongTurns(

@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 /// The last resort against a leader that does not stop.
-@Suite(.serialized)
+@Suite(.tags(.deadline), .serialized)
 struct OverrunTests {
     @Test("A process whose leader does not stop is ended before its term is, though every thread is busy")
     func theProcessIsEnded() async throws {

@@ -9,7 +9,7 @@
     import TestSupport
     import Testing
 
-    @Suite(.timeLimit(.minutes(3)))
+    @Suite(.tags(.deadline), .timeLimit(.minutes(3)))
     struct FrozenProcessTests {
         @Test(arguments: [
             "computing", "waiting", "elsewhere", "rejoining", "standby", "spinning", "polling", "computingOnActors",

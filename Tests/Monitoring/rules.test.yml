@@ -6,7 +6,7 @@ rule_files: [../../Examples/Prometheus/redlock.rules.yml]
 evaluation_interval: 1m
 
 tests:
-  - name: routine work, a restart, a standby, a paused task and an optional migration
+  - name: routine work, a restart, a standby and a paused task
     interval: 1m
     input_series:
       - &exporter {series: 'redlock_part_up{job="a",instance="1",part="servers"}', values: 1x120}

@@ -5,6 +5,7 @@ import NIOCore
 import RedisTransport
 import RedlockTesting
 import Synchronization
+import TestSupport
 import Testing
 
 /// Servers that a client meets on its way to a connection.
@@ -229,7 +230,7 @@ struct NodeLinkTrafficTests {
 
     /// The first answer comes when half of its time is over; what is sent in its place has the other half, and not a
     /// whole time of its own.
-    @Test(arguments: [true, false])
+    @Test(.tags(.deadline), arguments: [true, false])
     func commandThatStandsInForAnotherIsDueWithIt(inheritsDeadline: Bool) async throws {
         let behaviour = afterHandshake { connection in
             _ = try await connection.receive()

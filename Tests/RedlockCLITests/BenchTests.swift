@@ -100,7 +100,7 @@ struct BenchTests {
     }
 
     /// In the first measurement and in the last.
-    @Test(arguments: [Duration.milliseconds(300), .milliseconds(4_300)])
+    @Test(.tags(.deadline), arguments: [Duration.milliseconds(300), .milliseconds(4_300)])
     func anInterruptEndsItInGoodOrder(after delay: Duration) async throws {
         try await withEnrolledRedis(nodes: 3) { redis in
             let running = try Executable.Running(

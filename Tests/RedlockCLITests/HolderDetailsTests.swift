@@ -2,6 +2,7 @@
 
 import Foundation
 import LocalRedis
+import TestSupport
 import Testing
 
 @testable import CommandSupport
@@ -9,7 +10,7 @@ import Testing
 @testable import RedlockCLI
 
 /// What is told of a holder besides its label.
-@Suite(.timeLimit(.minutes(2)))
+@Suite(.tags(.deadline), .timeLimit(.minutes(2)))
 struct HolderDetailsTests {
     /// The fields of a holder wherever there is JSON.
     static let fields: Set = [

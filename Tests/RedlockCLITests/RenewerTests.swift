@@ -90,7 +90,7 @@ struct RenewerTests {
     }
 
     /// The lock is on two of three servers, and one of those is down.
-    @Test(arguments: ["extend", "release"])
+    @Test(.tags(.deadline), arguments: ["extend", "release"])
     func aTokenOutlastsARollingRestart(command: String) async throws {
         try await withEnrolledRedis(nodes: 3, options: LocalRedisOptions(persistence: .appendOnlyAlways)) { redis in
             await redis[0].kill()

@@ -206,7 +206,7 @@ struct ScriptCommandTests {
         }
     }
 
-    @Test
+    @Test(.tags(.deadline))
     func jsonErrorsNameTheirKindAndTheLock() async throws {
         try await withEnrolledRedis(nodes: 1) { redis in
             _ = try await Executable.run(["acquire", "--label", "me", "a"], redis: redis.urls)

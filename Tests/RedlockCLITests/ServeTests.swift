@@ -274,7 +274,6 @@
                 try await withPostgreSQL(settings: []) { postgres in
                     let database = try await PostgreSQLDatabase(postgres.url)
                     _ = try await Inventory(database)
-                    try await database.run("DELETE FROM schema_versions WHERE component = 'stock+additions'")
                     try await database.run("CREATE ROLE viewer")
                     try await database.run(
                         "GRANT SELECT ON schema_versions, stock_levels, stock_holds, stock_movements TO viewer"
@@ -289,8 +288,7 @@
 
                     try await database.run("ALTER ROLE viewer LOGIN")
                     try await site.waitFor(#""healthy":true"#, at: "/health")
-                    let alerts = try await site.waitFor("optional migrations are pending", at: "/json")
-                    #expect(!alerts.contains("failure"))
+                    #expect(try await !site.get("/json").body.contains("failure"))
 
                     try await database.run("ALTER SYSTEM SET synchronous_standby_names = 'absent'")
                     try await database.run("SELECT pg_reload_conf()")

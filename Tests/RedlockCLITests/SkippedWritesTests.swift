@@ -16,7 +16,7 @@ import Testing
 @Suite(.timeLimit(.minutes(2)))
 struct SkippedWritesTests {
     enum Evidence: CaseIterable {
-        case both, statisticsOnly, recordOnly, recordAfterRewrite, refreshedByOlderClient, nothingLost
+        case both, statisticsOnly, recordOnly, recordAfterRewrite, nothingLost
     }
 
     private func withServer(
@@ -58,7 +58,7 @@ struct SkippedWritesTests {
             if evidence == .recordAfterRewrite { try await rewrite() }
             #expect(try await run("acquire", "payroll").exitCode == 0)
             if evidence == .statisticsOnly {
-                // As an older client writes it.
+                // As in the records of releases before 0.4.0.
                 let record = try #require(try await server.send("GET", "redlock:node"))
                 _ = try await server.send("SET", "redlock:node", record.replacing(/\ replay=\d+/, with: ""))
             }
@@ -67,19 +67,6 @@ struct SkippedWritesTests {
                 _ = try await server.send("CONFIG", "RESETSTAT")
             }
 
-            if evidence == .refreshedByOlderClient {
-                _ = try await server.send("ACL", "SETUSER", "default", "+set")
-                let process = try #require(try await server.send("INFO")?.firstMatch(of: /run_id:(\w+)/)?.1)
-                let record = try #require(try await server.send("GET", "redlock:node")).replacing(
-                    /\ replay=\w+/,
-                    with: ""
-                )
-                _ = try await server.send(
-                    "SET",
-                    "redlock:node",
-                    record.replacing(/run=\w+/, with: "run=\(process)").replacing("durable=no", with: "durable=yes")
-                )
-            }
             let isLost = try await server.send("EXISTS", "redlock:lock:payroll") == "0"
             if try await server.send("INFO")?.contains("redis_version:7.0.") == true {
                 #expect(isLost == (evidence != .nothingLost))

@@ -91,7 +91,7 @@ struct SupervisionTests {
         }
     }
 
-    @Test
+    @Test(.tags(.deadline))
     func aLostLockStopsTheCommandInTime() async throws {
         let trace = FileManager.default.temporaryDirectory.appending(path: "redlock-trace-\(UUID().uuidString)")
         defer { try? FileManager.default.removeItem(at: trace) }
@@ -182,9 +182,13 @@ struct SupervisionTests {
     }
 
     /// The controls: the lock was taken away, or its minimum hold is cut short.
-    @Test(arguments: [
-        ("run", false, 0), ("elect --kill-background", false, 0), ("run", true, 75), ("run --min-hold 20s", false, 75),
-    ])
+    @Test(
+        .tags(.deadline),
+        arguments: [
+            ("run", false, 0), ("elect --kill-background", false, 0), ("run", true, 75),
+            ("run --min-hold 20s", false, 75),
+        ]
+    )
     func aJobThatEndedInTimeSurvivesALateResume(command: String, isTakenAway: Bool, code: Int) async throws {
         try await withEnrolledRedis(nodes: 1) { redis in
             let script = "trap 'exit 0' USR1; sleep 8 >/dev/null 2>&1 & echo $$ ready; while :; do sleep 0.05; done"
@@ -230,7 +234,7 @@ struct SupervisionTests {
         }
     }
 
-    @Test
+    @Test(.tags(.deadline))
     func aReaderThatStopsReadingDoesNotKeepTheCommandAlive() async throws {
         try await withEnrolledRedis(nodes: 1) { redis in
             // Standard error is a full pipe that no process reads.

@@ -13,18 +13,16 @@
             let root = URL(fileURLWithPath: #filePath + "/../../..").standardized.path
             let result = try await Executable.shell(
                 """
-                folder=$(mktemp -d) && trap 'rm -r "$folder"' EXIT && ulimit -c 0
-                "$ROOT/.scripts/limit_tests.py" 15 "$folder/report.xml" "$PROGRAM" --testing-library swift-testing \
-                    --no-parallel --filter TimeLimitSubjects >&2
-                echo "$? $(cat "$folder"/*.xml | grep -c '<testcase') $(cat "$folder"/*.xml | grep -c '<failure')"
+                ulimit -c 0
+                "$ROOT/.scripts/run_tests.py" --limit 10 --filter TimeLimitSubjects "$PROGRAM"
                 """,
                 environment: [
                     "ROOT": root, "PROGRAM": BuiltProgram.path("redlockPackageTests.xctest"), "REDLOCK_TEST_HANG": "1",
                     "SWIFT_BACKTRACE": "enable=no",
                 ]
             )
-            #expect(result.output == "1 3 1\n", "\(result.errors)")
-            #expect(result.errorLines.contains { $0.contains("blocks()") && $0.contains("exceeded the time limit") })
+            #expect(result.exitCode == 1 && result.output.hasSuffix("2 passed, 1 failed\n"), "\(result.output)")
+            #expect(result.output.contains(/blocks\(\).* exceeded the time limit/))
         }
     }
 

@@ -287,6 +287,7 @@
                         )
                         processes.append(try start("serve \(service)"))
                     }
+                    #expect(try await run("store migrate --store \(url)").exitCode == 0)
                     #expect(try await run("saga list --store \(url)").output.contains(/(?s)running.*completed/))
                     processes.append(try start("coordinate successor"))
                     try await eventually("the second saga ends") {
@@ -326,7 +327,7 @@
 
         @Test
         func aTaskThatANewerVersionHasWrittenSaysSo() async throws {
-            try await withStore(.sqlite, "ledger") { url, _ in
+            try await withStore(.sqlite, "./ledger") { url, _ in
                 try await SQLiteDatabase(path: String(url.dropFirst(7))).run(
                     "INSERT INTO schedule_tasks VALUES ('default', 'newer', '{}', 0)"
                 )
@@ -356,15 +357,22 @@
             _ body: (_ url: String, _ folder: URL) async throws -> Void
         ) async throws {
             try await withFolder { folder in
+                // The upgrade step for the stores of releases before 0.3.0.
+                func migrated(_ url: String) async throws -> String {
+                    if name.contains(/^(\.|0\.2\.0)\//) {
+                        #expect(try await run("store migrate --store \(url)").exitCode == 0)
+                    }
+                    return url
+                }
                 switch store {
                 case .sqlite:
                     try await Fixture("\(name).sqlite.sql").load(intoFile: folder.path + "/store.db")
-                    try await body("sqlite:\(folder.path)/store.db", folder)
+                    try await body(migrated("sqlite:\(folder.path)/store.db"), folder)
                 case .postgresql:
                     try await withPostgreSQL { server in
                         try Data(Fixture("\(name).postgresql.sql").text.utf8).write(to: folder.appending(path: "dump"))
                         try server.run(file: folder.path + "/dump")
-                        try await body(server.address, folder)
+                        try await body(migrated(server.address), folder)
                     }
                 case .redis:
                     try await withLocalRedis(nodes: 1, options: LocalRedisOptions(persistence: .appendOnlyAlways)) {

@@ -47,7 +47,6 @@ struct RenewalTests {
         var medianMicroseconds: Int64? { nil }
         func readClocks(of nodes: NodeSet) {}
         func countsVote(of node: Int, under record: RecordID) -> Bool { true }
-        var mayHaveOlderClients: Bool { false }
         func inspectOverdueNodes() {}
         func countsExtension(of node: Int) -> Bool { true }
         func problem(of node: Int) -> String { "none" }

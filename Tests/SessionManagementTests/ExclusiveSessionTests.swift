@@ -80,7 +80,7 @@ struct ExclusiveSessionTests {
         }
     }
 
-    @Test
+    @Test(.tags(.deadline))
     func waitingHasAnEndAndNamesTheHolder() async throws {
         try await Self.withServers { servers, _ in
             let browser = Browser()

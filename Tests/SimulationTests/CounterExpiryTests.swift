@@ -1,27 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Foundation
 import Hiredis
 import RedlockSimulation
 import Testing
 
 @testable import Redlock
 
-/// The real scripts, with counters that expire, clocks that are set back, and older clients.
+/// The real scripts, with counters that expire and clocks that are set back.
 struct CounterExpiryTests {
     private enum Step: CaseIterable {
-        case grant, grantTogether, grantForADay, grantToOlderClient, grantOfAnotherName
-        case raiseToFirstToken, manyGrantsToOlderClients, waitForRefresh, waitForExpiry, shortStepBack, longStepBack
+        case grant, grantTogether, grantForADay, grantOfAnotherName
+        case raiseToFirstToken, manyGrants, waitForRefresh, waitForExpiry, shortStepBack, longStepBack
         case returnAfterExpiry
     }
 
     private static let week = TokenCounter.lifeMilliseconds
     private let node = Driven()
-    private let releasedScript: String
 
-    init() throws {
-        let file = URL(filePath: #filePath + "/../../Support/Fixtures/0.3.0/acquire.lua").standardized
-        releasedScript = try String(contentsOf: file, encoding: .utf8)
+    init() {
         node.enrol()
     }
 
@@ -56,15 +52,6 @@ struct CounterExpiryTests {
         return (reply.array?.first ?? reply).integer ?? 0
     }
 
-    private func grantToOlderClient() -> Int64 {
-        advance(0.001)
-        let id = node.server.value(at: "node")?.prefix(16) ?? ""
-        let arguments = ["ann", "1000", "\(node.clock.microseconds) 50000 \(Self.week) \(id)"]
-        defer { node.server.delete("lock:a") }
-        let keys = ["node", "lock:a", "fence:a", "readers:a"]
-        return node.server.execute(["EVAL", releasedScript, "4"] + keys + arguments).integer ?? 0
-    }
-
     private func raise(to token: Int64) {
         advance(0.001)
         let command = RaiseByHand(
@@ -81,10 +68,9 @@ struct CounterExpiryTests {
     private func tokensIncrease(_ steps: [Step], without key: String?) -> Bool {
         node.server.flushAll()
         node.enrol()
-        var (highest, latestTime) = (grant(), node.clock.microseconds)
+        var highest = grant()
         let first = highest
         for step in steps + [.grant] {
-            latestTime = max(latestTime, node.clock.microseconds)
             if key == "high-water" { node.server.delete("high-water") }
             // A copy that never expires reveals nothing.
             if key == "high-water-recent" { _ = node.server.execute(["SET", "high-water-recent", ""]) }
@@ -93,12 +79,9 @@ struct CounterExpiryTests {
             case .grant: token = grant()
             case .grantTogether: token = grant(["a", "b"])
             case .grantForADay: token = grant(life: Self.week / 7)
-            // An older client that arrives undetected tolerates a step of four minutes.
-            case .grantToOlderClient:
-                if latestTime - node.clock.microseconds < 240_000_000 { token = grantToOlderClient() }
             case .raiseToFirstToken: for token in [1, first] { raise(to: token) }
             case .grantOfAnotherName: grant(["b"])
-            case .manyGrantsToOlderClients:
+            case .manyGrants:
                 advance(23)
                 if life() != -2 { token = node.server.execute(["INCRBY", "fence:a", "2000000"]).integer }
             case .waitForRefresh: advance(67)
@@ -107,7 +90,6 @@ struct CounterExpiryTests {
             case .longStepBack: advance(-3_600)
             case .returnAfterExpiry:
                 advance(311)
-                latestTime = max(latestTime, node.clock.microseconds)
                 advance(-311.001)
             }
             guard let token else { continue }

@@ -2,13 +2,14 @@
 
 import LockCore
 import MutationSwitch
+import TestSupport
 import Testing
 
 @testable import RedlockSimulator
 
 /// The mistakes that `make mutants` plants, and the assumptions that `make necessity` breaks, are complete; both are
 /// parts of `make test`.
-@Suite
+@Suite(.tags(.long))
 struct PlantedMistakeTests {
     /// The control: without a mistake, the same worlds show nothing.
     @Test

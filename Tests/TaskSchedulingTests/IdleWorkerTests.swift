@@ -8,7 +8,7 @@ import Testing
 @testable import TaskScheduling
 
 /// What workers cost that have nothing to do.
-@Suite(.serialized)
+@Suite(.tags(.deadline), .serialized)
 struct IdleWorkerTests {
     @Test(
         "Idle workers ask the ledger less than once a second, with ten tasks or a thousand, and need next to no processor time"

@@ -33,7 +33,8 @@ struct WorkerKnownDefectsTests {
 
     /// ShedLock 870: with a pause between runs, each node counted from its own last run, so that the task ran too often.
     @Test(
-        "A pause between runs counts from the last run on any worker; if each counted its own, they would be shorter (control)"
+        "A pause between runs counts from the last run on any worker; if each counted its own, they would be shorter (control)",
+        .tags(.deadline)
     )
     func pausesCountFromTheLastRun() async throws {
         try await withSite { site in
@@ -178,7 +179,10 @@ struct WorkerKnownDefectsTests {
     }
 
     /// River 1035: after two weeks without a worker, a job for each time of a schedule of seconds was made.
-    @Test("Two weeks that were missed every five seconds are one run and one line in the account, within moments")
+    @Test(
+        "Two weeks that were missed every five seconds are one run and one line in the account, within moments",
+        .tags(.deadline)
+    )
     func longOutagesAreOneEntry() async throws {
         try await withSite { site in
             let worker = try site.worker("w")

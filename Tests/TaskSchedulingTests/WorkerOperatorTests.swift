@@ -162,7 +162,10 @@ struct WorkerOperatorTests {
         }
     }
 
-    @Test("A worker that is cancelled cancels its runs and writes that down; another worker runs them at once")
+    @Test(
+        "A worker that is cancelled cancels its runs and writes that down; another worker runs them at once",
+        .tags(.deadline)
+    )
     func cancellationIsWrittenDown() async throws {
         try await withSite { site in
             var configuration = SchedulerConfiguration.quick

@@ -66,7 +66,6 @@ def trial(site):
     site.environment |= {"REDLOCK_LEDGER": store, "REDLOCK_SAGAS": store}
     site.environment |= {"REDLOCK_POOL_STORE": store, "REDLOCK_POOL": "printers"}
     shop = site.start_shop()
-    site.sql("DELETE FROM schema_versions WHERE component = 'stock+additions'")
     site.run("echo '#: name=job\n@every 10s test ! -e '$PWD/broken >jobs")
 
     def work():
@@ -95,7 +94,7 @@ def trial(site):
     site.stop("redis-2")
     site.start_redis(2)
     watch(site, CALM_SECONDS, set())
-    print("all is well, with a restart and an optional migration: no alert", flush=True)
+    print("all is well, with a restart: no alert", flush=True)
 
     def each(action, *items):
         return lambda: [action(item) for item in items]

@@ -190,9 +190,6 @@ class Endurance:
             self.site.stop(name)
             self.shops[name] = self.site.start_shop(name)
         self.site.run(f"redlock store migrate --store {self.site.store()}")
-        # The steps of "Counter retention".
-        for command in ("SCRIPT FLUSH", "DEL redlock:high-water-ignored"):
-            self.site.run(f"for n in 1 2 3; do redis-cli -h 10.0.0.$n {command}; done")
 
     def maintain(self, until):
         steps = [self.restart_nodes, self.back_up, self.hand_over]

@@ -34,6 +34,4 @@ public protocol FencedStore: Sendable {
     /// - Parameter resource: one of `FencedGrant.fencedResources`.
     func highestToken(of resource: FencedResource) async throws -> FencingToken?
 
-    /// The same by the name or storage key of the resource; a store need not implement it.
-    @_disfavoredOverload func highestToken(of resource: String) async throws -> FencingToken?
 }

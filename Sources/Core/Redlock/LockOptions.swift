@@ -136,7 +136,8 @@ public struct LockOptions: Sendable {
         isFair: Bool = false,
         allowsHandOver: Bool = true,
         priority: Int = 0,
-        recordedGrants: Int = 0
+        recordedGrants: Int = 0,
+        counterLife: Duration? = nil
     ) {
         self.ttl = ttl
         self.wait = wait
@@ -150,40 +151,7 @@ public struct LockOptions: Sendable {
         self.allowsHandOver = allowsHandOver
         self.priority = priority
         self.recordedGrants = recordedGrants
+        explicitCounterLife = counterLife
     }
 
-    /// Options with an explicit ``counterLife``.
-    @_disfavoredOverload
-    @inline(never)
-    public init(
-        ttl: Duration = .seconds(10),
-        wait: WaitPolicy = .forever,
-        maximumHold: Duration? = nil,
-        minimumHold: Duration? = nil,
-        cancellationMargin: Duration? = nil,
-        label: String? = nil,
-        note: String? = nil,
-        isReentrant: Bool = false,
-        isFair: Bool = false,
-        allowsHandOver: Bool = true,
-        priority: Int = 0,
-        recordedGrants: Int = 0,
-        counterLife: Duration = .seconds(7 * 86_400)
-    ) {
-        self.init(
-            ttl: ttl,
-            wait: wait,
-            maximumHold: maximumHold,
-            minimumHold: minimumHold,
-            cancellationMargin: cancellationMargin,
-            label: label,
-            note: note,
-            isReentrant: isReentrant,
-            isFair: isFair,
-            allowsHandOver: allowsHandOver,
-            priority: priority,
-            recordedGrants: recordedGrants
-        )
-        self.counterLife = counterLife
-    }
 }

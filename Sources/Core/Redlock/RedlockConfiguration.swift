@@ -141,14 +141,6 @@ public struct RedlockConfiguration: Sendable {
     /// wait for a holder do not count.
     public var maximumQueuedAcquires: Int = 250_000
 
-    /// Has no effect; to avoid thread switches, run tasks on ``LockClient/taskExecutor``.
-    @available(*, deprecated, message: "has no effect; use withTaskExecutorPreference(client.taskExecutor)")
-    public var allowsDirectCalls: Bool {
-        get { storedAllowsDirectCalls }
-        set { storedAllowsDirectCalls = newValue }
-    }
-    private var storedAllowsDirectCalls: Bool = true
-
     /// Replaces the limit on commands in flight that the node timeout implies, for tests and the simulator.
     package var commandWindow: Int?
 
@@ -156,8 +148,6 @@ public struct RedlockConfiguration: Sendable {
     package var mostAttemptsWithoutWaiting = 6
 
     /// Whether commands of one tick share the call of a script.
-    ///
-    /// The simulator turns it off for some clients, which then send what earlier versions send.
     package var sendsBatches = true
 
     /// Replaces the automatic life of counters, which is longer than most simulations.
@@ -172,8 +162,6 @@ public struct RedlockConfiguration: Sendable {
     public init() {}
 
     /// Creates settings in which each omitted argument keeps its default.
-    ///
-    /// `allowsDirectCalls` is deprecated, and has no effect.
     public init(
         nodeTimeout: Duration? = nil,
         connectTimeout: Duration? = nil,
@@ -188,8 +176,7 @@ public struct RedlockConfiguration: Sendable {
         drift: DriftProfile? = nil,
         keyPrefix: String? = nil,
         label: String? = nil,
-        maximumQueuedAcquires: Int? = nil,
-        allowsDirectCalls: Bool = true
+        maximumQueuedAcquires: Int? = nil
     ) {
         if let nodeTimeout { self.nodeTimeout = nodeTimeout }
         if let connectTimeout { self.connectTimeout = connectTimeout }
@@ -205,7 +192,6 @@ public struct RedlockConfiguration: Sendable {
         if let keyPrefix { self.keyPrefix = keyPrefix }
         if let label { self.label = label }
         if let maximumQueuedAcquires { self.maximumQueuedAcquires = maximumQueuedAcquires }
-        storedAllowsDirectCalls = allowsDirectCalls
         adaptsToLatency = nodeTimeout == nil
         awaitsNeededReplies = nodeTimeout == nil
         hasExplicitOutageTolerance = outageTolerance != nil

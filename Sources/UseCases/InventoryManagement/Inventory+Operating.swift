@@ -14,8 +14,7 @@ package struct Crowd: Hashable, Sendable {
 extension Inventory {
     package static let schema = Schema(
         "stock",
-        StockSchema.migrations,
-        additions: [.primaryKey("oldest_key_ms", of: "stock_memory")],
+        StockSchema.migrations + [.primaryKey("oldest_key_ms", of: "stock_memory")],
         privileges: [
             "stock_levels": ["INSERT", "UPDATE"], "stock_requests": ["INSERT", "DELETE"], "stock_movements": ["INSERT"],
             "stock_memory": ["UPDATE"], "stock_rooms": ["INSERT", "UPDATE"],

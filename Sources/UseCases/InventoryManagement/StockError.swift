@@ -113,7 +113,7 @@ extension StockError: StorageErrorTranslation {
         case .invalidArgument: self.init(.invalidArgument, error.message)
         default:
             self.init(
-                error.isReportedAsRejection ? .storeRejected : .storeUnavailable,
+                error.rejection != nil ? .storeRejected : .storeUnavailable,
                 error.rejection ?? "the stock cannot be used now: \(error)"
             )
         }

@@ -90,7 +90,7 @@ extension SagaError: StorageErrorTranslation {
 
         default:
             self.init(
-                error.isReportedAsRejection ? .storeRejected : .storeUnavailable,
+                error.rejection != nil ? .storeRejected : .storeUnavailable,
                 error.rejection ?? "the database has failed: \(error)"
             )
         }

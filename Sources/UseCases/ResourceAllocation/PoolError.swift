@@ -90,7 +90,7 @@ extension PoolError: StorageErrorTranslation {
         case .invalidArgument: self.init(.invalidArgument, error.message)
         default:
             self.init(
-                error.isReportedAsRejection ? .storeRejected : .storeUnavailable,
+                error.rejection != nil ? .storeRejected : .storeUnavailable,
                 error.rejection ?? "the pool cannot be used now: \(error)"
             )
         }

@@ -3,7 +3,6 @@
 #if AsyncHTTPClient
 
     public import AsyncHTTPClient
-    import Logging
     public import MicroservicesCoordination
     import NIOCore
     import NIOHTTP1
@@ -27,8 +26,6 @@
         public let name: String
         private let url: String
         private let acceptsEmptyReplies: Bool
-        /// Reports unproven successes, if the program has not chosen to accept them.
-        var logger: Logger?
         private let client: HTTPClient
         private let headers: @Sendable () async throws -> [String: String]
 
@@ -93,13 +90,6 @@
             }
             let reply: SagaReply = try await reply(in: response)
             guard reply.isUnproven, acceptsEmptyReplies else { return try reply.outcome(from: name) }
-            logger?.warning(
-                "an empty response without Saga-Result counts as a success, although a proxy may have sent it: use HTTPParticipant(name:url:)",
-                metadata: [
-                    "participant": "\(name)", "saga": "\(call.saga)", "step": "\(call.step)",
-                    "operation": "\(call.operation)",
-                ]
-            )
             return BarrierOutcome(.performed)
         }
 

@@ -115,7 +115,7 @@ extension SessionError: StorageErrorTranslation {
         case .invalidArgument: self.init(.invalidArgument, error.message)
         default:
             self.init(
-                error.isReportedAsRejection ? .storeRejected : .storeUnavailable,
+                error.rejection != nil ? .storeRejected : .storeUnavailable,
                 error.rejection ?? "the sessions cannot be used now: \(error)"
             )
         }

@@ -46,7 +46,7 @@
             }
         }
 
-        @Test(arguments: ["stock", "sagas"]) func releasedTablesGetPrimaryKeysAndKeepTheirVersion(_ fixture: String)
+        @Test(arguments: ["stock", "sagas"]) func releasedTablesGetPrimaryKeys(_ fixture: String)
             async throws
         {
             try await withPostgreSQL { (server) async throws in
@@ -57,15 +57,24 @@
                 let admin = try await PostgreSQLDatabase(server.url)
                 let keyless: SQL =
                     "SELECT relname FROM pg_stat_user_tables WHERE relid NOT IN (SELECT indrelid FROM pg_index WHERE indisprimary)"
-                #expect(
-                    try await Executable.run(
-                        (fixture == "stock" ? ["stock", "levels"] : ["saga", "list"]) + ["--store", server.url]
-                    ).exitCode == 0
-                )
+                let query = (fixture == "stock" ? ["stock", "levels"] : ["saga", "list"]) + ["--store", server.url]
+                let refusal = try await Executable.run(query)
+                #expect(refusal.exitCode == 69 && refusal.errors.contains("redlock store migrate"), "\(refusal)")
                 #expect(try await !admin.run(keyless).isEmpty)
                 #expect(try await migrate(server.url).output.contains("migrated"))
                 #expect(try await admin.run(keyless) == [])
-                #expect(try await admin.run("SELECT FROM schema_versions WHERE version <> 1") == [])
+                #expect(try await Executable.run(query).exitCode == 0)
+            }
+        }
+
+        @Test(arguments: ["0.3.0", "0.4.0"], ["ledger", "stock", "sagas"])
+        func tablesWithTheirAdditionsAreCurrent(_ version: String, _ fixture: String) async throws {
+            try await withPostgreSQL { (server) async throws in
+                try server.run(
+                    file: URL(filePath: #filePath).deletingLastPathComponent().path
+                        + "/../../Support/Fixtures/\(version)/\(fixture).postgresql.sql"
+                )
+                #expect(try await migrate(server.url, "--check").exitCode == 0)
             }
         }
 

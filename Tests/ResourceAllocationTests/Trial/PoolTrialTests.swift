@@ -13,7 +13,7 @@
     @testable import UnitClaimant
 
     /// Each unit has one user, whatever befalls the processes that want it.
-    @Suite(.serialized)
+    @Suite(.tags(.load), .serialized)
     struct PoolTrialTests {
         @Test(
             "Processes are killed and stopped, a node and the database fail, units come and go: no unit is in two hands, unclean, or lost"

@@ -217,7 +217,7 @@ package struct CommandFailure: Error, CustomStringConvertible {
         if let rejection = error.rejection {
             self.init(
                 exitCode: ExitStatus.unavailable,
-                code: error.isReportedAsRejection ? "storeRejected" : "\(noun)Unavailable",
+                code: "storeRejected",
                 "the \(noun) \(address) cannot be used: \(rejection)"
             )
             return

@@ -80,13 +80,13 @@ package enum StoreContents: String, CaseIterable, Sendable {
         return CommandFailure(
             exitCode: ExitStatus.conflict,
             code: codeOfAbsence,
-            "\(missing) in \(url), or its schema is outdated, or this user cannot read it; \(maker)"
+            "\(missing) in \(url), or this user cannot read it; \(maker)"
         )
     }
 }
 
 extension StoreConnection {
-    /// Whether it has the contents, as this version writes them or a newer one; nothing is written.
+    /// Whether it has the contents, in any version; nothing is written.
     package func has(_ contents: StoreContents) async throws -> Bool {
         switch (self, contents) {
         case (.sql(let database), _): try await database.hasTables(of: contents.schema)

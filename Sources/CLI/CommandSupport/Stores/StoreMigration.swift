@@ -39,7 +39,7 @@ package struct StoreMigration: Sendable {
     package mutating func apply() async throws {
         try await url.telling { [self] in
             guard isPending, case .sql(let database) = try await url.connect(isNew: true) else { return }
-            for module in modules { try await database.migrate(module.schema, requiresAdditions: true) }
+            for module in modules { try await database.migrate(module.schema) }
         }
         isApplied = true
     }

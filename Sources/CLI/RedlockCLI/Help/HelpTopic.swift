@@ -72,7 +72,6 @@ enum HelpTopic: String, CaseIterable {
               REDLOCK_POOL                the pool name
               REDLOCK_SAGAS               the saga log
               REDLOCK_ACTION_TOKEN        the secret for dashboard actions
-              REDLOCK_LEGACY_STORE_ERRORS  1 for the store error codes of 0.2.0
               XDG_STATE_HOME              the base directory of `redlock local`
               NO_COLOR                    disables colours
 

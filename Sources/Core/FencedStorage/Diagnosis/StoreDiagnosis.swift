@@ -128,14 +128,13 @@ package struct StoreDiagnosis: Sendable {
             return .fail(.schemas, list(found), "a newer version created these tables: update this program")
         }
         guard pending.isEmpty else {
-            let isRequired: Bool = found.contains { $0.version < $0.known }
             return Finding(
                 need: .schemas,
                 verdict: .unknown,
                 reason:
-                    "\(list(found)); \(isRequired ? "" : "optional ")migrations are pending for \(pending.joined(separator: ", "))",
+                    "\(list(found)); migrations are pending for \(pending.joined(separator: ", "))",
                 remedy: "run `redlock store migrate`",
-                stopsWork: isRequired
+                stopsWork: true
             )
         }
         return .pass(.schemas, found.isEmpty ? "no tables of this package" : list(found))

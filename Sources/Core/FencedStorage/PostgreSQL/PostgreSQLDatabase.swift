@@ -59,8 +59,8 @@
 
         let connections: PostgreSQLConnections
         private let changeHub: ChangeHub
-        /// Whether opening a module may apply optional migrations.
-        let appliesAdditions: Bool
+        /// Whether opening a module may migrate its tables.
+        let mayMigrate: Bool
 
         /// Where the fencing tokens are kept: the table with its schema, so that no setting of a session leads to another.
         public let tokenTable: FencedTokenTable
@@ -82,7 +82,7 @@
             let connections = try PostgreSQLConnections(connection, configuration: configuration)
             self.connections = connections
             changeHub = Self.changeHub(on: connections)
-            appliesAdditions = true
+            mayMigrate = true
             tokenTable = try await Self.tokenTable(configuration.table, connections)
         }
 
@@ -92,7 +92,7 @@
             let connections = try PostgreSQLConnections(connection, configuration: configuration)
             self.connections = connections
             changeHub = Self.changeHub(on: connections)
-            appliesAdditions = false
+            mayMigrate = false
             let first = try await connections.take()
             defer { connections.giveBack(first) }
             let wanted = FencedTokenTable(configuration.table)

@@ -32,9 +32,6 @@ extension StorageError {
         }
     }
 
-    /// Whether modules report it with the code `storeRejected`.
-    package var isReportedAsRejection: Bool { rejection != nil && !Self.reportsRejectionsAsUnavailable }
-
     /// Describes a failure that a retry cannot fix; nil for all others.
     package var rejection: String? {
         let name: String? =

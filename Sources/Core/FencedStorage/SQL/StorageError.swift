@@ -49,7 +49,6 @@ public struct StorageError: Error, Hashable, Sendable, CustomStringConvertible {
 
     /// Why the store rejected the operation, if that is known.
     public private(set) var cause: Cause?
-    private(set) var file: String?
 
     /// What happened, with the code of the server.
     public var description: String {
@@ -71,7 +70,6 @@ public struct StorageError: Error, Hashable, Sendable, CustomStringConvertible {
 
     init(_ code: Code, file: String, _ message: String) {
         self.init(code, "\(file): \(message)")
-        self.file = file
     }
 }
 

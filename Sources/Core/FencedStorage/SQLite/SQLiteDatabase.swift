@@ -18,8 +18,8 @@
         public let tokenTable: FencedTokenTable
         private let connections: any SQLiteConnections
         private let changeHub: ChangeHub
-        /// Whether opening a module may apply optional migrations.
-        private(set) var appliesAdditions: Bool = true
+        /// Whether opening a module may migrate its tables.
+        private(set) var mayMigrate: Bool = true
 
         /// That of SQLite.
         public var dialect: SQLDialect { .sqlite }
@@ -49,7 +49,7 @@
             connections = SQLiteConnectionPair(writer: try await connect(), reader: try await connect())
             tokenTable = FencedTokenTable()
             changeHub = Self.changeHub(ofFile: path)
-            appliesAdditions = false
+            mayMigrate = false
         }
 
         /// A new database in memory, which ends with its last reference.

@@ -31,34 +31,34 @@ extension SQLDatabase {
         try await migrate(Schema(component, applicationMigrations: migrations))
     }
 
-    /// Applies what is pending; additions to existing tables are skipped where they fail, unless they are required.
-    package func migrate(_ schema: Schema, requiresAdditions: Bool = false) async throws {
+    /// Applies the pending migrations.
+    package func migrate(_ schema: Schema) async throws {
         let name: String? = configuredSchema
         // Current tables need no write, and so no privilege.
         let state: SchemaState = try await state(of: schema)
         try schema.requireKnown(state)
-        let isOptional: Bool = state.version == schema.version && !requiresAdditions
-        guard schema.isPending(state), !isOptional || upgradesOnOpen else { return }
+        guard schema.isPending(state) else { return }
+        let remedy: String =
+            "the tables of \(schema.component) need a migration; run `redlock store migrate` as their owner"
+        guard runsMigrations || state.version == nil else { throw StorageError(.refused, cause: .setup, remedy) }
         do {
             // Another process may be creating the version table.
             try await Retry(.system, for: .seconds(1)).run(if: { $0.code == .conflict || $0.isOfTableMadeMeanwhile }) {
                 try await write { try schema.apply(SchemaCatalog($0, schema: name), in: $0) }
             }
-        } catch let error as StorageError where isOptional && error.code != .newerSchema {
-            // The module works without them, and `doctor --store` reports them.
         } catch let error as StorageError where error.cause == .permission {
             throw StorageError(
                 error.code,
                 cause: error.cause,
                 sqlState: error.sqlState,
-                "the tables of \(schema.component) need a migration; run `redlock store migrate` as their owner: \(error.message)"
+                "\(remedy): \(error.message)"
             )
         }
     }
 
-    /// Whether the tables are usable or newer; false also if this user cannot read their version.
+    /// Whether the module has tables; false also if this user cannot read their version.
     package func hasTables(of schema: Schema) async throws -> Bool {
-        try await state(of: schema).version.map { $0 >= schema.version } ?? false
+        try await state(of: schema).version != nil
     }
 
     package func state(of schema: Schema) async throws -> SchemaState {
@@ -74,12 +74,12 @@ extension SQLDatabase {
     }
 
     /// False for a database that a read-only command may have opened.
-    private var upgradesOnOpen: Bool {
+    private var runsMigrations: Bool {
         #if PostgreSQL
-            if let database = self as? PostgreSQLDatabase { return database.appliesAdditions }
+            if let database = self as? PostgreSQLDatabase { return database.mayMigrate }
         #endif
         #if SQLite
-            if let database = self as? SQLiteDatabase { return database.appliesAdditions }
+            if let database = self as? SQLiteDatabase { return database.mayMigrate }
         #endif
         return true
     }

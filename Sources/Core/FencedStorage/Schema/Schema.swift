@@ -5,26 +5,19 @@ package struct Schema: Sendable {
     /// Its name in `schema_versions`.
     package let component: String
     private let migrations: [Migration]
-    /// Changes that older clients tolerate; a separate row counts them, so that those clients keep working.
-    private var additions: [Migration] = []
     /// The write privileges that a service needs on each table, besides SELECT.
     package private(set) var tables: [(name: String, privileges: [String])] = []
 
     package var version: Int { migrations.count }
+    /// Releases up to 0.4.0 counted the second migration in a row of its own.
     var additionsComponent: String { component + "+additions" }
 
     /// - Parameter privileges: for the tables that need fewer than all.
-    package init(
-        _ component: String,
-        _ migrations: [Migration],
-        additions: [Migration] = [],
-        privileges: [String: [String]] = [:]
-    ) {
+    package init(_ component: String, _ migrations: [Migration], privileges: [String: [String]] = [:]) {
         self.init(component, applicationMigrations: migrations)
-        self.additions = additions
         let script: SQLScript = SQLScript(.postgreSQL)
         // Recording does not fail.
-        for migration in migrations + additions { try? migration.body(script) }
+        for migration in migrations { try? migration.body(script) }
         tables = script.createdTables.map { ($0, privileges[$0] ?? ["INSERT", "UPDATE", "DELETE"]) }
     }
 
@@ -33,9 +26,7 @@ package struct Schema: Sendable {
         (self.component, migrations) = (component, applicationMigrations)
     }
 
-    package func isPending(_ state: SchemaState) -> Bool {
-        state.version != version || state.additions < additions.count
-    }
+    package func isPending(_ state: SchemaState) -> Bool { state.version != version }
 
     func requireKnown(_ state: SchemaState) throws(StorageError) {
         guard let found = state.version, found > version else { return }
@@ -55,14 +46,10 @@ package struct Schema: Sendable {
         let state: SchemaState = try catalog.state(of: self)
         try requireKnown(state)
         if state.version ?? 0 == 0 { try catalog.requireNoConflict(with: self) }
-        for (name, steps, done) in [
-            (component, migrations, state.version ?? 0), (additionsComponent, additions, state.additions),
-        ] where done < steps.count {
-            for step in steps.dropFirst(done) { try step.body(target) }
-            try target.run(
-                "INSERT INTO \(sql: versions) (component, version) VALUES (\(name), \(steps.count)) ON CONFLICT (component) DO UPDATE SET version = excluded.version"
-            )
-        }
+        guard isPending(state) else { return }
+        for step in migrations.dropFirst(state.version ?? 0) { try step.body(target) }
+        try target.run("UPDATE \(sql: versions) SET version = \(version) WHERE component = \(component)")
+        try target.run("DELETE FROM \(sql: versions) WHERE component = \(additionsComponent)")
     }
 }
 
@@ -70,7 +57,6 @@ package struct Schema: Sendable {
 package struct SchemaState: Sendable {
     /// Nil if the module has no tables there.
     package var version: Int?
-    var additions: Int = 0
     /// The version table that has its row.
     var table: SQL?
 }

@@ -102,12 +102,12 @@ struct SchemaCatalog {
         let name: SQL = SQL(stringLiteral: table.name)
         let row: SQLRow? = try transaction.row(
             """
-            SELECT version, coalesce((SELECT version FROM \(sql: name) WHERE component = \(module.additionsComponent)), 0) AS additions
+            SELECT version + coalesce((SELECT version FROM \(sql: name) WHERE component = \(module.additionsComponent)), 0) AS version
             FROM \(sql: name) WHERE component = \(module.component)
             """
         )
         return try row.map {
-            SchemaState(version: try $0.get("version"), additions: try $0.get("additions"), table: name)
+            SchemaState(version: try $0.get("version"), table: name)
         }
     }
 

@@ -142,13 +142,6 @@ package enum AdmissionJudgement: Hashable, Sendable {
             // Durable now is not enough: what was lost was lost under the settings of that time.
             guard facts.isDurable, record.isDurable, !facts.refusesInformation else { return .enrol(.restarted) }
         }
-        // Clients up to 0.3.0 take such a restart for a durable one, and refresh the record without a quarantine.
-        if facts.hasSkippedWrites, record.isDurable, record.quarantineMilliseconds == 0,
-            let uptime = facts.uptimeSeconds,
-            uptime * 1_000 <= record.maximumTTLMilliseconds + 1_000
-        {
-            return .enrol(.writesSkipped)
-        }
         // It followed another server since, and has that one's keys in place of its own.
         if let former = facts.formerReplicationID, former != record.formerReplicationID {
             return .enrol(.promoted)

@@ -32,7 +32,7 @@ package struct Roster: Hashable, Sendable {
 
     /// Whether a record with the other roster belongs to this set, and is merely outdated.
     package func succeeds(_ other: Roster) -> Bool {
-        // Clients up to 0.2.0 drop the epoch when they rewrite a record.
+        // A node that missed the start of the first change has no epoch, and neither has a stray record.
         other.epoch < epoch && (other.epoch > 0 || other.members == members)
     }
 }

@@ -30,7 +30,6 @@ package enum LockProfile: Hashable, Sendable {
 
     static let highWaterInfix: String = "high-water"
     var highWaterKey: String { keyPrefix + Self.highWaterInfix }
-    var olderClientsKey: String { highWaterKey + "-ignored" }
 
     /// The key that is written before each wait for an acknowledgement.
     var acknowledgementKey: String { keyPrefix + "acknowledged" }

@@ -181,8 +181,7 @@ public struct SagaBarrier: Sendable {
 extension SagaBarrier {
     package static let schema = Schema(
         "saga_barrier",
-        BarrierRow.migrations,
-        additions: [.primaryKey("refuse_before_ms", of: "saga_barrier_epoch")],
+        BarrierRow.migrations + [.primaryKey("refuse_before_ms", of: "saga_barrier_epoch")],
         privileges: ["saga_barrier_epoch": ["UPDATE"], "saga_barrier_shards": ["INSERT", "UPDATE"]]
     )
 }

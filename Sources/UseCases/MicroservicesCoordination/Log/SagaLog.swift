@@ -55,8 +55,9 @@ public final class SagaLog: Sendable {
     private static func schema(identity: UInt64) -> Schema {
         Schema(
             SagaLogSchema.component,
-            SagaLogSchema.migrations(identity: String(identity >> 24, radix: 16)),
-            additions: [.primaryKey("identity", of: "saga_log")],
+            SagaLogSchema.migrations(identity: String(identity >> 24, radix: 16)) + [
+                .primaryKey("identity", of: "saga_log")
+            ],
             privileges: [
                 "saga_log": ["UPDATE"], "saga_definitions": ["INSERT"], "saga_events": ["INSERT", "DELETE"],
                 "saga_shards": ["INSERT", "UPDATE"],

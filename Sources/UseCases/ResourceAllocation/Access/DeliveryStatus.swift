@@ -4,7 +4,7 @@
 struct DeliveryStatus {
     private static let silenceTimeout: Duration = .seconds(15)
 
-    /// Nil without a connection, and for a gate up to 0.3.0, which reports nothing.
+    /// Nil without a connection.
     private var lastNotice: ContinuousClock.Instant?
     private var isPending: Bool = false
     private var isDraining: Bool = false

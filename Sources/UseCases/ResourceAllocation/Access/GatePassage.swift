@@ -97,13 +97,13 @@ final class GatePassage: UnitAccess {
         _ promise: EventLoopPromise<PassageAnswer?>
     ) {
         switch event {
-        case .opening(let line, let hasNotices):
+        case .opening(let line):
             let answer: PassageAnswer? = PassageAnswer(line: line)
             defer { promise.succeed(answer) }
             let isOpen: Bool = state.withLock { state in
                 guard case .opened(let address) = answer, !state.isClosed else { return false }
                 (state.address, state.connection) = (address, connection)
-                if hasNotices { state.delivery.receive(.alive, at: .now) }
+                state.delivery.receive(.alive, at: .now)
                 return true
             }
             if isOpen { sendHeartbeat(on: connection) } else { connection.close(promise: nil) }

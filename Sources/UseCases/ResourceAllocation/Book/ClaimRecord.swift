@@ -42,8 +42,6 @@ struct ClaimRecord: Hashable, Sendable, Codable {
     var heldSince: UnixTime?
     /// How often later claims have got units that this one could use.
     var passes = 0
-    /// Used only by 0.2.0, and preserved for it.
-    var firstSince: UnixTime?
     var revocation: Revocation?
 
     init(

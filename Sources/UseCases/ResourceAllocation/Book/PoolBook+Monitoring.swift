@@ -33,7 +33,7 @@ extension PoolBook {
 
     /// How long a process that only waits can defer its next poll; zero near the head of the queue.
     ///
-    /// Polls only replace lost wake-ups, and those that clients up to 0.3.0 do not send. Their total rate grows with the logarithm
+    /// Polls only replace lost wake-ups. Their total rate grows with the logarithm
     /// of the queue, which matters if each needs a new connection.
     func pollDelay(of client: String) -> Duration {
         min(.milliseconds(250) * max(0, queuePosition(of: client) - units.byName.count), .seconds(30))

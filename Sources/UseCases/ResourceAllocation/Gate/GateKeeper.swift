@@ -82,7 +82,7 @@ actor GateKeeper {
     private func handle(_ event: ControlReader.Event, from channel: any Channel) {
         let passage: Passage? = holder?.control === channel ? holder?.passage : nil
         switch event {
-        case .opening(let line, _):
+        case .opening(let line):
             guard let request = PassageRequest(line: line) else { return channel.close(promise: nil) }
             Task { await answer(request, on: channel) }
         case .notice(let line):
@@ -97,14 +97,7 @@ actor GateKeeper {
             case .drain, nil: break
             }
         case .ended:
-            passage?.update { inbox in
-                // A client up to 0.3.0 just closes, so its bytes drain until the next claim arrives.
-                if inbox.validUntil == nil {
-                    (inbox.drainStart, inbox.isFlushed) = (.now, true)
-                } else {
-                    inbox.isStopped = true
-                }
-            }
+            passage?.update { $0.isStopped = true }
         }
     }
 

@@ -56,7 +56,7 @@ enum PassageAnswer: Equatable {
     }
 }
 
-/// What a claim sends while its passage is open; gates up to 0.3.0 ignore it.
+/// What a claim sends while its passage is open.
 enum ClaimNotice {
     /// The time that remains of the lease.
     case valid(milliseconds: Int64)
@@ -84,7 +84,7 @@ enum ClaimNotice {
     }
 }
 
-/// What a gate sends while a passage is open; clients up to 0.3.0 ignore it.
+/// What a gate sends while a passage is open.
 enum GateNotice: Equatable {
     /// Follows the answer, and each heartbeat of the claim.
     case alive
@@ -117,8 +117,8 @@ final class ControlReader: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 
     enum Event {
-        /// The first line, and whether another came with it.
-        case opening(String, hasMore: Bool)
+        /// The first line.
+        case opening(String)
         case notice(String)
         case ended(isOrderly: Bool)
     }
@@ -136,7 +136,7 @@ final class ControlReader: ChannelInboundHandler {
         while let end = received.firstIndex(of: UInt8(ascii: "\n")) {
             let line: String = String(decoding: received[..<end], as: UTF8.self)
             received = received[(end + 1)...]
-            handle(exchange(&isFirst, with: false) ? .opening(line, hasMore: !received.isEmpty) : .notice(line))
+            handle(exchange(&isFirst, with: false) ? .opening(line) : .notice(line))
         }
         if received.count > Self.maximumLength { context.close(promise: nil) }
     }

@@ -18,8 +18,8 @@ import Synchronization
 final class Passage: Sendable {
     /// What other threads leave for the loop.
     struct Inbox {
-        /// Nil for a client up to 0.3.0, which reports no lease.
-        var validUntil: ContinuousClock.Instant?
+        /// The end of the lease; at first, the time by which the claim must have reported it.
+        var validUntil: ContinuousClock.Instant = .now + .seconds(5)
         var drainStart: ContinuousClock.Instant?
         var isFlushed: Bool = false
         var isStopped: Bool = false

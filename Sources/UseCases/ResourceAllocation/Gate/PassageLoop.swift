@@ -58,7 +58,7 @@ final class PassageLoop {
                 resetAll(because: "the gate closed the connections")
                 return false
             }
-            if inbox.validUntil.map({ $0 <= .now }) == true {
+            if inbox.validUntil <= .now {
                 resetAll(because: "the lease ended at the gate")
             } else {
                 for relay in ready + (new.map { [$0] } ?? []) { relay.step(isDraining: isDraining) }

@@ -78,10 +78,6 @@ extension ScheduleLedger {
     }
 
     func deleteOutput(of task: TaskKey) async throws {
-        do {
-            try await (storage as? any RunOutputStorage)?.changeOutput(of: task, storing: nil) { $0 }
-        } catch let error as StorageError where error.code == .refused {
-            // A ledger of 0.2.0 lacks the table, and its roles lack the privilege.
-        }
+        try await (storage as? any RunOutputStorage)?.changeOutput(of: task, storing: nil) { $0 }
     }
 }

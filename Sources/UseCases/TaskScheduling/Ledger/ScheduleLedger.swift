@@ -16,7 +16,7 @@ import Redlock
 /// It is also what operators look at, and through which they pause a task or have it run now. A ledger can be shared by many
 /// schedulers; what they do does not mix.
 public struct ScheduleLedger: Sendable {
-    package static let schema = Schema("schedule", SQLLedger.migrations, additions: [SQLLedger.outputTable])
+    package static let schema = Schema("schedule", SQLLedger.migrations + [SQLLedger.outputTable])
 
     /// Whether a server has a ledger; nothing is written.
     package static func exists(in server: RedisDataServer) async throws -> Bool {

@@ -33,7 +33,7 @@ enum ModelDefect: String, CaseIterable {
     case noQuarantine = "without quarantine"
     /// Votes count without a look at the clock behind them.
     case noClockAudit = "without clock audit"
-    /// An expired counter restarts from a clock that was set back, as it does for an older client.
+    /// An expired counter restarts from a clock that was set back.
     case noHighWaterMark = "without a high-water mark"
     /// One vote of three is taken for two.
     case oneVoteIsEnough = "one vote is enough"

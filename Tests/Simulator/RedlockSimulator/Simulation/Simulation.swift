@@ -141,11 +141,7 @@ final class Simulation: @unchecked Sendable {
         configuration.quorum = scenario.hasOperator ? nil : scenario.quorum
         configuration.drift = scenario.drift
         configuration.handOverTime = .nanoseconds(scenario.handOverTime)
-        // Hosts are updated one after another: old and new clients share the nodes.
-        configuration.sendsBatches = number.map { $0 % 3 != 1 } ?? true
-        if !configuration.sendsBatches {
-            configuration.simulatedCounterLifeMilliseconds = TokenCounter.lifeMilliseconds
-        } else if scenario.countersExpire {
+        if scenario.countersExpire {
             configuration.simulatedCounterLifeMilliseconds = scenario.maximumTTL / .millisecond
         }
         if scenario.areTasksInStep, let number, number % 3 == 2 { configuration.tasksWorthAWrite = 0 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The fields of a node record that describe replication; older clients ignore them, and drop them when they write.
+/// The fields of a node record that describe replication.
 ///
-/// Damaged fields are ignored too, which costs only the proof of a failover.
+/// Damaged fields are ignored, which costs only the proof of a failover.
 extension ReplicaGroup {
     var fields: [(String, String)] {
         [("history", NodeRecord.escaped(history)), ("replicas", "\(replicaCount)")]

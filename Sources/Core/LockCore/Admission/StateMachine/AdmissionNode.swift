@@ -79,7 +79,7 @@ package struct AdmissionNode: Hashable, Sendable {
     var disconnectCount: Int = 0
     package internal(set) var report: NodeReport?
     var clockJump: ClockJump?
-    /// Outlasts the loss of the record, and its replacement by an older client.
+    /// Outlasts the loss of the record.
     private(set) var recordedFailoverBound: Int64?
     private(set) var recordedBoundSource: FailoverBound.Source?
     /// Outlasts the loss of the record.

@@ -32,8 +32,6 @@ protocol Electorate: AnyObject {
     /// Whether a lock can be on a node: a Sentinel has no keys, and a node of a cluster refuses most.
     func canHaveLocks(_ node: Int) -> Bool
 
-    /// Whether a voting node has `OlderClients`, or cannot rule them out.
-    var mayHaveOlderClients: Bool { get }
     /// Asks a node again what it is, because of what it answered.
     func inspect(_ node: Int)
     /// Inspects the nodes whose records were not read recently, ahead of the next command.

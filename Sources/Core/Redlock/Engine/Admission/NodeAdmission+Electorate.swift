@@ -14,7 +14,6 @@ extension NodeAdmission: Electorate, ClockAuditing {
     var recordIDs: [RecordID] { machine.votes.recordIDs }
     var untriedNodes: NodeSet { machine.untriedNodes }
     var enrolsNodes: Bool { machine.enrolsNodes }
-    var mayHaveOlderClients: Bool { !olderClients.nodes.intersection(votingNodes).isEmpty }
     var isQuorumNear: Bool { machine.isQuorumNear }
 
     var outlook: WaitingLine.Outlook {

@@ -15,7 +15,6 @@ final class NodeAdmission {
     @exclusivity(unchecked) private(set) var machine: AdmissionStateMachine
     /// What each node refused to report, for the diagnosis.
     private(set) var unanswered: [Int: [Question: Explanation]] = [:]
-    @exclusivity(unchecked) private(set) var olderClients: OlderClients = OlderClients()
     private(set) var evictions: EvictionMonitor = EvictionMonitor()
     private var heartbeat: (any LoopTimer)?
     private var clockTimer: (any LoopTimer)?
@@ -64,7 +63,6 @@ final class NodeAdmission {
         updateEnvironment()
         let actions: [AdmissionAction] = machine.handle(event) { context.surroundings.randomBits() }
         context.quorum = machine.quorum
-        recordOlderClients()
         for action in actions { perform(action) }
         return actions
     }
@@ -135,7 +133,6 @@ final class NodeAdmission {
                 address: context.surroundings.primaryAddress(of: node)
             )
             unanswered[node] = inspection.unanswered
-            olderClients.inspected(node, inspection.olderClients)
             evictions.inspected(
                 node,
                 inspection.facts,
@@ -145,13 +142,6 @@ final class NodeAdmission {
             return .inspected(node, inspection.report)
         } catch {
             return .inspectionFailed(node, problem: error.message)
-        }
-    }
-
-    private func recordOlderClients() {
-        guard machine.enrolsNodes else { return }
-        for node in olderClients.unwritten.intersection(votingNodes) {
-            sender.send([.plain(olderClients.takeWrite(for: node, context.profile))], to: node, form: .digest) { _ in }
         }
     }
 

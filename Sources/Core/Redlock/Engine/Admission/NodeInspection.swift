@@ -13,7 +13,6 @@ struct NodeInspection {
     var record: String?
     /// The server's clock; nil if the user may not ask for it.
     let serverMicroseconds: Int64?
-    let olderClients: OlderClients.Evidence
 
     var report: NodeReport { NodeReport(facts: facts, recordText: record, serverMicroseconds: serverMicroseconds) }
 
@@ -28,7 +27,7 @@ struct NodeInspection {
             ["TIME"],
             ["CONFIG", "GET", "dir"],
             ["CONFIG", "GET", "maxmemory*"],
-        ] + OlderClients.commands(profile)
+        ]
     }
 
     /// Reads the settings of the append-only file.
@@ -94,7 +93,6 @@ struct NodeInspection {
             throw NodeFailure(.permission, "its record cannot be read: \(replies[2].problem.printable())")
         }
         serverMicroseconds = replies[3].serverMicroseconds
-        olderClients = OlderClients.Evidence(Array(replies[6...]))
     }
 
     /// The value of one setting in an answer to CONFIG GET; nil if the user may not ask.

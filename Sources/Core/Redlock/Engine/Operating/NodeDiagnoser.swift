@@ -32,7 +32,6 @@ struct NodeDiagnoser {
         /// Why the server did not take a write; nil if it did.
         var refusedWrite: Explanation?
         var memoryShortage: MemoryShortage?
-        var olderClients: OlderClients.Evidence?
         var longRetention: Explanation?
         var isReadOnly: Bool = false
         var isStandby: Bool = false
@@ -111,7 +110,6 @@ struct NodeDiagnoser {
         case .success(let replies):
             snapshot.memoryShortage = replies[2].string.flatMap(MemoryShortage.init)
             snapshot.longRetention = LongRetention.cause(
-                olderClients: snapshot.olderClients,
                 mark: replies[3],
                 time: replies[4],
                 profile: engine.context.profile
@@ -233,7 +231,6 @@ struct NodeDiagnoser {
             twin: machine.twin(of: node),
             kindWithoutLocks: engine.admission.kindWithoutLocks(of: node),
             unanswered: engine.admission.unanswered[node] ?? [:],
-            olderClients: engine.admission.olderClients.evidence[node],
             isStandby: !engine.context.quorum.voters.contains(node)
         )
     }

@@ -121,9 +121,6 @@ extension LineDriver {
     private func seeding(for terms: LeaseTerms) -> TokenCounter.Seeding {
         let proposal = room.nodes.electorate.nodeMicroseconds ?? 0
         let tolerance = context.nodeTimeoutNanoseconds / 1_000
-        if room.nodes.electorate.mayHaveOlderClients, terms.hasAutomaticCounterLife {
-            return TokenCounter.Seeding(proposedMicroseconds: proposal, toleranceMicroseconds: tolerance)
-        }
         return TokenCounter.Seeding(
             proposedMicroseconds: proposal,
             toleranceMicroseconds: tolerance,
