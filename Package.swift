@@ -62,7 +62,7 @@ let system: [Target] = [
     .target(name: "CLibpq", path: "Sources/System/CLibpq"),
     // What posix_spawn cannot do.
     .target(name: "CSpawn", path: "Sources/System/CSpawn"),
-    .target(name: "CThreadLocal", path: "Sources/System/CThreadLocal"),
+    library("Sources/System/PlatformLibc", []),
     .target(
         name: "CBuild",
         path: "Sources/System/CBuild",
@@ -72,14 +72,17 @@ let system: [Target] = [
 
 let core: [Target] = [
     library("Sources/Core/LockCore", [], optimised),
+    library("Sources/Core/RedlockSupport", ["PlatformLibc", logging, nioCore], optimised),
     library("Sources/Core/Hiredis", ["CHiredis"], optimised),
-    library("Sources/Core/RedisTransport", ["Hiredis", dequeModule, logging, nioCore, nioPosix, nioSSL], optimised),
-    // If Redlock itself imported Dispatch, its importers would find libc's types in the wrong module.
-    library("Sources/Core/ThreadPoolMonitoring", ["CThreadLocal"]),
+    library(
+        "Sources/Core/RedisTransport",
+        ["Hiredis", "RedlockSupport", dequeModule, logging, nioCore, nioPosix, nioSSL],
+        optimised
+    ),
     library(
         "Sources/Core/Redlock",
         [
-            "LockCore", "RedisTransport", "ThreadPoolMonitoring", dequeModule, heapModule, logging, metrics, nioCore,
+            "LockCore", "RedisTransport", "RedlockSupport", dequeModule, heapModule, logging, metrics, nioCore,
             nioPosix, serviceLifecycle, tracing,
         ],
         optimised
@@ -87,7 +90,8 @@ let core: [Target] = [
     library(
         "Sources/Core/FencedStorage",
         [
-            "Hiredis", "RedisTransport", "Redlock", .target(name: "CLibpq", condition: .when(traits: ["PostgreSQL"])),
+            "Hiredis", "RedisTransport", "RedlockSupport",
+            .target(name: "CLibpq", condition: .when(traits: ["PostgreSQL"])),
             .target(name: "CSQLite", condition: .when(traits: ["SQLite"])), dequeModule, grdb, httpTypes, hummingbird,
             logging,
             nioCore, nioPosix,
@@ -147,7 +151,7 @@ let useCases: [Target] = [
 ]
 
 let testing: [Target] = [
-    library("Sources/Testing/LocalRedis", ["CSpawn"]),
+    library("Sources/Testing/LocalRedis", ["CSpawn", "PlatformLibc"]),
     library(
         "Sources/Testing/RedlockTesting",
         ["FencedStorage", "Hiredis", "LockCore", "RedisTransport", "Redlock", logging, nioCore, nioPosix],

@@ -17,7 +17,7 @@ struct GrantTests {
     func impossibleGrantsAreRefused(_ resource: FencedResource, _ token: Int64) async throws {
         try await withFolder { folder in
             let store = FileGuard(path: folder.path + "/data")
-            let error = await #expect(throws: RedlockError.self) {
+            let error = await #expect(throws: StorageError.self) {
                 try await store.write(ReceivedGrant(resource, FencingToken(rawValue: token)), "x".utf8)
             }
             #expect(error?.code == .invalidArgument)
@@ -32,7 +32,7 @@ struct GrantTests {
             let fencingToken = FencingToken(rawValue: 1)
         }
         try await withFolder { folder in
-            await #expect(throws: RedlockError.self) {
+            await #expect(throws: StorageError.self) {
                 try await FileGuard(path: folder.path + "/data").write(Nothing(), "x".utf8)
             }
         }

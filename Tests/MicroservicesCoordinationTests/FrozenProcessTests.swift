@@ -11,11 +11,8 @@
 
     @Suite(.tags(.deadline), .timeLimit(.minutes(3)))
     struct FrozenProcessTests {
-        @Test(arguments: [
-            "computing", "waiting", "elsewhere", "rejoining", "standby", "spinning", "polling", "computingOnActors",
-            "spinningOnActors",
-        ])
-        func aLeaderKeepsItsLeaseWhileTasksComplete(kind: String) async throws {
+        @Test(arguments: ["computing", "elsewhere", "rejoining", "standby", "blocking", "computingOnActors"])
+        func aBusyLeaderStaysAndABlockedOneGoes(kind: String) async throws {
             _ = try await withFolder { folder in
                 try await withLocalRedis(nodes: 1) { redis in
                     try await RedlockClient.enrolNewSet(nodes: redis.urls)
@@ -27,8 +24,7 @@
                     try await eventually { !process.isRunning }
                     let error = String(decoding: output.fileHandleForReading.availableData, as: UTF8.self)
                     #expect(process.terminationStatus == 0)
-                    let isFrozen = ["spinning", "spinningOnActors", "polling"].contains(kind)
-                    #expect(isFrozen ? error.contains("no task progressed") : error.isEmpty, "\(error)")
+                    #expect(kind == "blocking" ? error.contains("no task progressed") : error.isEmpty, "\(error)")
                 }
             }
         }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Hiredis
+import RedlockSupport
 import Testing
 
 @testable import RedisTransport

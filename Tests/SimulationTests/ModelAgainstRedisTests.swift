@@ -99,7 +99,7 @@
         }
 
         /// A comparison that finds no mistake proves nothing.
-        @Test(arguments: ScriptDefect.all.map(\.name))
+        @Test(.tags(.long), arguments: ScriptDefect.all.map(\.name))
         func everyDefectShows(name: String) async throws {
             try await RedisComparison.with { comparison, _ in
                 let seeds = 1...UInt64(100)

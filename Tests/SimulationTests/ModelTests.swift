@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import LockCore
+import TestSupport
 import Testing
 
 @testable import RedlockSimulator
@@ -26,13 +27,16 @@ struct ModelTests {
         }
     }
 
-    @Test(arguments: [
-        (ModelDefect.oneVoteIsEnough, ModelBounds(attempts: 2, ticks: 0), ModelViolation.twoHolders),
-        (.noQuarantine, ModelBounds(attempts: 2, losses: 1, lossKinds: [.emptied], ticks: 0), .twoHolders),
-        (.noClockAudit, ModelBounds(attempts: 2, jumps: 1, ticks: 0), .twoHolders),
-        (.noFencingConfirmation, ModelBounds(attempts: 3, ticks: 0), .sameTokenTwice),
-        (.releaseDeletesForeignKeys, ModelBounds(attempts: 3, ticks: 0), .twoHolders),
-    ])
+    @Test(
+        .tags(.long),
+        arguments: [
+            (ModelDefect.oneVoteIsEnough, ModelBounds(attempts: 2, ticks: 0), ModelViolation.twoHolders),
+            (.noQuarantine, ModelBounds(attempts: 2, losses: 1, lossKinds: [.emptied], ticks: 0), .twoHolders),
+            (.noClockAudit, ModelBounds(attempts: 2, jumps: 1, ticks: 0), .twoHolders),
+            (.noFencingConfirmation, ModelBounds(attempts: 3, ticks: 0), .sameTokenTwice),
+            (.releaseDeletesForeignKeys, ModelBounds(attempts: 3, ticks: 0), .twoHolders),
+        ]
+    )
     func aMissingGuardIsFound(_ defect: ModelDefect, _ bounds: ModelBounds, _ expected: ModelViolation) {
         var explorer = Explorer(rules: ModelRules(bounds: bounds, defect: defect))
         guard case .violation(let violation, let steps) = explorer.explore().outcome else {

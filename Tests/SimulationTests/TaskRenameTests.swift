@@ -398,7 +398,7 @@ struct TaskRenameTests {
     }
 
     /// Two jobs are edited, removed and rolled back at random, on two workers.
-    @Test(arguments: 1...60 as ClosedRange<UInt64>)
+    @Test(arguments: 1...UInt64(Repetition.count(100)))
     func noDeployLiftsAPauseOrRepeatsAKey(seed: UInt64) throws {
         let fleet = CrontabFleet(seed: seed)
         defer { fleet.end() }

@@ -10,7 +10,7 @@ import Testing
 /// Few; `make simulate` runs many, and is a part of `make test`.
 @Suite(.serialized)
 struct WorldTests {
-    @Test
+    @Test(.tags(.long))
     func nothingIsViolated() {
         let result = Campaign(seeds: 0..<UInt64(Repetition.count(750))) { Scenario(seed: $0) }.run()
         for (seed, violation) in result.violations {
@@ -70,7 +70,7 @@ struct WorldTests {
         #expect(result.faults > Repetition.count(200))
     }
 
-    @Test
+    @Test(.tags(.long))
     func otherSeedsGiveOtherWorlds() {
         let traces = (0..<20).map { Simulation(Scenario(seed: $0)).run().trace }
         #expect(Set(traces).count == 20)

@@ -20,7 +20,7 @@ struct TaskRecordExplorerTests {
         [.pause, .resumeAndCatchUp, .backfill],
     ]
 
-    @Test(arguments: [WhileRunning.skip, .bufferOne, .allow(2), .cancelOther()])
+    @Test(.tags(.long), arguments: [WhileRunning.skip, .bufferOne, .allow(2), .cancelOther()])
     func everyTimeIsAccountedForWhateverHappens(rule: WhileRunning) throws {
         for delivery in Self.deliveries {
             for catchUp in [CatchUp.latest(within: .seconds(2)), .all(within: .seconds(10), atMost: 2)] {

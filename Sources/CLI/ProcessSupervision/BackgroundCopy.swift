@@ -3,7 +3,7 @@
 import CSpawn
 import CommandSupport
 import Foundation
-import RedisTransport
+import RedlockSupport
 
 /// A copy of this program that prints a result, and then outlives its caller in a session of its own.
 package enum BackgroundCopy {

@@ -3,7 +3,7 @@
 import CSpawn
 import CommandSupport
 import Foundation
-import RedisTransport
+import RedlockSupport
 
 /// Finds and signals the processes of a job.
 extension Job {

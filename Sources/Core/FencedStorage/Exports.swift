@@ -1,5 +1,3 @@
 // SPDX-License-Identifier: Apache-2.0
 
-@_exported public import protocol Redlock.FencedGrant
-@_exported public import struct Redlock.ReceivedGrant
-@_exported public import struct Redlock.StaleGrantError
+@_exported public import RedlockSupport

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-public import Redlock
+public import RedlockSupport
 
 /// A store that remembers the highest fencing token of every resource, and refuses a lower one in the same step as the
 /// write.

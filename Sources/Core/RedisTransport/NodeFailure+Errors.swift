@@ -2,14 +2,7 @@
 
 internal import NIOCore
 internal import NIOPosix
-
-#if canImport(Glibc)
-    import Glibc
-#elseif canImport(Musl)
-    import Musl
-#else
-    import Darwin
-#endif
+import PlatformLibc
 
 extension NodeFailure {
     /// Why a connection, or a place to listen at, cannot be had, for people.

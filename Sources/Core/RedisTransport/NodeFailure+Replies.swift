@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Hiredis
+import RedlockSupport
 
 extension NodeFailure {
     static let loading: NodeFailure = NodeFailure(.notServing, "the server is still loading its data")

@@ -3,6 +3,7 @@
 import Hiredis
 import Logging
 import NIOCore
+import RedlockSupport
 
 /// Keeps the address and the credentials of a link current.
 extension NodeLink {

@@ -3,6 +3,7 @@
 import Hiredis
 public import Logging
 public import NIOCore
+import RedlockSupport
 
 /// The way to one node: connects, shakes hands, sends, and connects again, with growing delays, as often as it must.
 ///

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import NIOCore
+import RedlockSupport
 
 /// The delay before a link connects again, unless its user expedites it.
 package struct ReconnectPolicy: Sendable {

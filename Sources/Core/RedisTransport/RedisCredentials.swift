@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import RedlockSupport
+
 /// The user and password for a connection.
 public struct RedisCredentials: Hashable, Sendable, CustomReflectable {
     /// The ACL user; nil for the user of the endpoint.

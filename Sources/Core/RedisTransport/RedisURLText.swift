@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import RedlockSupport
+
 /// A Redis URL as text, divided into what may be secret and what is not.
 ///
 /// `#`, `?`, `/`, `@` and `:` have a meaning in URLs, and a password that has one of them unencoded moves the borders

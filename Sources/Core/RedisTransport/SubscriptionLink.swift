@@ -3,6 +3,7 @@
 package import Hiredis
 package import Logging
 package import NIOCore
+import RedlockSupport
 
 /// Receives what comes over a subscription, and is told when nothing can come, on the event loop of the link.
 package protocol SubscriptionLinkDelegate: AnyObject {

@@ -1,13 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Dispatch
-
-#if canImport(Glibc)
-    import Glibc
-#elseif canImport(Musl)
-    import Musl
-#elseif canImport(Darwin)
-    import Darwin
-#endif
+import PlatformLibc
 
 // Thin faces of C functions, in one file because methods of the same names (`kill`, `pause`) would hide them elsewhere.
 

@@ -1,14 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import PlatformLibc
 import Synchronization
-
-#if canImport(Darwin)
-    import Darwin
-#elseif canImport(Musl)
-    import Musl
-#else
-    import Glibc
-#endif
 
 /// The memory and the manners of a healthy Redis server, as far as a lock client asks for them.
 ///

@@ -2,7 +2,7 @@
 
 import NIOCore
 import NIOPosix
-import RedisTransport
+import RedlockSupport
 
 /// A TCP proxy on loopback in front of one server, whose faults can be changed while connections are open.
 ///

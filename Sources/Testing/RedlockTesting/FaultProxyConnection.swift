@@ -1,14 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import NIOCore
-
-#if canImport(Darwin)
-    import Darwin
-#elseif canImport(Musl)
-    import Musl
-#else
-    import Glibc
-#endif
+import PlatformLibc
 
 /// One client of a ``FaultProxy``, and the connection to the server that belongs to it.
 struct FaultProxyConnection {

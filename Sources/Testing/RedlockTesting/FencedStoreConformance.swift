@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import FencedStorage
-public import Redlock
+import Redlock
 
 /// Tries whether a store keeps what `FencedStore` promises.
 ///

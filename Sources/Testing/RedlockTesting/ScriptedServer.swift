@@ -2,7 +2,7 @@
 
 import NIOCore
 import NIOPosix
-import RedisTransport
+import RedlockSupport
 
 /// A server on loopback that plays a script to every client, and remembers what clients said.
 ///

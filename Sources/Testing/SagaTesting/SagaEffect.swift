@@ -2,7 +2,7 @@
 
 package import FencedStorage
 package import MicroservicesCoordination
-package import Redlock
+import Redlock
 
 /// An action or a compensation whose transaction was committed.
 ///

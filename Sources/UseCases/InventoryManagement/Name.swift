@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import RedisTransport
 import Redlock
 
 /// The name of an article, a location or a key, as databases compare it: two names are one if their bytes are.

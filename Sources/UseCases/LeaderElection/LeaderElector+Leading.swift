@@ -1,15 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Logging
+import PlatformLibc
 import Redlock
-
-#if canImport(Glibc)
-    import Glibc
-#elseif canImport(Musl)
-    import Musl
-#else
-    import Darwin
-#endif
 
 /// From the campaign to the end of the term.
 extension LeaderElector {
@@ -41,7 +34,7 @@ extension LeaderElector {
             label: candidate.identity,
             note: note.text
         )
-        options.stallMonitor = await makeStallMonitor()
+        options.stallMonitor = makeStallMonitor()
         while !Task.isCancelled {
             await options.stallMonitor?.waitForProgress()
             do {
@@ -165,8 +158,8 @@ extension LeaderElector {
         }
     }
 
-    private func makeStallMonitor() async -> StallMonitor? {
-        await StallMonitor(timeout: configuration.stallTimeout ?? configuration.leaseDuration / 4, runtime, logger)
+    private func makeStallMonitor() -> StallMonitor? {
+        StallMonitor(timeout: configuration.stallTimeout ?? configuration.leaseDuration / 4, runtime, logger)
     }
 
     private func termOptions() async -> LockOptions {
@@ -182,7 +175,7 @@ extension LeaderElector {
             priority: priority,
             recordedGrants: Self.termsInHistory
         )
-        options.stallMonitor = await makeStallMonitor()
+        options.stallMonitor = makeStallMonitor()
         await options.stallMonitor?.waitForProgress()
         return options
     }

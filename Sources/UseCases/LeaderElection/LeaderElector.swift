@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import Logging
-internal import RedisTransport
 public import Redlock
 internal import Synchronization
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import FencedStorage
-package import Redlock
+import Redlock
 
 #if canImport(FoundationEssentials)
     public import FoundationEssentials

@@ -2,7 +2,6 @@
 
 import FencedStorage
 import Logging
-import RedisTransport
 import Redlock
 public import ServiceLifecycle
 
@@ -78,7 +77,7 @@ public struct UnitCleaner: Service {
         guard let unit = try await pool.desk.decide({ $0.assignCleaning(record, time) }) else { return false }
         let lock = pool.desk.lockName(of: unit)
         var options: LockOptions = pool.lockOptions(record)
-        options.stallMonitor = await StallMonitor(
+        options.stallMonitor = StallMonitor(
             timeout: stallTimeout.flatMap { $0 > .zero ? $0 : nil } ?? timeLimit,
             pool.runtime,
             pool.logger

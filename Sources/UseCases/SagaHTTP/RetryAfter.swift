@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 #if AsyncHTTPClient
-    #if canImport(Glibc)
-        import Glibc
-    #elseif canImport(Musl)
-        import Musl
-    #else
-        import Darwin
-    #endif
+
+    import PlatformLibc
 
     /// The header `Retry-After` of RFC 9110, section 10.2.3.
     enum RetryAfter {

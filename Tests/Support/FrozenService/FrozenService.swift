@@ -11,10 +11,10 @@ import TaskScheduling
 
 /// Leads, runs a task, cleans a unit and coordinates sagas; each saga with the input 0 blocks a thread for good.
 ///
-/// With the argument `computing` or `waiting`, it only leads, through a backlog of 5 ms tasks; with `spinning` or `polling`,
-/// through endless ones; with `elsewhere`, from another executor, after the backlog has begun; with `rejoining`, twice from
-/// another executor, around a freeze; with `standby`, after a freeze in the queue. The suffix `OnActors` puts the tasks into the
-/// mailboxes of one actor per thread.
+/// With the argument `computing`, it only leads, through a backlog of 5 ms tasks; with `blocking`, through blocked ones; with
+/// `elsewhere`, from another executor, after the backlog has begun; with `rejoining`, twice from another executor, around a
+/// freeze; with `standby`, after a freeze in the queue. The suffix `OnActors` puts the tasks into the mailboxes of one actor
+/// per thread.
 @main
 struct FrozenService {
     static func main() async throws {
@@ -45,7 +45,7 @@ struct FrozenService {
                 if kind == "rejoining" {
                     try await withTaskExecutorPreference(redlock.taskExecutor) {
                         try? await elector.withLeadership { _ in
-                            Task.detached { await work("polling") }
+                            Task.detached { await work("blocking") }
                             try await idle()
                         }
                         try await elector.withLeadership { term in
@@ -65,7 +65,7 @@ struct FrozenService {
                     async let term: Void = elector.withLeadership { _ in }
                     try await withTaskExecutorPreference(rival.taskExecutor) {
                         try await Task.sleep(for: .milliseconds(500))
-                        Task.detached { await work("polling") }
+                        Task.detached { await work("blocking") }
                         usleep(2_500_000)
                         await lease.release()
                         usleep(500_000)
@@ -74,7 +74,7 @@ struct FrozenService {
                     return try await term
                 }
                 if kind == "elsewhere" {
-                    Task.detached { await work("waiting") }
+                    Task.detached { await work("computing") }
                     try await withTaskExecutorPreference(redlock.taskExecutor) {
                         try await Task.sleep(for: .milliseconds(300))
                         try await elector.withLeadership { _ in try await Task.sleep(for: ttl * 1.5) }
@@ -124,15 +124,16 @@ struct FrozenService {
 
     /// Occupies the whole pool for two leases.
     private static func work(_ kind: String) async {
-        // Activity outside the pool is no progress.
+        // Light activity outside the pool is no progress.
         Task.detached(priority: .background) {
-            while (try? await Task.sleep(for: .milliseconds(5))) != nil { DispatchQueue.global().async { usleep(100) } }
+            while (try? await Task.sleep(for: .milliseconds(50))) != nil {
+                DispatchQueue.global().async { usleep(100) }
+            }
         }
         let end = ContinuousClock.now + .seconds(6)
         @Sendable func item() {
-            let until =
-                ["spinning", "spinningOnActors", "polling"].contains(kind) ? end : min(end, .now + .milliseconds(5))
-            while .now < until { if ["waiting", "polling"].contains(kind) { usleep(5_000) } }
+            let until = kind == "blocking" ? end : min(end, .now + .milliseconds(5))
+            while .now < until { if kind == "blocking" { usleep(50_000) } }
         }
         await withDiscardingTaskGroup { group in
             if kind.hasSuffix("OnActors") {

@@ -2,7 +2,6 @@
 
 import FencedStorage
 import Foundation
-import RedisTransport
 import Redlock
 
 /// Where a command finds what many hosts share: a file, a database, or a Redis server.

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CommandSupport
-import RedisTransport
 import Redlock
 
 /// Settings of one origin (options, environment or file); nil where it says nothing.

@@ -2,7 +2,6 @@
 
 import CommandSupport
 import Foundation
-import RedisTransport
 import Redlock
 
 extension Settings {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Redlock
+import RedlockSupport
 
 /// See https://www.postgresql.org/docs/current/non-durability.html and https://www.postgresql.org/docs/current/warm-standby.html.
 extension StoreDiagnosis {

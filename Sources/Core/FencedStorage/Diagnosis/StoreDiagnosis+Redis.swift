@@ -2,7 +2,7 @@
 
 import Hiredis
 import RedisTransport
-import Redlock
+import RedlockSupport
 
 /// See https://redis.io/docs/latest/commands/info/.
 extension StoreDiagnosis {

@@ -1,12 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import RedisTransport
-
-#if canImport(Darwin)
-    import Darwin
-#else
-    import Glibc
-#endif
+import PlatformLibc
 
 /// See https://www.sqlite.org/useovernet.html. Every connection of this package synchronises its commits, and the clock is
 /// that of this machine: what is left to check is the file system.

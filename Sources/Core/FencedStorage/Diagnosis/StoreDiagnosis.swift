@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import RedisTransport
-package import Redlock
+import RedlockSupport
 
 #if canImport(FoundationEssentials)
     import FoundationEssentials
@@ -42,7 +42,7 @@ package struct StoreDiagnosis: Sendable {
 
     package struct Finding: Hashable, Sendable {
         package let need: Need
-        package let verdict: Diagnosis.Verdict
+        package let verdict: CheckVerdict
         package let reason: String
         package var remedy: String?
         /// Whether services cannot use the store, as opposed to a risk.

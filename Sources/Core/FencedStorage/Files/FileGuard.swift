@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Dispatch
-public import Redlock
+public import RedlockSupport
 
 /// Guards one file, in any number of processes on one machine.
 ///

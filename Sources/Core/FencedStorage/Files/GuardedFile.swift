@@ -1,14 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Redlock
-
-#if canImport(Glibc)
-    import Glibc
-#elseif canImport(Musl)
-    import Musl
-#else
-    import Darwin
-#endif
+import PlatformLibc
+import RedlockSupport
 
 /// The file of a guard and the files beside it, locked against other guards.
 ///

@@ -3,7 +3,7 @@
 #if Hummingbird
 
     public import HTTPTypes
-    public import Redlock
+    public import RedlockSupport
 
     extension HTTPField.Name {
         /// `Fencing-Token`: the token that a request is made under, in decimal digits; behind it `;slot=` and the number of the

@@ -10,7 +10,7 @@
     import HTTPTypes
     public import Hummingbird
     import NIOCore
-    public import Redlock
+    public import RedlockSupport
 
     /// Refuses requests of stale holders: their `Fencing-Token` is lower than a token that has written.
     ///

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Redlock
+package import RedlockSupport
 
 /// Polls a store after each change notification, wake-up or timeout, and retries failed polls with backoff.
 ///

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Redlock
+package import RedlockSupport
 import Synchronization
 
 /// Lets the requests that arrive during a transaction share the next one; a single request does not wait.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Logging
-package import Redlock
+package import RedlockSupport
 import Synchronization
 
 /// Schedules a cleanup with jitter, one run at a time; a failure is logged and retried with backoff.

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import RedisTransport
-package import Redlock
+package import RedlockSupport
 
 /// Exponential backoff with jitter, up to an optional deadline.
 package struct Retry: Sendable {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Redlock
+package import RedlockSupport
 
 extension Runtime {
     /// Sleeps in slices, because a cancelled sleep keeps its memory until it would have ended.

@@ -3,14 +3,7 @@
 #if PostgreSQL
     import Dispatch
     import Synchronization
-
-    #if canImport(Glibc)
-        import Glibc
-    #elseif canImport(Musl)
-        import Musl
-    #else
-        import Darwin
-    #endif
+    import PlatformLibc
 
     /// Sends cancel requests in the background: each opens a connection, and blocks for as long as its server hangs.
     enum CancelRequests {

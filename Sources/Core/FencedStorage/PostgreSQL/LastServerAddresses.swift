@@ -2,14 +2,7 @@
 
 #if PostgreSQL
     import Synchronization
-
-    #if canImport(Glibc)
-        import Glibc
-    #elseif canImport(Musl)
-        import Musl
-    #else
-        import Darwin
-    #endif
+    import PlatformLibc
 
     /// The IP address that each connection string last reached, for use while the name servers fail.
     enum LastServerAddresses {

@@ -3,7 +3,7 @@
 #if PostgreSQL
 
     import Dispatch
-    import Redlock
+    import RedlockSupport
     import Synchronization
 
     /// One connection to a server, used by one write at a time.

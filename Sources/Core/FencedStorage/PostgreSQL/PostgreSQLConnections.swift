@@ -5,7 +5,7 @@
     import DequeModule
     import Dispatch
     import Synchronization
-    import Redlock
+    import RedlockSupport
 
     /// The connections of one guard: each is used by one write at a time, and writes that find none wait in order.
     final class PostgreSQLConnections: Sendable {

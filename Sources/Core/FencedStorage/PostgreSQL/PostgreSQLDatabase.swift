@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 #if PostgreSQL
-    import Redlock
+    import RedlockSupport
 
     /// A PostgreSQL database, through a few connections of libpq.
     ///

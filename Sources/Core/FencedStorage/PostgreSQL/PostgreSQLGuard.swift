@@ -2,7 +2,7 @@
 
 #if PostgreSQL
 
-    public import Redlock
+    public import RedlockSupport
 
     /// Guards the data in a PostgreSQL database, for callers that write its own SQL and wait between the statements.
     ///

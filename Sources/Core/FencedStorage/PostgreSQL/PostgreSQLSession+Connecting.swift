@@ -3,7 +3,7 @@
 #if PostgreSQL
 
     import CLibpq
-    import Redlock
+    import RedlockSupport
 
     #if canImport(FoundationEssentials)
         import FoundationEssentials
@@ -11,13 +11,7 @@
         import Foundation
     #endif
 
-    #if canImport(Glibc)
-        import Glibc
-    #elseif canImport(Musl)
-        import Musl
-    #else
-        import Darwin
-    #endif
+    import PlatformLibc
 
     extension PostgreSQLSession {
         /// Why libpq cannot be used; nil if it can.

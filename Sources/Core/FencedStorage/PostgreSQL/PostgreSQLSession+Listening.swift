@@ -4,15 +4,8 @@
 
     import CLibpq
     import Dispatch
-    import Redlock
-
-    #if canImport(Glibc)
-        import Glibc
-    #elseif canImport(Musl)
-        import Musl
-    #else
-        import Darwin
-    #endif
+    import RedlockSupport
+    import PlatformLibc
 
     extension PostgreSQLSession {
         /// Subscribes to changes, and reads them on the session's queue between its statements.

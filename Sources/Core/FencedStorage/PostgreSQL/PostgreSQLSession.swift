@@ -3,15 +3,8 @@
 #if PostgreSQL
 
     import CLibpq
-    import Redlock
-
-    #if canImport(Glibc)
-        import Glibc
-    #elseif canImport(Musl)
-        import Musl
-    #else
-        import Darwin
-    #endif
+    import RedlockSupport
+    import PlatformLibc
 
     /// A session of libpq, which waits for the server no longer than it may.
     ///

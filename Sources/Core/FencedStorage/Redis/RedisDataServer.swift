@@ -3,7 +3,7 @@
 package import Hiredis
 import Logging
 package import RedisTransport
-package import Redlock
+package import RedlockSupport
 import Synchronization
 
 /// Runs the scripts by which a use case keeps its data in Redis: on a server, or on one of a simulated world.

@@ -5,7 +5,7 @@ public import Logging
 public import NIOCore
 public import NIOPosix
 public import RedisTransport
-public import Redlock
+public import RedlockSupport
 
 /// Guards the data in one Redis server.
 ///

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-public import Redlock
+public import RedlockSupport
 
 /// An open transaction of your own database driver, in which fencing checks, saga barriers and saga starts can run.
 ///

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Dispatch
-import Redlock
+import RedlockSupport
 import Synchronization
 
 /// Wakes the listeners of a topic, and watches for changes by other processes while there are listeners.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Redlock
+import RedlockSupport
 
 /// The comparison of a token, as the first step of a transaction.
 struct FencedAdmission: Sendable {

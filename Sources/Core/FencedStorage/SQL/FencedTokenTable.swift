@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Redlock
+import RedlockSupport
 
 /// The table in which a database keeps the highest fencing token of every resource.
 public struct FencedTokenTable: Hashable, Sendable {

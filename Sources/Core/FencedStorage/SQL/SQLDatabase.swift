@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-public import Redlock
+public import RedlockSupport
 
 /// A database in which the data, the fencing tokens and the records of a module stand side by side, so that one transaction
 /// decides about all of them.

@@ -1,17 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import PlatformLibc
+
 #if canImport(FoundationEssentials)
     public import FoundationEssentials
 #else
     public import Foundation
-#endif
-
-#if canImport(Glibc)
-    import Glibc
-#elseif canImport(Musl)
-    import Musl
-#else
-    import Darwin
 #endif
 
 extension UUID: SQLConvertible {

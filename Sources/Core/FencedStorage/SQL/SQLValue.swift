@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-public import Redlock
+public import RedlockSupport
 
 /// A value on its way to a database, or from it.
 public enum SQLValue: Hashable, Sendable {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Redlock
+import RedlockSupport
 
 /// The text of a statement that is kept prepared: two are one if their bytes are, as the database reads them.
 struct StatementText: Hashable {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Redlock
+package import RedlockSupport
 
 extension SQLTransaction {
     /// What the clock of the database shows.

@@ -3,14 +3,7 @@
 #if SQLite
     import Dispatch
     import Synchronization
-
-    #if canImport(Glibc)
-        import Glibc
-    #elseif canImport(Musl)
-        import Musl
-    #else
-        import Darwin
-    #endif
+    import PlatformLibc
 
     /// Closes SQLite connections when the process exits, so that each database is complete without its WAL.
     package enum OpenSQLiteFiles {

@@ -3,7 +3,7 @@
 #if SQLite
 
     import Dispatch
-    import Redlock
+    import RedlockSupport
 
     /// Where the transactions of a database run: on connections of this module, or on those of GRDB.
     protocol SQLiteConnections: Sendable {

@@ -2,7 +2,7 @@
 
 #if SQLite
 
-    import Redlock
+    import RedlockSupport
     import Synchronization
 
     extension SQLiteDatabase {

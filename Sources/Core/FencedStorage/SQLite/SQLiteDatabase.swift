@@ -2,13 +2,7 @@
 
 #if SQLite
 
-    #if canImport(Glibc)
-        import Glibc
-    #elseif canImport(Musl)
-        import Musl
-    #else
-        import Darwin
-    #endif
+    import PlatformLibc
 
     /// An SQLite database, in a file or in memory, in any number of processes of one machine.
     ///

@@ -3,7 +3,7 @@
 #if GRDB
 
     public import GRDB
-    public import Redlock
+    public import RedlockSupport
 
     /// Guards the data in an SQLite database that any number of processes write with GRDB.
     ///

@@ -3,15 +3,8 @@
 #if SQLite
 
     import CSQLite
-    import Redlock
-
-    #if canImport(Glibc)
-        import Glibc
-    #elseif canImport(Musl)
-        import Musl
-    #else
-        import Darwin
-    #endif
+    import RedlockSupport
+    import PlatformLibc
 
     /// A connection of the C library, which waits for other processes no longer than it may.
     ///

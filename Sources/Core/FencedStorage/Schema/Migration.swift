@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Redlock
+import RedlockSupport
 
 /// One step from a version of the tables of a component to the next.
 public struct Migration: Sendable {

@@ -2,15 +2,9 @@
 
 import NIOCore
 internal import NIOPosix
+import PlatformLibc
+import RedlockSupport
 import Synchronization
-
-#if canImport(Glibc)
-    import Glibc
-#elseif canImport(Musl)
-    import Musl
-#else
-    import Darwin
-#endif
 
 /// The addresses of a host name.
 ///

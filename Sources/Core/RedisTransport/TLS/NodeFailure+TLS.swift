@@ -4,14 +4,7 @@
 
     internal import NIOCore
     internal import NIOSSL
-
-    #if canImport(Glibc)
-        import Glibc
-    #elseif canImport(Musl)
-        import Musl
-    #else
-        import Darwin
-    #endif
+    import PlatformLibc
 
     /// The name that the TLS library has for what went wrong, such as `WRONG_VERSION_NUMBER`.
     ///

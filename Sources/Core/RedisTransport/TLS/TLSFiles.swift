@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import RedlockSupport
+
 /// The contents of the files that TLS settings name.
 struct TLSFiles: Equatable, Sendable {
     private var contents: [String: [UInt8]] = [:]

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Hiredis
+import RedlockSupport
 
 /// What the Sentinels report about a group; the values are nil if they refuse `SENTINEL MASTER`.
 package struct SentinelMonitoring: Sendable {

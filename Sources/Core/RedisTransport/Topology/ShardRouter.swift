@@ -4,6 +4,7 @@ import DequeModule
 package import Hiredis
 package import Logging
 package import NIOCore
+import RedlockSupport
 
 /// One node whose keys are spread over the shards of a cluster.
 ///

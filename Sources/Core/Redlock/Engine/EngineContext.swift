@@ -2,7 +2,6 @@
 
 import LockCore
 import Logging
-import RedisTransport
 
 /// What all parts of an engine share: the settings of the client, its surroundings, and the way to its operators.
 ///

@@ -1,15 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Hiredis
+import PlatformLibc
 import Redlock
-
-#if canImport(Glibc)
-    import Glibc
-#elseif canImport(Musl)
-    import Musl
-#else
-    import Darwin
-#endif
 
 /// Answers the commands of the standard profile as Redis and the Lua scripts do.
 ///

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import RedisTransport
+import RedlockSupport
 
 /// The quantities in a CSV file: `sku,location,quantity`, or an export of Shopify or WooCommerce.
 public struct StockCSV: Sendable {

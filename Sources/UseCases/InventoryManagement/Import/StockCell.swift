@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import RedisTransport
+import RedlockSupport
 
 /// Numbers and names as spreadsheets write them.
 enum StockCell {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import RedisTransport
+import RedlockSupport
 
 /// The names of the columns of a stock file, and what each usually means.
 struct StockHeader {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import RedisTransport
+import RedlockSupport
 
 /// Collects the quantities of a stock file, and what is wrong with its rows.
 struct StockRows {

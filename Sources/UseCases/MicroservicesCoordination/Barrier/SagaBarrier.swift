@@ -2,7 +2,7 @@
 
 public import FencedStorage
 public import Logging
-package import Redlock
+import Redlock
 
 /// Gives each step of a saga one effect in the database of a participant, however often and in whatever order it is called.
 ///

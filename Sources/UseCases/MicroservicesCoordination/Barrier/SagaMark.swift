@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import FencedStorage
-import RedisTransport
 import Redlock
 
 #if canImport(FoundationEssentials)

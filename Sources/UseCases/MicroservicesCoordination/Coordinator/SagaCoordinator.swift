@@ -131,7 +131,7 @@ public final class SagaCoordinator: Service {
         guard !hasRun.exchange(true, ordering: .relaxed) else {
             throw SagaError(.invalidArgument, "a coordinator runs once: create a new one")
         }
-        let monitor: StallMonitor? = await StallMonitor(
+        let monitor: StallMonitor? = StallMonitor(
             timeout: configuration.stallTimeout ?? configuration.lockTTL / 4,
             runtime,
             logger

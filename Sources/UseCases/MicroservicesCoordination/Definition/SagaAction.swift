@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import FencedStorage
-public import Redlock
+import Redlock
 
 /// What the code of a step is given.
 public struct SagaContext<Input: Sendable>: Sendable {

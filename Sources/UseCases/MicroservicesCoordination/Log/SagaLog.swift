@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import FencedStorage
-package import Redlock
+import Redlock
 
 /// The sagas of an application, in a database: it starts them, tells what became of them, and takes the decisions of operators.
 ///

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import RedisTransport
+import RedlockSupport
 
 /// A call that a saga needs.
 package struct PlannedCall: Hashable, Sendable {

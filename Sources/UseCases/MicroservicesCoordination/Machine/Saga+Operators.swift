@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import RedisTransport
 import Redlock
 
 /// What an operator has found out about a stuck step, or has brought about by hand.

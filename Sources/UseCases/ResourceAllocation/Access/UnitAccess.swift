@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import FencedStorage
-import RedisTransport
 import Redlock
 
 /// What a holder has open of a unit for as long as the claim lasts, so that no former holder can use it.

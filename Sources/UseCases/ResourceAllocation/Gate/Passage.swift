@@ -2,17 +2,9 @@
 
 import Dispatch
 import Logging
-import RedisTransport
+import PlatformLibc
 import Redlock
 import Synchronization
-
-#if canImport(Glibc)
-    import Glibc
-#elseif canImport(Musl)
-    import Musl
-#else
-    import Darwin
-#endif
 
 /// The address of one claim at a gate; a thread of its own relays the connections.
 final class Passage: Sendable {

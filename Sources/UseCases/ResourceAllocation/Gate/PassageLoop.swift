@@ -1,14 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import PlatformLibc
 import Redlock
-
-#if canImport(Glibc)
-    import Glibc
-#elseif canImport(Musl)
-    import Musl
-#else
-    import Darwin
-#endif
 
 /// Accepts and relays the connections of one claim, and reports whether their bytes have reached the device.
 final class PassageLoop {

@@ -1,15 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import NIOCore
+import PlatformLibc
 import Redlock
-
-#if canImport(Glibc)
-    import Glibc
-#elseif canImport(Musl)
-    import Musl
-#else
-    import Darwin
-#endif
 
 /// A non-blocking socket that is reset unless it is closed on purpose, even if the process is killed.
 ///

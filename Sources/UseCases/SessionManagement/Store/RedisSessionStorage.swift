@@ -3,7 +3,7 @@
 package import FencedStorage
 import Hiredis
 import RedisTransport
-package import Redlock
+import Redlock
 
 /// Sessions in one Redis server.
 ///

@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import PlatformLibc
 import Redlock
 import Synchronization
-
-#if canImport(Glibc)
-    import Glibc
-#elseif canImport(Musl)
-    import Musl
-#endif
 
 #if canImport(FoundationEssentials)
     import FoundationEssentials

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import RedisTransport
+import RedlockSupport
 
 /// The tasks of a crontab: the file that crontab(5) describes, with options of our own in its comments.
 package struct Crontab: Sendable {

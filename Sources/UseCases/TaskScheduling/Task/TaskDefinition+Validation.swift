@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import RedisTransport
 import Redlock
 
 extension TaskDefinition {

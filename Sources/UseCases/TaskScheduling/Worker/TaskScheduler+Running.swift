@@ -100,7 +100,7 @@ extension TaskScheduler {
             // Each run has a token of its own.
             allowsHandOver: false
         )
-        options.stallMonitor = await StallMonitor(
+        options.stallMonitor = StallMonitor(
             timeout: task.definition.timeLimit.map { .milliseconds($0) } ?? configuration.stallTimeout,
             runtime,
             logger

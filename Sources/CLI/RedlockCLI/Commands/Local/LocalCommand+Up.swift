@@ -2,7 +2,6 @@
 import ArgumentParser
 import Foundation
 import LocalRedis
-import RedisTransport
 import Redlock
 
 extension LocalCommand {

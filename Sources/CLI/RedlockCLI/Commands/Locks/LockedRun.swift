@@ -2,16 +2,9 @@
 
 import ArgumentParser
 import CommandSupport
+import PlatformLibc
 import ProcessSupervision
 import Redlock
-
-#if canImport(Glibc)
-    import Glibc
-#elseif canImport(Musl)
-    import Musl
-#else
-    import Darwin
-#endif
 
 /// What `redlock run` does once its arguments are parsed.
 struct LockedRun {

@@ -3,7 +3,6 @@
 import ArgumentParser
 import CommandSupport
 import Foundation
-import RedisTransport
 import Redlock
 import ResourceAllocation
 

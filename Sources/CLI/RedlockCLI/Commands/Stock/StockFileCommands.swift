@@ -4,7 +4,6 @@ import ArgumentParser
 import CommandSupport
 import Foundation
 import InventoryManagement
-import RedisTransport
 import Redlock
 
 struct StockImportCommand: ParsableCommand {

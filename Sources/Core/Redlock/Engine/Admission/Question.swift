@@ -2,7 +2,6 @@
 
 import Hiredis
 import LockCore
-import RedisTransport
 
 /// Why something is not as it should be, or is not known, and what to do about it; nil where nothing is known to help.
 struct Explanation: Hashable, Sendable {

@@ -4,15 +4,8 @@ import Hiredis
 import LockCore
 import Logging
 import NIOCore
+import PlatformLibc
 import RedisTransport
-
-#if canImport(Glibc)
-    import Glibc
-#elseif canImport(Musl)
-    import Musl
-#else
-    import Darwin
-#endif
 
 /// The real surroundings: one event loop that all connections of a client live on.
 final class NIOSurroundings: Surroundings {

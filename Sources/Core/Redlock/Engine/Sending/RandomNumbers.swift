@@ -1,14 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import LockCore
-
-#if canImport(Glibc)
-    import Glibc
-#elseif canImport(Musl)
-    import Musl
-#else
-    import Darwin
-#endif
+import PlatformLibc
 
 /// Random numbers of the system, fetched several at once where many are needed: asking the kernel for each takes longer
 /// than encoding the command that it is for.

@@ -2,7 +2,6 @@
 
 import Foundation
 import ProcessSupervision
-import RedisTransport
 import Redlock
 
 /// Reads a crontab, together with the facts that decide whether it can be trusted.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
-import RedisTransport
+import RedlockSupport
 
 /// What makes `@reboot` run once for each start of each host.
 enum HostIdentity {

@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// What a lock's key holds in Redis: 128 random bits, fresh for every attempt, a label that people can read, and who holds
+/// it since when.
+///
+/// A client that knows the token can extend and release the lock, so it is a secret: printing it shows only the label.
+public struct OwnerToken: Hashable, Sendable {
+    /// The token as it stands in Redis; U+001F separates what stands behind the label.
+    ///
+    /// Keep it out of logs and of the arguments of processes.
+    public let secretText: String
+
+    /// The token in a text that was kept; nil if the text is empty, over 4096 bytes, or has control characters other
+    /// than U+001F.
+    public init?(secretText: String) {
+        guard (1...4096).contains(secretText.utf8.count) else { return nil }
+        let parts = secretText.unicodeScalars.split(separator: "\u{1F}")
+        guard !parts.contains(where: { String($0).containsControlCharacters }) else { return nil }
+        self.secretText = secretText
+    }
+
+    /// A fresh token.
+    ///
+    /// The time comes last, so that the text ends with a digit: trimming does not change it.
+    ///
+    /// - Parameters:
+    ///   - identity: who makes the attempt; without it, the token does not tell the time either.
+    ///   - wallMilliseconds: when the attempt began, since 1970.
+    ///   - keptUntilMilliseconds: until when the lock is to stay at least, since 1970; nil without a minimum hold.
+    init(
+        highBits: UInt64,
+        lowBits: UInt64,
+        label: String,
+        note: String? = nil,
+        identity: ClientIdentity? = nil,
+        wallMilliseconds: Int64 = 0,
+        keptUntilMilliseconds: Int64? = nil
+    ) {
+        let note = note ?? ""
+        let kept = keptUntilMilliseconds.map { OwnerField.kept.opening + "\($0)" } ?? ""
+        let noteOpening = note.isEmpty ? "" : Self.noteOpening
+        let fields = identity?.fields ?? ""
+        let length =
+            label.utf8.count + noteOpening.utf8.count + note.utf8.count + kept.utf8.count
+            + fields.utf8.count
+        // A number of 64 bits has 20 digits at most.
+        secretText = String(unsafeUninitializedCapacity: Self.digitCount + 1 + length + 20) { text in
+            var writer = TokenWriter(text: text)
+            writer.appendHexadecimal(highBits)
+            writer.appendHexadecimal(lowBits)
+            writer.append(separator)
+            writer.append(label)
+            writer.append(noteOpening)
+            writer.append(note)
+            writer.append(kept)
+            writer.append(fields)
+            if identity != nil { writer.appendDecimal(UInt64(max(0, wallMilliseconds))) }
+            return writer.count
+        }
+    }
+
+    /// The second token of the same attempt, for nodes on which a release of the first one may still arrive.
+    ///
+    /// The two differ in their first bit alone, so that a reader of the nodes sees that they have one owner.
+    var spare: OwnerToken {
+        OwnerToken(secretText: String(decoding: Self.spare(of: Array(secretText.utf8)), as: UTF8.self)) ?? self
+    }
+
+    /// The other one of the two values that an attempt may give a key; the value itself if this package did not write it.
+    static func spare(of value: [UInt8]) -> [UInt8] {
+        guard value.count > digitCount, value[digitCount] == separator, let digit = digits.firstIndex(of: value[0])
+        else { return value }
+        return [digits[digit ^ 8]] + value.dropFirst()
+    }
+
+    /// 128 bits in hexadecimal digits.
+    private static let digitCount = 32
+    private static let digits = Array("0123456789abcdef".utf8)
+    private static let noteOpening = OwnerField.note.opening
+
+    /// The readable label, or nil if another kind of client wrote the token.
+    public var label: String? {
+        Self.label(of: secretText)
+    }
+
+    /// The readable part of what a key holds; nil unless the value has the form that this package writes.
+    static func label(of value: String) -> String? {
+        let bytes = value.utf8
+        guard let end = bytes.index(bytes.startIndex, offsetBy: digitCount, limitedBy: bytes.endIndex),
+            end < bytes.endIndex, bytes[end] == separator
+        else { return nil }
+        let start = bytes.index(after: end)
+        return String(value[start..<(bytes[start...].firstIndex(of: OwnerField.separator) ?? bytes.endIndex)])
+    }
+
+    /// What stands behind the label of what a key holds, as far as it is known; the first of each kind counts.
+    static func fields(of value: String) -> [OwnerField: Substring] {
+        guard label(of: value) != nil else { return [:] }
+        var fields: [OwnerField: Substring] = [:]
+        // The value may come from a hostile client: fields after the first 31 are ignored.
+        let parts = Substring(value).utf8.split(separator: OwnerField.separator, maxSplits: 32)
+        for part in parts.dropFirst().prefix(31) {
+            guard let end = part.firstIndex(of: UInt8(ascii: "=")),
+                let field = OwnerField(rawValue: String(part[..<end]) ?? ""), fields[field] == nil
+            else { continue }
+            fields[field] = Substring(part[part.index(after: end)...])
+        }
+        return fields
+    }
+}
+
+/// What stands between the random part of an owner token and its label.
+private let separator = UInt8(ascii: ":")
+
+extension OwnerToken: CustomStringConvertible, CustomReflectable {
+    /// The label; never the secret.
+    public var description: String { "owner token of \(label ?? "another client")" }
+
+    /// Shows the label alone.
+    public var customMirror: Mirror { Mirror(self, children: ["label": label ?? ""]) }
+}
+
+/// Writes an owner token from its beginning to its end.
+private struct TokenWriter {
+    let text: UnsafeMutableBufferPointer<UInt8>
+    private(set) var count = 0
+
+    init(text: UnsafeMutableBufferPointer<UInt8>) {
+        self.text = text
+    }
+
+    mutating func append(_ byte: UInt8) {
+        text[count] = byte
+        count += 1
+    }
+
+    mutating func append(_ part: String) {
+        var part = part
+        part.withUTF8 { count = text[count...].initialize(fromContentsOf: $0) }
+    }
+
+    mutating func appendHexadecimal(_ bits: UInt64) {
+        let place = UnsafeMutableBufferPointer(rebasing: text[count..<count + 16])
+        bits.storeHexadecimalDigits(in: UnsafeMutableRawBufferPointer(place))
+        count += 16
+    }
+
+    mutating func appendDecimal(_ number: UInt64) {
+        let start = count
+        var rest = number
+        repeat {
+            append(UInt8(ascii: "0") + UInt8(rest % 10))
+            rest /= 10
+        } while rest > 0
+        text[start..<count].reverse()
+    }
+}

@@ -1,0 +1,329 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import LockCore
+import PlatformLibc
+package import RedisTransport
+
+/// How far the clocks of nodes and clients may run apart while a lease lasts.
+public struct DriftProfile: Hashable, Sendable {
+    /// The part of the TTL that is set aside for clocks that run at different rates: 0.01 is 1 %.
+    public var rate: Double
+
+    /// What is set aside besides, whatever the TTL.
+    public var constant: Duration
+
+    /// Clocks that may run apart by the given part of the time, from 0 to 0.4, and the given constant.
+    ///
+    /// No more, because a grant needs half of its TTL left.
+    public init(rate: Double, constant: Duration = .milliseconds(2)) {
+        self.rate = rate
+        self.constant = constant
+    }
+
+    /// 1 % and 2 ms: the customary numbers, ample for clocks that ntpd slews.
+    public static let standard = DriftProfile(rate: 0.01)
+
+    /// 16 % and 2 ms: enough where chrony slews with its defaults, by up to 8.3 % on either side.
+    public static let strict = DriftProfile(rate: 0.16)
+
+    var lockCore: ClockDrift {
+        ClockDrift(rate: Int64((rate * 1_000_000).rounded(.up)), constantNanoseconds: constant.nanoseconds)
+    }
+}
+
+/// What a client needs to know besides the addresses of the nodes; every value has a default.
+public struct RedlockConfiguration: Sendable {
+    /// How long each reply of a node may take; 100 ms by default, plus an allowance for distant nodes.
+    ///
+    /// The allowance is twice the measured round trip, from a round trip of 20 ms, and at most 1 s. A reply that the
+    /// quorum needs is awaited while the lease can still be useful, for up to 5 s. A value that you set is exact.
+    ///
+    /// Raising it tolerates slower nodes and networks, and makes every operation that meets a dead node that much
+    /// slower. No TTL may be shorter than ten times this.
+    public var nodeTimeout: Duration = .milliseconds(100) {
+        didSet { (adaptsToLatency, awaitsNeededReplies) = (false, false) }
+    }
+
+    private(set) var adaptsToLatency: Bool = true
+    /// Whether a reply that the quorum needs may exceed the node timeout.
+    package var awaitsNeededReplies: Bool = true
+
+    /// What error messages call the options; the command has its own names.
+    package var optionNames: (nodeTimeout: String, connectTimeout: String) = ("nodeTimeout", "connectTimeout")
+
+    /// How long an attempt to connect may take, from the name to the end of the handshake; 2 s by default.
+    public var connectTimeout: Duration = .seconds(2)
+
+    /// The longest TTL that may be asked for; 30 s by default.
+    ///
+    /// Raising it lets a lock outlive its crashed holder for longer. All clients of a set of nodes should agree on it.
+    public var maximumTTL: Duration = .seconds(30)
+
+    /// How long a waiting call tolerates a missing quorum.
+    ///
+    /// Unless you set it, a call with ``WaitPolicy/atMost(_:)`` waits for its whole time, and an unlimited one for 5 s.
+    ///
+    /// Every call fails immediately if too many nodes reject the client's password, permissions or TLS, or, before the client's
+    /// first quorum, have no vote until an operator acts. Where this tolerance applies, refused connections and unknown
+    /// host names before the first quorum also fail immediately.
+    public var outageTolerance: Duration = .seconds(5) {
+        didSet { hasExplicitOutageTolerance = true }
+    }
+    private var hasExplicitOutageTolerance: Bool = false
+    /// Whether ``outageTolerance`` also covers nodes that this client has never reached.
+    package var toleratesOutageAtStart: Bool = false
+
+    /// How long tasks of this client may hand one lock over to each other before it is released, so that other processes
+    /// get their turn; 200 ms by default, and not at all if zero.
+    ///
+    /// A lock that is handed over is not asked for: that takes no round trip. It happens between tasks that wait for the
+    /// same name with the same TTL, label and note; and where there are fencing tokens, 15 times in a row, or up to 255 times
+    /// if no other client waited when the lock was last released.
+    public var handOverTime: Duration = .milliseconds(200)
+
+    /// Q: how many nodes must agree; a majority if nil, and never less.
+    ///
+    /// A higher quorum survives nodes that forget what they granted, unseen: 2Q - N - 1 of them. It tolerates fewer nodes
+    /// that fail: N - Q. Clients of one set of nodes may differ in it.
+    public var quorum: Int?
+
+    /// Whether the uptime that a restarted server reports counts towards its quarantine; false by default.
+    ///
+    /// Redis derives its uptime from the wall clock. Enable this only if server clocks are never stepped forward while Redis runs,
+    /// and an address never moves to a server that was started from a copy of the data.
+    public var trustsServerUptime: Bool = false
+
+    /// Whether a server that does not show its eviction settings may vote; false by default.
+    ///
+    /// If such a server does evict keys, two clients can hold one lock.
+    public var assumesNoEviction: Bool = false
+
+    /// How long a replaced primary can stay writable after a failover; nil uses the bound in the node records.
+    ///
+    /// Enrolment records it for all clients. After a failover that is not proved lossless, the node has no vote for this time
+    /// plus the quarantine.
+    public var failoverBound: Duration?
+
+    /// Whether a grant or extension on a Sentinel group or cluster counts only when a replica has it; nil follows the node records.
+    ///
+    /// Enrolment records it for all clients, and needs two replicas. An isolated or frozen primary then grants nothing, and
+    /// leases can survive its crash. A client that sets it to true refuses nodes that were enrolled without it.
+    public var acknowledgesVotes: Bool?
+
+    /// Over how many hash slots of a Redis Cluster a new set spreads its lock names, from 1 to 16.
+    ///
+    /// It applies only when a set is enrolled; afterwards clients read the number from the records.
+    public var partitions: Int = 1
+
+    /// How far clocks may run apart.
+    public var drift: DriftProfile = .standard
+
+    /// What the keys begin with; `redlock:` by default.
+    ///
+    /// Locks under different prefixes have nothing to do with each other.
+    ///
+    /// `CompatibleRedlockClient` has no prefix.
+    public var keyPrefix: String = "redlock:"
+
+    /// What stands in the owner token for people to read; host and process by default.
+    public var label: String = Self.defaultLabel
+
+    /// How many acquires may be queued in this client for room on its connections; 250,000 by default.
+    ///
+    /// Further calls fail immediately with ``RedlockError/Code/overloaded``. Calls for the same lock count once, and calls that
+    /// wait for a holder do not count.
+    public var maximumQueuedAcquires: Int = 250_000
+
+    /// Replaces the limit on commands in flight that the node timeout implies, for tests and the simulator.
+    package var commandWindow: Int?
+
+    /// How often a call that does not wait asks, at most, while votes are split between clients that ask at the same moment.
+    package var mostAttemptsWithoutWaiting = 6
+
+    /// Whether commands of one tick share the call of a script.
+    package var sendsBatches = true
+
+    /// Replaces the automatic life of counters, which is longer than most simulations.
+    package var simulatedCounterLifeMilliseconds: Int64?
+
+    /// For how many tasks one more write to one node is worth its cost; five nodes need five times as many.
+    ///
+    /// The simulator lowers it for some clients, as they have few tasks.
+    package var tasksWorthAWrite = 4
+
+    /// The default configuration.
+    public init() {}
+
+    /// Creates settings in which each omitted argument keeps its default.
+    public init(
+        nodeTimeout: Duration? = nil,
+        connectTimeout: Duration? = nil,
+        maximumTTL: Duration? = nil,
+        outageTolerance: Duration? = nil,
+        handOverTime: Duration? = nil,
+        quorum: Int? = nil,
+        trustsServerUptime: Bool? = nil,
+        assumesNoEviction: Bool? = nil,
+        failoverBound: Duration? = nil,
+        partitions: Int? = nil,
+        drift: DriftProfile? = nil,
+        keyPrefix: String? = nil,
+        label: String? = nil,
+        maximumQueuedAcquires: Int? = nil
+    ) {
+        if let nodeTimeout { self.nodeTimeout = nodeTimeout }
+        if let connectTimeout { self.connectTimeout = connectTimeout }
+        if let maximumTTL { self.maximumTTL = maximumTTL }
+        if let outageTolerance { self.outageTolerance = outageTolerance }
+        if let handOverTime { self.handOverTime = handOverTime }
+        self.quorum = quorum
+        if let trustsServerUptime { self.trustsServerUptime = trustsServerUptime }
+        if let assumesNoEviction { self.assumesNoEviction = assumesNoEviction }
+        self.failoverBound = failoverBound
+        if let partitions { self.partitions = partitions }
+        if let drift { self.drift = drift }
+        if let keyPrefix { self.keyPrefix = keyPrefix }
+        if let label { self.label = label }
+        if let maximumQueuedAcquires { self.maximumQueuedAcquires = maximumQueuedAcquires }
+        adaptsToLatency = nodeTimeout == nil
+        awaitsNeededReplies = nodeTimeout == nil
+        hasExplicitOutageTolerance = outageTolerance != nil
+    }
+
+    static var defaultLabel: String {
+        ClientIdentity.hostName.map { "\($0):\(getpid())" } ?? "process \(getpid())"
+    }
+}
+
+extension RedlockConfiguration {
+    /// Throws for values that contradict each other, before anything is connected.
+    package func validate(_ endpoints: [RedisEndpoint]) throws(RedlockError) {
+        func require(_ condition: Bool, _ message: String) throws(RedlockError) {
+            guard condition else { throw RedlockError(.invalidConfiguration, message) }
+        }
+        try require(!endpoints.isEmpty, "no Redis node is configured; name at least one, better three or five")
+        try require(
+            endpoints.count <= NodeSet.capacity,
+            "\(endpoints.count) nodes are configured, more than the \(NodeSet.capacity) that are supported"
+        )
+        var seen: Set<[AnyHashable]> = []
+        for endpoint in endpoints {
+            try require(
+                seen.insert([endpoint.address, endpoint.topology]).inserted,
+                "the node \(endpoint) is listed twice; one server has one vote"
+            )
+        }
+        var names: Set<String> = []
+        for name in endpoints.nodeNames { try require(names.insert(name).inserted, "two nodes have the name \(name)") }
+        try require(
+            (.zero ... .seconds(86_400)).contains(failoverBound ?? .zero),
+            "the failover bound must be between 0 and a day"
+        )
+        try require(
+            (1...NodeRecord.mostPartitions).contains(partitions),
+            "the number of partitions must be 1 to \(NodeRecord.mostPartitions)"
+        )
+        try require(
+            acknowledgesVotes != true || endpoints.contains { $0.topology != .direct },
+            "acknowledged votes need a redis+sentinel:// or redis+cluster:// node"
+        )
+        let isPartitioned: Bool = Partitions.apply(to: endpoints, keyPrefix: keyPrefix)
+        try require(
+            isPartitioned || partitions == 1,
+            "partitions need a redis+cluster:// node, and a key prefix without a {tag}"
+        )
+        try require(
+            !isPartitioned || !keyPrefix.utf8.contains(UInt8(ascii: "{")),
+            "in a cluster, a { in the key prefix must begin a {tag}"
+        )
+        try require(nodeTimeout >= .milliseconds(1), "the node timeout must be at least 1 ms")
+        try require(nodeTimeout <= .seconds(60), "the node timeout must be at most 60 s")
+        try require(connectTimeout >= .milliseconds(1), "the connect timeout must be at least 1 ms")
+        try require(connectTimeout <= .seconds(600), "the connect timeout must be at most 600 s")
+        try require(maximumQueuedAcquires >= 1, "the maximum of queued acquires must be at least 1")
+        try require(handOverTime >= .zero, "the hand-over time must not be negative")
+        try require(outageTolerance >= .zero, "the outage tolerance must not be negative")
+        try require(
+            maximumTTL >= nodeTimeout * 10,
+            "the maximum TTL (\(maximumTTL)) must be at least ten times the node timeout (\(nodeTimeout))"
+        )
+        try require(maximumTTL <= .seconds(86400 * 365), "the maximum TTL must be at most a year")
+        if let quorum {
+            let majority = endpoints.count / 2 + 1
+            try require(
+                (majority...endpoints.count).contains(quorum),
+                "a quorum of \(quorum) is out of range for \(endpoints.count) nodes; it must be "
+                    + "\(majority) to \(endpoints.count)"
+            )
+        }
+        try require((0...0.4).contains(drift.rate), "the drift rate must be between 0 and 0.4")
+        try require(
+            drift.constant >= .milliseconds(2),
+            "the constant drift must be at least 2 ms: that is the precision of expiry in Redis"
+        )
+        try require(keyPrefix.utf8.count <= 128, "the key prefix is longer than 128 bytes")
+        try require(!keyPrefix.containsControlCharacters, "the key prefix has control characters")
+        try Self.validate(label: label, .invalidConfiguration)
+    }
+
+    func outagePolicy(for wait: WaitPolicy) -> OutagePolicy {
+        if case .atMost = wait, !hasExplicitOutageTolerance { return .untilDeadline }
+        return OutagePolicy(toleranceNanoseconds: outageTolerance.nanoseconds, coversStart: toleratesOutageAtStart)
+    }
+
+    func quorum(nodeCount: Int) -> Quorum {
+        quorum.map { Quorum(nodeCount: nodeCount, votesNeeded: $0) } ?? Quorum(majorityOf: nodeCount)
+    }
+
+    /// What is allowed but is probably not what was meant.
+    static func warnings(nodeCount: Int) -> [String] {
+        guard nodeCount % 2 == 0 else { return [] }
+        return [
+            "\(nodeCount) nodes tolerate no more failures than \(nodeCount - 1) do; an odd number is better"
+        ]
+    }
+
+    static func validate(label: String, _ code: RedlockError.Code) throws(RedlockError) {
+        guard label.utf8.count <= longestLabel else {
+            throw RedlockError(
+                code,
+                "the label is \(label.utf8.count) bytes long, and at most \(longestLabel) are allowed"
+            )
+        }
+        guard !label.containsControlCharacters else { throw RedlockError(code, "the label has control characters") }
+    }
+
+    /// The text as a label that a lock can have: control characters are replaced, and what is too long is cut off.
+    package static func label(fitting text: String) -> String {
+        var label = text.printable(limit: longestLabel)
+        while label.utf8.count > longestLabel { label.unicodeScalars.removeLast() }
+        return label
+    }
+
+    /// In bytes.
+    private static let longestLabel = 128
+}
+
+extension RedisEndpoint {
+    /// What the node is called among its set: its name, or else its address and, if it is not the first, its database.
+    var nodeName: String {
+        let place: String =
+            switch topology {
+            case .direct: description
+            case .sentinel(let service): service
+            case .cluster: "cluster"
+            }
+        return name ?? place + (database == 0 ? "" : "/\(database)")
+    }
+}
+
+extension [RedisEndpoint] {
+    /// Groups and clusters are named after their seeds only if they must be distinguished, because seeds vary between clients.
+    var nodeNames: [String] {
+        map { endpoint in
+            let isAmbiguous: Bool =
+                endpoint.topology != .direct && endpoint.name == nil && count { $0.nodeName == endpoint.nodeName } > 1
+            return endpoint.nodeName + (isAmbiguous ? "@\(endpoint.seeds.map(\.text).min() ?? "")" : "")
+        }
+    }
+}

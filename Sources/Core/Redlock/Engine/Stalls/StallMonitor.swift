@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Logging
+import Synchronization
+
+/// Stops the renewal of leases whose holder cannot run because its thread pool is blocked.
+///
+/// Renewals run on the event loop, so they would otherwise keep a frozen process in charge indefinitely.
+package final class StallMonitor: Sendable {
+    /// Ends the wait of a frozen process for a fair lock.
+    package struct Withdrawal: Error, CustomStringConvertible {
+        package var description: String { "it has left the queue, because the thread pool was blocked" }
+    }
+
+    private enum Condition { case progressing, blocked, timedOut }
+
+    let timeout: Duration
+    private let logger: Logger
+    private let heartbeat: Heartbeat = .current
+    private let reported: Mutex<Condition> = Mutex(.progressing)
+
+    /// Monitors the pool of the current task; nil in a simulation, which has no pool.
+    package init?(timeout: Duration, _ runtime: Runtime, _ logger: Logger) {
+        guard runtime.executor == nil else { return nil }
+        (self.timeout, self.logger) = (timeout, logger)
+    }
+
+    /// Whether it has refused the latest renewal.
+    var hasTimedOut: Bool { reported.withLock { $0 == .timedOut } }
+
+    var isStalled: Bool { heartbeat.measureStall() >= timeout }
+
+    /// Delays an acquisition while the pool is blocked; a holder on another executor would otherwise take back what it has just lost.
+    package func waitForProgress() async {
+        while !Task.isCancelled, isStalled { try? await Task.sleep(for: .milliseconds(100)) }
+    }
+
+    func permitsRenewal(of resource: String) -> Bool {
+        let stall: Duration = heartbeat.measureStall()
+        let condition: Condition = stall >= timeout ? .timedOut : stall >= .seconds(1) ? .blocked : .progressing
+        if reported.withLock({ exchange(&$0, with: condition) }) != condition, condition != .progressing {
+            logger.log(
+                level: condition == .timedOut ? .error : .warning,
+                condition == .timedOut
+                    ? "the thread pool is blocked: renewals stop, so that another process takes over"
+                    : "the thread pool is blocked: renewals will stop after \(timeout.briefText)",
+                metadata: ["lock": "\(resource)", "blocked": "\(stall.briefText)"]
+            )
+        }
+        return condition != .timedOut
+    }
+}
