@@ -17,6 +17,9 @@ let base: [SwiftSetting] =
 let strict: [SwiftSetting] =
     base + [.enableUpcomingFeature("InternalImportsByDefault"), .enableUpcomingFeature("MemberImportVisibility")]
 let optimised: [SwiftSetting] = strict + (isTestBuild && hasTools ? [.unsafeFlags(["-O"])] : [])
+/// Run-time exclusivity checks take an eighth of a client's instructions; tests and simulations keep them.
+let hotPath: [SwiftSetting] =
+    optimised + (isTestBuild ? [] : [.unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release))])
 
 // MARK: Dependencies
 
@@ -73,11 +76,11 @@ let system: [Target] = [
 let core: [Target] = [
     library("Sources/Core/LockCore", [], optimised),
     library("Sources/Core/RedlockSupport", ["PlatformLibc", logging, nioCore], optimised),
-    library("Sources/Core/Hiredis", ["CHiredis"], optimised),
+    library("Sources/Core/Hiredis", ["CHiredis"], hotPath),
     library(
         "Sources/Core/RedisTransport",
         ["Hiredis", "RedlockSupport", dequeModule, logging, nioCore, nioPosix, nioSSL],
-        optimised
+        hotPath
     ),
     library(
         "Sources/Core/Redlock",
@@ -85,7 +88,7 @@ let core: [Target] = [
             "LockCore", "RedisTransport", "RedlockSupport", dequeModule, heapModule, logging, metrics, nioCore,
             nioPosix, serviceLifecycle, tracing,
         ],
-        optimised
+        hotPath
     ),
     library(
         "Sources/Core/FencedStorage",

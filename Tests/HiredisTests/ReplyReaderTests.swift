@@ -54,18 +54,6 @@ struct ReplyReaderTests {
         }
     }
 
-    /// `read` holds the two ways against each other.
-    @Test("What looks like a short reply is read as hiredis reads it, or refused as it does")
-    func shortReplies() {
-        let numbers = ["", "0", "00", "07", "7", "+7", "-0", "7 ", "7x", "999999999999999999", "9999999999999999999"]
-        for start in numbers.map({ ":" + $0 }) + ["+OK", "+O", "+OKAY", "+ok", "-OK"] {
-            for end in ["\r\n", "\n", "\r", "\r\r\n", ""] {
-                for cut in 0...start.utf8.count + 2 { _ = read(start + end + ":1\r\n", pieces: [cut]) }
-            }
-        }
-        #expect(read("*2\r\n:1\r\n:2\r\n", pieces: [4, 4]).replies == [.array([.integer(1), .integer(2)])])
-    }
-
     @Test("Pipelined replies come out in order, one by one")
     func pipelined() throws {
         let values = Self.validReplies.map(\.value)

@@ -10,7 +10,6 @@ import Testing
 
 @Suite(.tags(.load), .timeLimit(.minutes(2)))
 struct FastPathTests {
-
     @Test
     func aCallerThatBlocksKeepsItsLease() async throws {
         func block() { usleep(2_500_000) }
@@ -63,29 +62,6 @@ struct FastPathTests {
             await client.shutdown()
             #expect(lease.releaseOutcome == .released)
         }
-    }
-
-    @Test(arguments: [NativeDelete.delex, .delifeq], [false, true])
-    func aNativeDeleteIsUsedUnlessItIsDenied(command: NativeDelete, isDenied: Bool) async throws {
-        let (name, releases) = (command == .delex ? "DELEX" : "DELIFEQ", Shared<[String]>([]))
-        let node = FakeRedisNode { words in
-            if words.contains(Script.probe.text) || words.contains(Script.probe.digest) {
-                return .integer(.init(command.rawValue))
-            }
-            if words[0] == "SET" { return .ok }
-            guard words.contains("a") else { return nil }
-            releases.change { $0.append(words[0]) }
-            return isDenied && words[0] == name ? .error("NOPERM denied") : .integer(1)
-        }
-        try await withScriptedServer(.healthyNode(node)) { server in
-            let client = try CompatibleRedlockClient(
-                nodes: ["redis://127.0.0.1:\(server.port)"],
-                configuration: .init(nodeTimeout: .seconds(1))
-            )
-            for _ in 1...2 { try await client.withLock("a") { _ in } }
-            await client.shutdown()
-        }
-        #expect(releases.value == (isDenied ? [name, "EVALSHA", "EVALSHA"] : [name, name]))
     }
 
     @Test

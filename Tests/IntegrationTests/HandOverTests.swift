@@ -132,70 +132,6 @@ struct HandOverTests {
         }
     }
 
-    /// Runs the body with a client that hands over, and, as the control, with a client that does not.
-    ///
-    /// - Parameter body: returns the longest wait of a successor since the loop was kept busy for half a second.
-    private func expectServiceWithoutTheLoop(
-        _ body: (RedlockClient, _ keepLoopBusy: @escaping @Sendable () -> Void) async throws -> Duration
-    ) async throws {
-        let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-        try await withLocalRedis(nodes: 3) { redis in
-            try await RedlockClient.enrolNewSet(nodes: redis.urls, configuration: .patient)
-            for handOverTime in [Duration.seconds(30), .zero] {
-                let client = try RedlockClient(
-                    nodes: redis.urls,
-                    configuration: configuration(handOverTime: handOverTime),
-                    eventLoopGroup: group
-                )
-                let waited = try await body(client) {
-                    group.next().execute { Thread.sleep(forTimeInterval: 0.5) }
-                }
-                if handOverTime == .zero {
-                    #expect(waited >= .milliseconds(400))
-                } else {
-                    #expect(waited < .milliseconds(400))
-                }
-                await client.shutdown()
-            }
-        }
-        try await group.shutdownGracefully()
-    }
-
-    /// The next is in at once, even while the loop of the client does other things; what comes from the nodes takes its turn
-    /// on the loop.
-    @Test
-    func handingOverDoesNotWaitForTheLoop() async throws {
-        try await expectServiceWithoutTheLoop { client, keepLoopBusy in
-            let lease = try await client.acquire("line")
-            async let entered = client.withLock("line") { _ in ContinuousClock.now }
-            try await eventually { await client.waiting(for: "line") > 0 }
-            keepLoopBusy()
-            let released = ContinuousClock.now
-            await lease.release()
-            return try await entered - released
-        }
-    }
-
-    /// Not only the next, but all who wait are in, one after the other, while the loop of the client does other things.
-    @Test
-    func wholeLineIsServedWithoutTheLoop() async throws {
-        try await expectServiceWithoutTheLoop { client, keepLoopBusy in
-            let book = Book()
-            let lease = try await client.acquire("line")
-            var released = ContinuousClock.now
-            try await lineUp(12, behind: lease, client, book) {
-                keepLoopBusy()
-                released = .now
-            }
-            #expect(book.most == 1)
-            #expect(book.entries.map(\.task) == Array(0..<12))
-            let tokens = [lease.fencingToken] + book.entries.map(\.token)
-            #expect(zip(tokens, tokens.dropFirst()).allSatisfy { $0 < $1 })
-            #expect(await client.engine.onLoop { ($0.keeper.count, $0.keeper.unfinished.bodyCount) } == (0, 0))
-            return try #require(book.entries.last).entered - released
-        }
-    }
-
     /// Tasks give up, are cancelled and run out of time at the very moment at which the lock comes to them: each is
     /// answered once, no two are inside together, and nothing stays locked.
     @Test
@@ -316,25 +252,17 @@ struct HandOverTests {
         }
     }
 
-    /// The clock of this client is found to be wrong when a lock was handed over and the engine has not followed yet:
-    /// the successor loses the lock, and not the former holder, which had released it in time.
+    /// The loss reaches the loop before the release, so the waiter must ask the nodes.
     @Test
-    func lossInBetweenIsThatOfTheNext() async throws {
+    func aLostLeaseIsNotHandedOver() async throws {
         try await Layout.three.withClient(configuration: configuration(handOverTime: .seconds(30))) { client, _ in
             let lease = try await client.acquire("line", renewal: .automatic)
-            let waiter = Task {
-                try await client.withLock("line") { _ in try await Task.sleep(for: .seconds(20)) }
-            }
+            async let next = client.withLock("line") { $0.fencingToken }
             try await eventually { await client.waiting(for: "line") > 0 }
-            client.engine.submit { _ in Thread.sleep(forTimeInterval: 0.2) }
-            try await Task.sleep(for: .milliseconds(20))
             client.engine.submit { $0.keeper.loseAll(.ownClock) }
-            let began = ContinuousClock.now
-            await lease.held.release()
-            let error = await #expect(throws: RedlockError.self) { try await waiter.value }
-            #expect(error?.code == .lost)
-            #expect(ContinuousClock.now - began < .seconds(5))
-            #expect(await lease.ended() == false)
+            await lease.release()
+            #expect(try await next.rawValue > lease.fencingToken.rawValue + 15)
+            #expect(await lease.ended())
         }
     }
 

@@ -106,12 +106,15 @@ struct BatchTests {
     }
 
     @Test(arguments: [("ERR CROSSSLOT Keys don't hash to the same slot", ["-c", "-d"]), ("NOSCRIPT", ["-cd"])])
-    func plainBatchThatIsRefusedIsTheLastUnlessItsScriptWasMissing(error: String, next: [String]) {
+    func aRefusedPlainBatchSuspendsBatchesUnlessItsScriptWasMissing(error: String, next: [String]) {
         let plain = Self(.compatible)
         plain.sendInOneTick([plain.release("a"), plain.release("b")])
         plain.sender.received(.error(error), from: 0)
         plain.sendInOneTick([plain.release("c"), plain.release("d")])
         #expect(plain.sent == ["-ab", "-a", "-b"] + next)
+        plain.surroundings.pass(.seconds(11))
+        plain.sendInOneTick([plain.release("e"), plain.release("f")])
+        #expect(plain.sent.last == "-ef")
     }
 
     @Test(arguments: [

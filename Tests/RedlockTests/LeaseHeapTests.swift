@@ -17,7 +17,7 @@ func heldLease(_ ownerToken: OwnerToken, engine: LockEngine) throws -> HeldLease
         counterLifeMilliseconds: 0
     )
     let operation = AcquireOperation(lock, terms: terms, wait: .never, looksUpHolder: false)
-    return HeldLease(grant, for: operation, keeper: engine.keeper, observer: LineDriver(lock, room: engine.waitingRoom))
+    return HeldLease(grant, for: operation, line: LineDriver(lock, room: engine.waitingRoom))
 }
 
 @Suite

@@ -86,7 +86,9 @@ struct RenewalTests {
                 counterLifeMilliseconds: 0
             )
             let operation = AcquireOperation(lock, terms: terms, wait: .never, looksUpHolder: false)
-            return keeper.makeLease(from: grant, for: operation, observer: line)
+            let lease = HeldLease(grant, for: operation, line: line)
+            keeper.keep(lease, for: operation)
+            return lease
         }
     }
 

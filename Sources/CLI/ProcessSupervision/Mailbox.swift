@@ -12,9 +12,9 @@ import Synchronization
 /// meanwhile, the supervisor of a command would sleep beyond the end of its lock.
 package final class Mailbox<Message: Sendable>: Sendable {
     private let messages = Mutex<Deque<Message>>([])
-    private let wakeUp = WakeUpPipe()
+    private let wakeUp: WakeUpPipe
 
-    package init() {}
+    package init() throws { wakeUp = try WakeUpPipe() }
 
     package func post(_ message: Message) {
         messages.withLock { $0.append(message) }

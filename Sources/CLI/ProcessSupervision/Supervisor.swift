@@ -95,7 +95,7 @@ package final class Supervisor {
     /// - Throws: `CommandFailure` if this process cannot supervise anything.
     package static func startWatchingSignals() throws -> Mailbox<RunEvent> {
         try InheritedState.ofThisProcess.requireComplete()
-        let mailbox = Mailbox<RunEvent>()
+        let mailbox = try Mailbox<RunEvent>()
         let others: [Int32] = [SIGUSR1, SIGUSR2, SIGTSTP, SIGTTIN, SIGTTOU, SIGCONT, SIGCHLD]
         try SignalWatcher.start(SignalWatcher.ending + others) { mailbox.post(.signal($0)) }
         return mailbox

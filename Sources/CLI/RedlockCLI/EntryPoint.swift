@@ -126,7 +126,8 @@ enum EntryPoint {
         reporter.usesJSON = CommandArguments.words.prefix { $0 != "--" }.contains("--json")
         let failure: CommandFailure
         switch error {
-        case is CommandFailure, is UsageError, is PoolError, is SagaError, is ScheduleError, is SessionError,
+        case is CommandFailure, is UsageError, is SystemCallError, is PoolError, is SagaError, is ScheduleError,
+            is SessionError,
             is StockError:
             failure = CommandFailure(error)
         default:

@@ -7,7 +7,7 @@ import ProcessSupervision
 
 /// Runs asynchronous work while the calling thread, the main thread, waits for it.
 func waitForResult<Value: Sendable>(_ body: @escaping @Sendable () async throws -> Value) throws -> Value {
-    let mailbox = Mailbox<Result<Value, any Error>>()
+    let mailbox = try Mailbox<Result<Value, any Error>>()
     // Unstructured, because the main function is synchronous (see `EntryPoint`).
     Task {
         do {
@@ -39,7 +39,7 @@ enum InterruptibleOperation {
     static func runUntilInterrupted(endsWithReader: Bool = true, _ body: @escaping @Sendable () async throws -> Int32)
         throws -> Never
     {
-        let mailbox = Mailbox<Event>()
+        let mailbox = try Mailbox<Event>()
         try SignalWatcher.start(SignalWatcher.ending) { mailbox.post(.signal($0)) }
         Task {
             do {
@@ -60,7 +60,7 @@ enum InterruptibleOperation {
 
     /// - Throws: `ExitCode` of the operation, or what it threw.
     static func run(_ body: @escaping @Sendable () async throws -> Int32) throws -> Never {
-        let mailbox = Mailbox<Event>()
+        let mailbox = try Mailbox<Event>()
         try SignalWatcher.start(SignalWatcher.ending) { mailbox.post(.signal($0)) }
         let task = Task {
             do {

@@ -14,8 +14,8 @@ public final class ReplyReader {
     private let functions: UnsafeMutablePointer<redisReplyObjectFunctions>
 
     /// The bytes fed that are not part of a reply that `next()` has returned.
-    @exclusivity(unchecked) private var pendingByteCount = 0
-    @exclusivity(unchecked) private var failure: ReplyError?
+    private var pendingByteCount = 0
+    private var failure: ReplyError?
 
     /// The most bytes that may wait to be read: hiredis 0.14 counts its buffer in `int`.
     private static let maximumPendingByteCount = 1 << 30
@@ -45,46 +45,10 @@ public final class ReplyReader {
 
     /// Reads the replies that bytes which arrived complete, and keeps a copy of the rest.
     ///
-    /// Nearly all replies about locks are a number or `OK`. These are read where they lie, as long as hiredis is not in the
-    /// middle of another reply: it takes six times the instructions for them. A test holds the two ways against each other.
-    ///
     /// - Throws: what `feed` and `next` throw.
     package func read(_ bytes: UnsafeRawBufferPointer, into replies: inout [RESPValue]) throws(ReplyError) {
-        var place = 0
-        if pendingByteCount == 0, failure == nil, limits.maximumReplyBytes >= Self.longestShortReply {
-            while let reply = Self.shortReply(in: bytes, at: &place) { replies.append(reply) }
-            if place == bytes.count { return }
-        }
-        try feed(UnsafeRawBufferPointer(rebasing: bytes[place...]))
+        try feed(bytes)
         while pendingByteCount > 0, let reply = try next() { replies.append(reply) }
-    }
-
-    /// A colon, 18 digits, which never overflow, and a line end.
-    private static var longestShortReply: Int { 21 }
-
-    /// `+OK`, or a number that is not negative and has no leading zero; `place` moves behind it.
-    ///
-    /// Nil for all else.
-    private static func shortReply(in bytes: UnsafeRawBufferPointer, at place: inout Int) -> RESPValue? {
-        let end = min(bytes.count, place + longestShortReply)
-        guard end - place >= 4 else { return nil }
-        var (next, reply) = (place + 1, RESPValue?.none)
-        if bytes[place] == UInt8(ascii: ":") {
-            var number: Int64 = 0
-            while next < end - 2, case let digit = bytes[next] &- UInt8(ascii: "0"), digit < 10 {
-                (number, next) = (number &* 10 &+ Int64(digit), next + 1)
-            }
-            let digitCount = next - place - 1
-            if digitCount == 1 || digitCount > 1 && bytes[place + 1] != UInt8(ascii: "0") { reply = .integer(number) }
-        } else if bytes[place] == UInt8(ascii: "+"), bytes[next] == UInt8(ascii: "O"),
-            bytes[next + 1] == UInt8(ascii: "K")
-        {
-            (reply, next) = (.simpleString("OK"), next + 2)
-        }
-        guard let reply, next + 2 <= end, bytes[next] == UInt8(ascii: "\r"), bytes[next + 1] == UInt8(ascii: "\n")
-        else { return nil }
-        place = next + 2
-        return reply
     }
 
     /// Takes over a copy of bytes that arrived.

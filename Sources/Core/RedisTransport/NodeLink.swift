@@ -25,7 +25,7 @@ public final class NodeLink {
     )
 
     /// Why the link cannot be used now; nil when it can.
-    @exclusivity(unchecked) public private(set) var failure: NodeFailure?
+    public private(set) var failure: NodeFailure?
 
     /// Whether commands can be sent now.
     public var isUsable: Bool { if case .none = failure { true } else { false } }
@@ -40,7 +40,7 @@ public final class NodeLink {
     weak var messageReceiver: (any MessageReceiver)?
 
     let configuration: Configuration
-    @exclusivity(unchecked) private var latencyAllowance: TimeAmount = .zero
+    private var latencyAllowance: TimeAmount = .zero
     let eventLoop: any EventLoop
     unowned let delegate: any NodeLinkDelegate
     /// The endpoint with the current address and credentials.
@@ -54,14 +54,14 @@ public final class NodeLink {
     var upkeep: [RepeatedTask] = []
     let tlsReloader: Reloader<TLSContext>?
     let logger: Logger
-    @exclusivity(unchecked) private var state = State.idle {
+    private var state = State.idle {
         didSet {
             if case .ready(let connection, _) = state { ready = connection } else { ready = nil }
             stopUpkeep()
         }
     }
     /// The connection of the state `ready`, for every command: taking it out of the state takes longer than sending.
-    @exclusivity(unchecked) private var ready: RedisConnection?
+    private var ready: RedisConnection?
     private var attempts = 0
     private lazy var reconnectPolicy: ReconnectPolicy = ReconnectPolicy(topology: endpoint.topology)
     private var wasConnected: Bool = false

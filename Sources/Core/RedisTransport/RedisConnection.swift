@@ -17,10 +17,6 @@ protocol MessageReceiver: AnyObject {
 ///
 /// Any doubt about the order ends the connection for good: a reply that is late, that belongs to no command, or that is
 /// not the protocol. A connection that is kept after that would give one command the answer to another.
-///
-/// What every command and every reply touches is exempt from the checks for overlapping accesses at run time, here and
-/// where `exclusivity(unchecked)` stands elsewhere: they took an eighth of all instructions of a client. All of it
-/// belongs to one event loop, and no other code can access it while it is being changed.
 final class RedisConnection: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
@@ -61,20 +57,20 @@ final class RedisConnection: ChannelInboundHandler {
     private weak var messageReceiver: (any MessageReceiver)?
     private let carriesMessages: Bool
     private let reader: ReplyReader
-    @exclusivity(unchecked) private var replies: [RESPValue] = []
-    @exclusivity(unchecked) private var awaited = Deque<Awaited>()
+    private var replies: [RESPValue] = []
+    private var awaited = Deque<Awaited>()
     /// How many replies that is.
-    @exclusivity(unchecked) private var awaitedCount = 0
-    @exclusivity(unchecked) private var outgoing: ByteBuffer
-    @exclusivity(unchecked) private var context: ChannelHandlerContext?
-    @exclusivity(unchecked) private var deadlineTimer: Scheduled<Void>?
+    private var awaitedCount = 0
+    private var outgoing: ByteBuffer
+    private var context: ChannelHandlerContext?
+    private var deadlineTimer: Scheduled<Void>?
     private var wasPostponed: Bool = false
     /// How many of the last entries of `awaited` have not been written yet, at most.
-    @exclusivity(unchecked) private var unwrittenCount: Int = 0
+    private var unwrittenCount: Int = 0
     /// When the reply that is being handed out was due.
-    @exclusivity(unchecked) private var deadlineAtHand: NIODeadline?
-    @exclusivity(unchecked) private var state = State.open
-    @exclusivity(unchecked) private var latency: LatencyEstimate = LatencyEstimate()
+    private var deadlineAtHand: NIODeadline?
+    private var state = State.open
+    private var latency: LatencyEstimate = LatencyEstimate()
 
     /// A connection of the link; without a receiver of messages, a message counts as a reply.
     init(

@@ -156,6 +156,8 @@ package struct CommandFailure: Error, CustomStringConvertible {
             self = failure
         case let usage as UsageError:
             self.init(exitCode: ExitStatus.usage, usage.description)
+        case let error as SystemCallError:
+            self.init(exitCode: ExitStatus.systemError, error.description)
         case let error as RedlockError:
             // No servers were named, and the default server may not run: say how to start some.
             let hint = nodesAreDefault && error.code == .quorumUnavailable ? Self.hintToStartServers : ""

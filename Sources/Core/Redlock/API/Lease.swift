@@ -66,13 +66,12 @@ public final class Lease<Fencing: LeaseFencing>: LeaseOfAnyKind {
     /// client: a process that knows the token could release the lock of that task. If it was handed over before, this
     /// is a token that holds nothing.
     public var ownerToken: OwnerToken {
-        held.refuseHandOver()
-        guard case .refused = held.state.withLock({ $0.handOver }) else {
+        guard held.refuseHandOver() else {
             return OwnerToken(highBits: 0, lowBits: 0, label: ownerLabel)
         }
         // A process that has the token may end the lease without this client: the waiters of this client ask the nodes.
         let held = self.held
-        held.context.inbox.submit { held.observer.leaseEnded(held) }
+        held.context.inbox.submit { held.line.leaseEnded(held) }
         return held.ownerToken
     }
 
@@ -142,7 +141,6 @@ public final class Lease<Fencing: LeaseFencing>: LeaseOfAnyKind {
         let body: Int? = held.canceller?.join()
         return { [self] in
             if let body, held.canceller?.end(body) == true { await held.release(endsBody: true) }
-            held.context.inbox.wakeLoop()
         }
     }
 
@@ -183,7 +181,6 @@ public final class Lease<Fencing: LeaseFencing>: LeaseOfAnyKind {
     /// short when the task is cancelled.
     public func release() async {
         await held.release()
-        held.context.inbox.wakeLoop()
     }
 
     /// What came of the release, once a quorum of nodes has answered or no more answers can come; nil before that, and of a

@@ -74,8 +74,6 @@ extension LockClientCore {
     }
 
     /// Runs the body as a child task, so that it can be cancelled without cancelling the caller.
-    ///
-    /// The child acquires and releases as well: a hand-over then lets the body of the successor go on at once.
     @inline(__always)
     private func runInChild(_ body: Body, _ source: LeaseSource, isolation: isolated (any Actor)? = #isolation)
         async throws
@@ -83,11 +81,6 @@ extension LockClientCore {
         try await withoutActuallyEscaping(body) { body in
             // Mentioned so that this closure runs where the caller does.
             _ = isolation
-            defer {
-                // If the child has handed the lock over, the next one is on its way by now.
-                engine.context.inbox.wakeLoop()
-                partitions?.wakeLoops()
-            }
             let scope = BodyScope(body: body, source: source, core: self)
             async let child: Void = scope.run()
             try await child

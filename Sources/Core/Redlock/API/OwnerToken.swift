@@ -46,8 +46,8 @@ public struct OwnerToken: Hashable, Sendable {
         // A number of 64 bits has 20 digits at most.
         secretText = String(unsafeUninitializedCapacity: Self.digitCount + 1 + length + 20) { text in
             var writer = TokenWriter(text: text)
-            writer.appendHexadecimal(highBits)
-            writer.appendHexadecimal(lowBits)
+            writer.append(highBits.hexadecimalText)
+            writer.append(lowBits.hexadecimalText)
             writer.append(separator)
             writer.append(label)
             writer.append(noteOpening)
@@ -137,12 +137,6 @@ private struct TokenWriter {
     mutating func append(_ part: String) {
         var part = part
         part.withUTF8 { count = text[count...].initialize(fromContentsOf: $0) }
-    }
-
-    mutating func appendHexadecimal(_ bits: UInt64) {
-        let place = UnsafeMutableBufferPointer(rebasing: text[count..<count + 16])
-        bits.storeHexadecimalDigits(in: UnsafeMutableRawBufferPointer(place))
-        count += 16
     }
 
     mutating func appendDecimal(_ number: UInt64) {

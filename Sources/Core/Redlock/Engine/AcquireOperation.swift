@@ -4,9 +4,7 @@ import LockCore
 
 /// One call to acquire: it waits in the line of its lock until there is a lease, an error, or no more time.
 ///
-/// `@unchecked Sendable`: the caller makes it; from then on, only the loop touches it, with one exception. A task that
-/// hands a lock over to it reads values that no longer change, and calls the completion, which the engine does not call
-/// then.
+/// `@unchecked Sendable`: the caller makes it; from then on, only the loop touches it.
 final class AcquireOperation: @unchecked Sendable {
     /// Lets the task go on that waits; a closure would take memory of its own.
     typealias Completion = UnsafeContinuation<HeldLease, any Error>
@@ -14,27 +12,25 @@ final class AcquireOperation: @unchecked Sendable {
     let lock: LockKind
     let terms: LeaseTerms
     /// The caller deducts the time that it has spent before the start.
-    @exclusivity(unchecked) var wait: WaitPolicy
+    var wait: WaitPolicy
     /// Whether an error about contention is to name the holder.
     let looksUpHolder: Bool
     /// Set by the caller before the start.
-    @exclusivity(unchecked) var engine: LockEngine?
+    var engine: LockEngine?
 
     /// Nil once the operation has its answer.
-    @exclusivity(unchecked) var completion: Completion?
+    var completion: Completion?
     /// What cancels the body that is to run under the lease.
-    @exclusivity(unchecked) var canceller: BodyCanceller?
-    @exclusivity(unchecked) var isCancelled = false
-    /// Whether it is a named successor: a holder of this client may hand the lock over to it without the engine.
-    @exclusivity(unchecked) var isSuccessor = false
+    var canceller: BodyCanceller?
+    var isCancelled = false
     /// How many attempts failed for it, if it does not wait.
     var attemptCount = 0
     /// Its place among all operations of the client, from 1; 0 until it has begun.
-    @exclusivity(unchecked) var number = 0
-    @exclusivity(unchecked) var begun = Instant(nanoseconds: 0)
-    @exclusivity(unchecked) var deadlineTimer: (any LoopTimer)?
+    var number = 0
+    var begun = Instant(nanoseconds: 0)
+    var deadlineTimer: (any LoopTimer)?
     /// Where it waits; nil before and afterwards.
-    @exclusivity(unchecked) var line: LineDriver?
+    var line: LineDriver?
     /// When it came, by the clocks of the nodes; nil until that was needed and they were known.
     var arrivalMicroseconds: Int64?
 

@@ -9,7 +9,7 @@ import Logging
 final class EngineContext: @unchecked Sendable {
     let profile: LockProfile
     /// The quorum of the latest roster; admission updates it.
-    @exclusivity(unchecked) var quorum: Quorum
+    var quorum: Quorum
     let allNodes: NodeSet
     let configuration: RedlockConfiguration
     let nodeNames: [String]
@@ -20,14 +20,11 @@ final class EngineContext: @unchecked Sendable {
     /// What other clients know this client by.
     let identifier: ClientIdentifier
     /// The reply timeout of the most distant node.
-    @exclusivity(unchecked) private(set) var nodeTimeoutNanoseconds: Int64
+    private(set) var nodeTimeoutNanoseconds: Int64
     private var adaptedTimeouts: [Int: Int64] = [:]
-    /// Set if all nodes have the same one, because a command is encoded once for all.
-    @exclusivity(unchecked) private(set) var nativeDelete: NativeDelete?
-    private var nativeDeletes: [Int: NativeDelete] = [:]
 
     /// Once it is set, nothing new is begun.
-    @exclusivity(unchecked) var isShuttingDown = false
+    var isShuttingDown = false
 
     init(
         profile: LockProfile,
@@ -51,11 +48,6 @@ final class EngineContext: @unchecked Sendable {
     }
 
     var now: Instant { surroundings.now }
-
-    func noteNativeDelete(_ command: NativeDelete?, at node: Int) {
-        nativeDeletes[node] = command
-        nativeDelete = nativeDeletes.count == nodeNames.count && Set(nativeDeletes.values).count == 1 ? command : nil
-    }
 
     /// The part of the node timeout that is due to distance.
     var latencyAllowanceNanoseconds: Int64 { nodeTimeoutNanoseconds - configuration.nodeTimeout.nanoseconds }

@@ -10,18 +10,12 @@ import Synchronization
 /// The parts of a client, put together; all of them run on one loop.
 ///
 ///     WaitingRoom    lines of waiters, and attempts       Waiting/
-///       │ LeaseKeeping         ▲ LeaseObserver
 ///     LeaseKeeper    renewal, loss, hand-over             Keeping/
-///       │ Releasing
 ///     Releaser       releases, until they are confirmed   Releasing/
-///       │ Electorate
 ///     NodeAdmission  whose votes count                    Admission/
-///       │ CommandSending       ▲ ClockAuditing
 ///     NodeSender     commands out, replies matched        Sending/
 ///
-/// A part calls the parts below it by the protocols on the left, and is called back by those on the right. None of them
-/// knows the engine. The engine takes what callers submit, and passes on what concerns several parts: the shutdown, and
-/// changes of the nodes, which it hears as the `AdmissionObserver`.
+/// The engine takes what callers submit, and passes on what concerns several parts: the shutdown, and changes of the nodes.
 ///
 /// `@unchecked Sendable`: callers only submit work and read the context; all else happens on the loop.
 final class LockEngine: @unchecked Sendable {
@@ -135,9 +129,6 @@ extension LockEngine: ReplyTimeoutDelegate {
         if let failure = context.profile.failure(inHandshake: handshakeReplies) {
             return context.surroundings.abandonConnection(to: node, failure)
         }
-        if !context.profile.isStandard {
-            context.noteNativeDelete(handshakeReplies.last?.integer.flatMap(NativeDelete.init), at: node)
-        }
         sender.connectedNodes.insert(node)
         context.reporter.connected(node)
         releaser.retry(at: node)
@@ -174,7 +165,8 @@ extension LockEngine: PrimaryObserver {
     }
 }
 
-extension LockEngine: AdmissionObserver {
+/// The consequences of admission for the other parts.
+extension LockEngine {
     var holdsLeases: Bool { keeper.count > 0 }
 
     func votesChanged() {

@@ -19,17 +19,17 @@ final class LoopInbox: @unchecked Sendable {
     private let surroundings: any Surroundings
     private let throttle: CommandThrottle
     private let state = Mutex(State())
-    @exclusivity(unchecked) private var workAtHand: [Work] = []
-    @exclusivity(unchecked) private var lastWork: Work?
+    private var workAtHand: [Work] = []
+    private var lastWork: Work?
     /// The rest of a burst, which runs in slices.
-    @exclusivity(unchecked) private var backlog: Deque<Work> = []
+    private var backlog: Deque<Work> = []
     private var isSliceScheduled: Bool = false
     private var lastSliceNanoseconds: Int64 = 0
 
     private static let sliceCount: Int = 256
     /// SwiftNIO polls sockets only when no task is due, so a slice follows a gap as long as the last slice, from this to 100 times this.
     private static let sliceGapNanoseconds: Int64 = 100_000
-    @exclusivity(unchecked) private var isLastWorkDueHalfway = false
+    private var isLastWorkDueHalfway = false
 
     init(surroundings: any Surroundings, throttle: CommandThrottle) {
         self.throttle = throttle
@@ -43,17 +43,6 @@ final class LoopInbox: @unchecked Sendable {
             return exchange(&state.isLoopWoken, with: true)
         }
         if !wasWoken { surroundings.runOnLoop { self.drain() } }
-    }
-
-    /// Leaves work for the loop without waking it; the caller sees to that, or the next tick of the keeper does.
-    func submitWithoutWaking(_ work: @escaping Work) {
-        state.withLock { $0.work.append(work) }
-    }
-
-    /// Has the loop do what was left for it.
-    func wakeLoop() {
-        let mustWake = state.withLock { !$0.work.isEmpty && !exchange(&$0.isLoopWoken, with: true) }
-        if mustWake { surroundings.runOnLoop { self.drain() } }
     }
 
     /// Drops what the loop has not begun; for work that refers to the owner of the inbox, when no caller is left.

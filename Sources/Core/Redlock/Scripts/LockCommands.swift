@@ -75,8 +75,6 @@ package struct Release: OwnerCommand {
     package var turnMilliseconds: Int64
     /// The member that is woken in place of the first, if it waits.
     package var heir: QueueMember?
-    /// Replaces the script, unless that is sent whole.
-    package var native: NativeDelete?
 }
 
 /// Take a place in the queue of a lock, or renew it.

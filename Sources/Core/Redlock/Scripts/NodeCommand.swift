@@ -85,8 +85,6 @@ package enum NodeCommand {
         case .extend(let command): call(command.keys.lock.scripts.extend, command)
         case .repair(let command): call(command.keys.lock.scripts.repair, command)
         case .keep(let command): call(command.keys.scripts?.keep ?? .keepPlain, command)
-        case .release(let command) where command.native != nil && !wholeScript:
-            command.native?.encode(command, into: &encoder)
         case .release(let command): call(command.keys.scripts?.release ?? .releasePlain, command)
         case .releaseBatch(let batch): call(batch.isStandard ? .releaseBatch : .releasePlainBatch, batch)
         case .enqueue(let command): call(command.keys.lock.scripts.enqueue, command)
@@ -126,6 +124,6 @@ extension CommandEncoder {
 
     /// Writes the id of one node's record into the encoded command, if that has a blank for it.
     package mutating func write(_ id: RecordID) {
-        fillBlank(byteCount: RecordID.digitCount) { id.bits.storeHexadecimalDigits(in: $0) }
+        fillBlank(byteCount: RecordID.digitCount) { $0.copyBytes(from: id.bits.hexadecimalText.utf8) }
     }
 }

@@ -13,8 +13,8 @@ package struct Script: Sendable {
         digest = SHA1.hexDigest(of: text)
     }
 
-    /// Shows whether scripts run, and which `NativeDelete` the server has.
-    package static let probe = Script(text: NativeDelete.probe)
+    /// Shows whether scripts run.
+    package static let probe = Script(text: "return 1")
 
     /// The scripts of the standard profile that a node is given with every connection; the others are sent whole where
     /// they are missing.

@@ -12,8 +12,10 @@ package struct PortReservation: Sendable {
     private let descriptor: CInt
 
     /// - Parameter number: which port; any that is free if nil.
-    /// - Throws: ``PortReservationError`` if a process listens on it, or the system has none.
+    /// - Throws: `SystemCallError` if a process listens on it, or the system has none.
     package init(port number: Int? = nil) throws {
+        let failure: String =
+            number.map { "the local port \($0) cannot be bound" } ?? "no port on 127.0.0.1 is available"
         #if canImport(Darwin)
             let descriptor = socket(AF_INET, SOCK_STREAM, 0)
             // macOS lets two sockets share an address with this option only.
@@ -25,7 +27,7 @@ package struct PortReservation: Sendable {
             let descriptor = socket(AF_INET, CInt(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
             let sharing = SO_REUSEADDR
         #endif
-        guard descriptor >= 0 else { throw PortReservationError(port: number, errorNumber: errno) }
+        guard descriptor >= 0 else { throw SystemCallError(failure) }
         #if canImport(Darwin)
             _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
         #endif
@@ -39,7 +41,7 @@ package struct PortReservation: Sendable {
         guard isBound, let port = Self.port(of: descriptor) else {
             let errorNumber = errno
             close(descriptor)
-            throw PortReservationError(port: number, errorNumber: errorNumber)
+            throw SystemCallError(failure, errorNumber: errorNumber)
         }
         self.descriptor = descriptor
         self.port = port
@@ -61,18 +63,5 @@ package struct PortReservation: Sendable {
 
     package func release() {
         close(descriptor)
-    }
-}
-
-/// The system gave no port.
-package struct PortReservationError: Error, CustomStringConvertible {
-    /// The port that was asked for; nil for any.
-    let port: Int?
-    let errorNumber: CInt
-
-    package var description: String {
-        let reason = String(cString: strerror(errorNumber))
-        return port.map { "the local port \($0) cannot be bound: \(reason)" }
-            ?? "no port on 127.0.0.1 is available: \(reason)"
     }
 }

@@ -10,9 +10,9 @@ package final class WakeUpPipe: Sendable {
     package let readEnd: Int32
     private let writeEnd: Int32
 
-    package init() {
+    package init() throws(SystemCallError) {
         var ends: [Int32] = [-1, -1]
-        precondition(pipe(&ends) == 0, "no pipe: \(String(cString: strerror(errno)))")
+        guard pipe(&ends) == 0 else { throw SystemCallError("a pipe cannot be created") }
         for end in ends {
             _ = fcntl(end, F_SETFD, FD_CLOEXEC)
             _ = fcntl(end, F_SETFL, O_NONBLOCK)

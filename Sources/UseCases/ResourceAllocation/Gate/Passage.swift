@@ -21,7 +21,7 @@ final class Passage: Sendable {
     let listener: RelaySocket
     /// Nil at a Unix socket.
     let port: Int?
-    let wakeUp: WakeUpPipe = WakeUpPipe()
+    let wakeUp: WakeUpPipe
     private let entrance: GateAddress
     private let device: GateAddress
     private let logger: Logger
@@ -33,6 +33,7 @@ final class Passage: Sendable {
     var address: String { port.map(String.init) ?? entrance.description }
 
     init(at entrance: GateAddress, to device: GateAddress, logger: Logger) throws {
+        wakeUp = try WakeUpPipe()
         listener = try .listening(at: entrance)
         port = if case .network = entrance.place { PortReservation.port(of: listener.descriptor) } else { nil }
         (self.entrance, self.device, self.logger) = (entrance, device, logger)

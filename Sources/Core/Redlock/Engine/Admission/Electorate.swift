@@ -46,15 +46,3 @@ extension Electorate {
         Dictionary(uniqueKeysWithValues: nodes.map { ($0, problem(of: $0)) })
     }
 }
-
-/// What follows for the rest of the engine from what admission finds out.
-protocol AdmissionObserver: AnyObject {
-    /// Whether any lease depends on the clocks now.
-    var holdsLeases: Bool { get }
-
-    /// Other nodes than before have a vote.
-    func votesChanged()
-
-    /// The clock of this client cannot be trusted, and with it no lease and no attempt.
-    func ownClockFailed()
-}

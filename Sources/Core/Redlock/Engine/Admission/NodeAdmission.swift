@@ -8,11 +8,11 @@ import RedisTransport
 final class NodeAdmission {
     let context: EngineContext
     let sender: any CommandSending
-    var observer: (any AdmissionObserver)?
+    var observer: LockEngine?
     /// The admission of the first partition, if this is another.
     var root: NodeAdmission?
     /// Its time is that of the last event; see ``current``.
-    @exclusivity(unchecked) private(set) var machine: AdmissionStateMachine
+    private(set) var machine: AdmissionStateMachine
     /// What each node refused to report, for the diagnosis.
     private(set) var unanswered: [Int: [Question: Explanation]] = [:]
     private(set) var evictions: EvictionMonitor = EvictionMonitor()

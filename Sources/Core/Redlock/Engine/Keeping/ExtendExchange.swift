@@ -15,14 +15,14 @@ final class ExtendExchange: RoundReceiver {
     private let command: Extend
     private let timing: LeaseTiming
     /// The lease that is extended; nil if the caller has the owner token and no more.
-    @exclusivity(unchecked) private var lease: HeldLease?
+    private var lease: HeldLease?
     private let nodes: NodeAccess
-    @exclusivity(unchecked) private var round: ExtendRound
+    private var round: ExtendRound
     /// What is known of the tokens without a lease.
-    @exclusivity(unchecked) private var guessedTokens: NodeTokens
+    private var guessedTokens: NodeTokens
     private var problems: [Int: String] = [:]
     private var retriesLeft: Int = 2
-    @exclusivity(unchecked) private var completion: Completion?
+    private var completion: Completion?
     private var context: EngineContext { nodes.context }
     private var tokens: NodeTokens { lease?.footprint.tokens ?? guessedTokens }
 

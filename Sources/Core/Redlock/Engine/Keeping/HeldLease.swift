@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import DequeModule
 import LockCore
 import Synchronization
 
@@ -45,9 +44,6 @@ final class HeldLease: @unchecked Sendable {
         var loss: LossReason?
         var isReleased = false
         var handOver = HandOver.possible
-        /// The successors, in order: the first gets the lock when the lease ends; without successors, the lock is
-        /// released.
-        var successors: Deque<AcquireOperation> = []
         /// What the release is to do and to tell besides, if anything.
         var releasePlan: ReleasePlan?
         /// Until when the lock is to stay at least, whenever the lease ends; nil without a minimum hold.
@@ -58,22 +54,17 @@ final class HeldLease: @unchecked Sendable {
         /// What the nodes said to the last extension that did not succeed.
         var problems: [RedlockError.NodeReport] = []
 
-        /// Rules out a hand-over: the lock is released when the lease ends, even if tasks of this client wait for it.
-        mutating func refuseHandOver() {
-            if case .possible = handOver { handOver = .refused }
-        }
     }
 
     /// Whether the lock goes to another task of the client when the lease ends.
     enum HandOver: Sendable {
-        /// It goes to the first successor, if one is named.
+        /// It goes to the first waiter, if that can use it.
         case possible
         /// It is released: for example, the user has read the owner token, which can release the lock, or the counter
         /// was raised.
         case refused
-        /// Another task has the lock under the same owner token; the value names that task until the keeper has
-        /// followed.
-        case done(Succession?)
+        /// Another task has the lock under the same owner token.
+        case done
     }
 
     let lock: LockKind
@@ -94,59 +85,45 @@ final class HeldLease: @unchecked Sendable {
 
     // On the loop only.
     let keeper: LeaseKeeper
-    let observer: any LeaseObserver
-    @exclusivity(unchecked) var isRenewed: Bool
+    /// The line that the lease came from, whose other waiters may wait for its end.
+    let line: LineDriver
+    var isRenewed: Bool
     /// When the keeper must next look at the lease.
-    @exclusivity(unchecked) var nextDue = Instant.never
-    @exclusivity(unchecked) var nextRenewal = Instant.never
+    var nextDue = Instant.never
+    var nextRenewal = Instant.never
     /// The place of the lease in the keeper's heap; nil when it is not kept.
-    @exclusivity(unchecked) var heapIndex: Int?
+    var heapIndex: Int?
     /// How many extensions are under way.
-    @exclusivity(unchecked) var extensionCount = 0
+    var extensionCount = 0
     /// Until when the nodes keep the lock though the lease was released.
-    @exclusivity(unchecked) var keptUntil: Instant?
+    var keptUntil: Instant?
     /// Called once, when the lease is lost or released.
-    @exclusivity(unchecked) var endHandlers: [() -> Void] = []
+    var endHandlers: [() -> Void] = []
     /// Called after the end handlers, if the release detects a loss.
     var lateLossHandlers: [() -> Void] = []
     /// By node: since when it keeps the key for which TTL, at the latest that is certain; nil if it has extended nothing.
     ///
     /// Empty until the first extension, which most leases never have.
-    @exclusivity(unchecked) private var lastExtensions: [(start: Instant, timing: LeaseTiming)?] = []
+    private var lastExtensions: [(start: Instant, timing: LeaseTiming)?]
 
-    /// What a successor takes over from the lease before it.
-    struct Inheritance {
-        let lock: LockKind
-        let fencingToken: Int64?
-        let validUntil: Instant
-        let successors: Deque<AcquireOperation>
-        let now: Instant
-    }
-
-    /// The lease of an operation, from the nodes; or, with an inheritance, from the lease before it, on any thread.
-    init(
-        _ grant: QuorumGrant,
-        inheriting inheritance: Inheritance? = nil,
-        for operation: AcquireOperation,
-        keeper: LeaseKeeper,
-        observer: any LeaseObserver
-    ) {
+    /// The lease of an operation, from the nodes or from the previous lease of the same grant.
+    init(_ grant: QuorumGrant, after previous: HeldLease? = nil, for operation: AcquireOperation, line: LineDriver) {
         self.grant = grant
-        self.keeper = keeper
-        self.observer = observer
-        context = keeper.context
-        lock = inheritance?.lock ?? grant.footprint.lock
+        self.line = line
+        keeper = line.room.keeper
+        context = line.context
+        lock = grant.footprint.lock
         ownerToken = grant.footprint.ownerToken
-        fencingToken = (inheritance?.fencingToken ?? grant.tokens?.lowerBound).map(FencingToken.init(rawValue:))
+        fencingToken = (previous?.nextFencingToken ?? grant.tokens?.lowerBound).map(FencingToken.init(rawValue:))
         terms = operation.terms
         canceller = operation.canceller
         isRenewed = terms.renewal == .automatic
-        granted = inheritance?.now ?? grant.footprint.start
+        granted = previous == nil ? grant.footprint.start : context.now
         holdEnd = terms.maximumHoldNanoseconds.map(granted.advanced(byNanoseconds:)) ?? .never
+        lastExtensions = previous?.lastExtensions ?? []
         state = Mutex(
             State(
-                validUntil: min(inheritance?.validUntil ?? grant.validUntil, holdEnd),
-                successors: inheritance?.successors ?? [],
+                validUntil: min(previous?.validUntil ?? grant.validUntil, holdEnd),
                 minimumHoldEnd: terms.minimumHoldEnd(grantedAt: context.surroundings)
             )
         )
@@ -155,11 +132,6 @@ final class HeldLease: @unchecked Sendable {
     var footprint: Footprint { grant.footprint }
 
     var isExtending: Bool { extensionCount > 0 }
-
-    /// Takes over what is known of the nodes' keys from the lease before.
-    func followExtensions(of former: HeldLease) {
-        lastExtensions = former.lastExtensions
-    }
 
     /// Notes that a node keeps the key for the TTL since the start of a round at least.
     func noteExtension(at node: Int, start: Instant, timing: LeaseTiming) {
@@ -237,33 +209,14 @@ final class HeldLease: @unchecked Sendable {
 extension HeldLease {
     /// Releases the lease, unless that was done before.
     ///
-    /// Where the lock is handed over, the loop is not woken: that takes longer than all the rest, and is up to the caller
-    /// once the next one is on its way.
-    ///
     /// - Parameters:
     ///   - endsBody: whether this is the end of the body that ran under the lease.
     ///   - heir: the client that is to have the lock next, if it waits.
     @inline(__always)
     nonisolated(nonsending) func release(endsBody: Bool = false, heir: ClientIdentifier? = nil) async {
-        let now = context.now
-        let (isFirst, plan, next) = state.withLock { state in
-            let isFirst = !state.isReleased
-            state.isReleased = true
-            let mayHandOver = isFirst && heir == nil && state.releasePlan?.heir == nil
-            return (isFirst, state.releasePlan, mayHandOver ? handOver(&state, now: now) : nil)
-        }
+        let (isFirst, plan) = state.withLock { (!exchange(&$0.isReleased, with: true), $0.releasePlan) }
         let heir = heir ?? plan?.heir
         guard isFirst || endsBody else { return }
-        if let next {
-            let deadline = next.lease.lossDeadline
-            // Left first, so that the keeper hears of the next lease before it hears of its end.
-            context.inbox.submitWithoutWaking { [self] in
-                if endsBody { keeper.unfinished.bodyCount -= 1 }
-                keeper.follow(self, to: next)
-            }
-            if !LeaseKeeper.isInTime(for: deadline, now: context.now) { context.inbox.wakeLoop() }
-            return next.begin()
-        }
         guard terms.awaitsRelease else {
             return submitRelease(isFirst: isFirst, endsBody: endsBody, heir: heir, resuming: nil)
         }

@@ -14,10 +14,13 @@ extension LeaseKeeper {
     ///   - caller: goes on when the lease tells what came of it.
     func release(_ lease: HeldLease, heir: ClientIdentifier?, resuming caller: UnsafeContinuation<Void, Never>?) {
         let now = context.now
-        // A successor may have come just now.
-        if heir == nil, let next = lease.state.withLock({ lease.handOver(&$0, now: now) }) {
-            follow(lease, to: next)
-            next.begin()
+        if heir == nil, lease.line.holder === lease, let next = lease.line.waiters.first,
+            let successor = lease.handOver(to: next, now: now)
+        {
+            context.reporter.handedOver(heldNanoseconds: lease.granted.nanoseconds(until: now))
+            remove(lease)
+            lease.callEndHandlers()
+            lease.line.serve(next, with: successor)
             caller?.resume()
             return
         }
@@ -27,7 +30,7 @@ extension LeaseKeeper {
         remove(lease)
         lease.keptUntil = lease.restOfMinimumHold(at: now)
         lease.callEndHandlers()
-        lease.observer.releaseBegan(of: lease)
+        lease.line.releaseBegan(of: lease)
         // Checked first to avoid allocating a closure on the hot path.
         if context.throttle.hasRoom { return sendRelease(of: lease, heir: heir, begun: now, resuming: caller) }
         context.throttle.run(.release) { [self] in sendRelease(of: lease, heir: heir, begun: now, resuming: caller) }
@@ -48,7 +51,7 @@ extension LeaseKeeper {
                 state.wasIntactAfterLoss = (state.minimumHoldEnd ?? begun) <= begun
             }
             if case .unconfirmed = outcome, result.isWorthRetrying { noteUnconfirmedRelease(of: lease) }
-            lease.observer.releaseAnswered(of: lease, wokeWaiter: result.wokeWaiter)
+            lease.line.releaseAnswered(of: lease, wokeWaiter: result.wokeWaiter)
             caller?.resume()
             notifyShutdownIfIdle()
         }
@@ -86,24 +89,6 @@ extension LeaseKeeper {
         }
     }
 
-    /// Follows a lock that went from one task to the next.
-    func follow(_ lease: HeldLease, to next: Succession) {
-        context.reporter.handedOver(heldNanoseconds: lease.granted.nanoseconds(until: next.lease.granted))
-        remove(lease)
-        lease.callEndHandlers()
-        next.lease.followExtensions(of: lease)
-        keep(next.lease, for: next.operation)
-        lease.observer.handedOver(lease, to: next)
-        // The link to the next lease, which may have successors of its own, is not needed any more.
-        lease.state.withLock { $0.handOver = .done(nil) }
-        switch next.lease.state.withLock({ $0.loss }) {
-        case .shutDown: endForShutdown(next.lease)
-        case let loss?: lose(next.lease, loss)
-        case nil: break
-        }
-        notifyShutdownIfIdle()
-    }
-
     /// Ends a lease and leaves its lock to the process that has the owner token.
     ///
     /// Does nothing if the lease was released, lost or handed over: its holder can no longer give it away.
@@ -117,7 +102,7 @@ extension LeaseKeeper {
         remove(lease)
         releaser.giveAway(lease.footprint)
         lease.callEndHandlers()
-        lease.observer.leaseEnded(lease)
+        lease.line.leaseEnded(lease)
     }
 
     // MARK: Loss
@@ -125,18 +110,12 @@ extension LeaseKeeper {
     /// Ends a lease that its holder still relies on; nothing brings it back.
     func lose(_ lease: HeldLease, _ reason: LossReason) {
         guard lease.isKept else { return }
-        let last = lease.withLast { last, state in
-            // Of a later lease whose release is on its way: no successor may get the lock after it.
-            if last === lease || !state.isReleased { state.loss = reason } else { state.refuseHandOver() }
-            return last
-        }
-        last.canceller?.cancel()
-        // Else this lease ended in time. The last lease that the lock went to is lost, and `follow` says so.
-        guard last === lease else { return }
+        lease.state.withLock { $0.loss = reason }
+        lease.canceller?.cancel()
         remove(lease)
         lease.callEndHandlers()
         context.reporter.lost(lease, reason)
-        lease.observer.leaseEnded(lease)
+        lease.line.leaseEnded(lease)
     }
 
     /// Ends every lease at once.
@@ -151,7 +130,7 @@ extension LeaseKeeper {
     func endForShutdown(_ lease: HeldLease) {
         lose(lease, .shutDown)
         // What runs under a lease ends before it is released; a lease without a body ends here.
-        guard !lease.hasBody, !lease.isHandedOver else { return }
+        guard !lease.hasBody else { return }
         lease.state.withLock { $0.isReleased = true }
         release(lease, heir: nil, resuming: nil)
     }

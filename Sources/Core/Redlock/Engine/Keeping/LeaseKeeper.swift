@@ -7,21 +7,21 @@ import Synchronization
 ///
 /// It asks no timer to be exact. While leases are kept, it looks at the continuous clock at least every 100 ms, because
 /// timers stand still while the machine sleeps and validity does not.
-final class LeaseKeeper: LeaseKeeping {
+final class LeaseKeeper {
     private static let longestTickNanoseconds: Int64 = 100_000_000
 
     let context: EngineContext
     let nodes: NodeAccess
-    let releaser: any Releasing
+    let releaser: Releaser
     /// What a shutdown waits for, beside the leases that are kept.
-    @exclusivity(unchecked) var unfinished = UnfinishedWork()
-    @exclusivity(unchecked) var recovery: LeaseRecovery = LeaseRecovery()
-    @exclusivity(unchecked) private var leases = LeaseHeap()
-    @exclusivity(unchecked) private var timer: (handle: any LoopTimer, due: Instant)?
+    var unfinished = UnfinishedWork()
+    var recovery: LeaseRecovery = LeaseRecovery()
+    private var leases = LeaseHeap()
+    private var timer: (handle: any LoopTimer, due: Instant)?
     /// Where the grid of the renewals of this client lies.
     private let gridNanoseconds: Int64
 
-    init(nodes: NodeAccess, releaser: any Releasing) {
+    init(nodes: NodeAccess, releaser: Releaser) {
         self.nodes = nodes
         self.releaser = releaser
         context = nodes.context
@@ -30,12 +30,6 @@ final class LeaseKeeper: LeaseKeeping {
 
     var count: Int { leases.count }
     var all: [HeldLease] { leases.elements }
-
-    func makeLease(from grant: QuorumGrant, for operation: AcquireOperation, observer: any LeaseObserver) -> HeldLease {
-        let lease = HeldLease(grant, for: operation, keeper: self, observer: observer)
-        keep(lease, for: operation)
-        return lease
-    }
 
     /// Keeps a lease from now on that was granted or handed over.
     func keep(_ lease: HeldLease, for operation: AcquireOperation) {
@@ -75,11 +69,6 @@ final class LeaseKeeper: LeaseKeeping {
         timer = (context.surroundings.schedule(at: next) { [self] in tick() }, next)
     }
 
-    /// Whether the next tick is early enough to take over a lease that was handed over, and is lost at the deadline.
-    static func isInTime(for deadline: Instant, now: Instant) -> Bool {
-        now.advanced(byNanoseconds: 2 * longestTickNanoseconds) < deadline
-    }
-
     private func tick() {
         timer = nil
         context.inbox.drain()
@@ -87,11 +76,7 @@ final class LeaseKeeper: LeaseKeeping {
         if count > 0 { nodes.reconnect(urgentInterval: recovery.urgentReconnectNanoseconds(at: now)) }
         renewEarlyIfDue(at: now)
         while let lease = leases.first, lease.nextDue <= now {
-            if lease.isHandedOver {
-                // The next lease has its own deadlines, as soon as the keeper has followed.
-                lease.nextDue = now.advanced(byNanoseconds: Self.longestTickNanoseconds)
-                leases.update(lease)
-            } else if now >= lease.lossDeadline {
+            if now >= lease.lossDeadline {
                 lose(lease, lease.expiryReason)
             } else if lease.nextRenewal > now {
                 // An extension has moved its deadline.
@@ -183,22 +168,12 @@ final class LeaseKeeper: LeaseKeeping {
     /// Extends a lease in one round; a round that finds it gone loses it.
     private func extend(_ lease: HeldLease, timing: LeaseTiming, completion: @escaping ExtendExchange.Completion) {
         guard lease.isKept, context.now < lease.validUntil else { return completion(.tooLate, [:]) }
-        // From here on the lease is not handed over; if it was just now, the next one is renewed by itself.
-        countExtension(of: lease, 1)
-        guard !lease.isHandedOver else {
-            countExtension(of: lease, -1)
-            return completion(.tooLate, [:])
-        }
+        lease.extensionCount += 1
         ExtendExchange(of: lease, timing: timing, nodes: nodes) { [self] decision, problems in
-            countExtension(of: lease, -1)
+            lease.extensionCount -= 1
             completion(conclude(decision, problems, of: lease), problems)
             notifyShutdownIfIdle()
         }.send()
-    }
-
-    private func countExtension(of lease: HeldLease, _ change: Int) {
-        lease.extensionCount += change
-        lease.observer.extendingChanged(of: lease)
     }
 
     /// Has the lease follow the decision of a round; returns what that means for its holder.

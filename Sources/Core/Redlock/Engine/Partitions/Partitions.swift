@@ -45,10 +45,6 @@ final class Partitions: Sendable {
         }
     }
 
-    func wakeLoops() {
-        for engine in known?.dropFirst() ?? [] { engine.context.inbox.wakeLoop() }
-    }
-
     nonisolated(nonsending) func engine(for operation: AcquireOperation) async throws -> LockEngine {
         let engines: [LockEngine] = if let known { known } else { try await engines(for: operation) }
         return engines[try PartitionLayout.partition(of: operation.lock, count: engines.count)]

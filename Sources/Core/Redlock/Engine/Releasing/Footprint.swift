@@ -8,24 +8,24 @@ import LockCore
 /// has every lease that the lock is handed over to. Touched on the loop only.
 final class Footprint {
     /// Of slots, with the number that a quorum granted, or else the most nodes, once that is known.
-    @exclusivity(unchecked) var lock: LockKind
+    var lock: LockKind
     let ownerToken: OwnerToken
     /// When the nodes were asked first.
     let start: Instant
     /// The times asked for; those of the longest extension once the lease was extended.
-    @exclusivity(unchecked) var timing: LeaseTiming
+    var timing: LeaseTiming
     /// When a node was last sent something that has it keep the key for the whole TTL.
-    @exclusivity(unchecked) var lastAsked: Instant
+    var lastAsked: Instant
     /// When the life of the counter was last restarted.
-    @exclusivity(unchecked) var counterRefreshed: Instant
+    var counterRefreshed: Instant
     /// The nodes that were asked for the lock, and have not refused.
-    @exclusivity(unchecked) var asked: NodeSet = []
+    var asked: NodeSet = []
     /// The nodes whose vote came too late: a release is on its way there.
-    @exclusivity(unchecked) var takenBack: NodeSet = []
+    var takenBack: NodeSet = []
     /// The nodes that the key was set on again while the lease was held.
-    @exclusivity(unchecked) var repaired: NodeSet = []
+    var repaired: NodeSet = []
     /// Whether nothing may set the key any more: a release is on its way, or another process has the owner token.
-    @exclusivity(unchecked) var isClosed = false
+    var isClosed = false
 
     init(lock: LockKind, ownerToken: OwnerToken, timing: LeaseTiming, start: Instant) {
         self.lock = lock

@@ -6,18 +6,16 @@ import RedisTransport
 
 /// One release on its way to the nodes; or, as long as the minimum hold is not over, what has them keep the lock for the rest.
 final class ReleaseExchange: ScriptReplyReceiver, RoundReceiver {
-    @exclusivity(unchecked) private var order: ReleaseOrder
+    private var order: ReleaseOrder
     private let releaser: Releaser
-    @exclusivity(unchecked) private var round: ReleaseRound
-    @exclusivity(unchecked) private var problems: [Int: String] = [:]
-    @exclusivity(unchecked) private var wokeWaiter = false
+    private var round: ReleaseRound
+    private var problems: [Int: String] = [:]
+    private var wokeWaiter = false
     private var hasTransientFailure: Bool = false
-    @exclusivity(unchecked) var retry: ReleaseRetry?
-    /// The nodes that were sent a native command, which their ACL or a proxy may refuse.
-    @exclusivity(unchecked) private var nativeNodes: NodeSet = []
-    @exclusivity(unchecked) private var completion: Releasing.Completion?
+    var retry: ReleaseRetry?
+    private var completion: Releaser.Completion?
 
-    init(_ order: ReleaseOrder, round: ReleaseRound, releaser: Releaser, completion: Releasing.Completion?) {
+    init(_ order: ReleaseOrder, round: ReleaseRound, releaser: Releaser, completion: Releaser.Completion?) {
         self.order = order
         self.round = round
         self.releaser = releaser
@@ -29,7 +27,6 @@ final class ReleaseExchange: ScriptReplyReceiver, RoundReceiver {
 
     private func send(to targets: NodeSet) {
         let nodes = releaser.nodes
-        if nodes.context.nativeDelete != nil { nativeNodes = nativeNodes.union(targets) }
         let absent = targets.subtracting(nodes.sender.connectedNodes)
         order.tokens.split(targets.subtracting(absent)) { ownerToken, asked in
             nodes.send(command(under: ownerToken), to: asked, receiver: self)
@@ -53,8 +50,7 @@ final class ReleaseExchange: ScriptReplyReceiver, RoundReceiver {
                 keys: keys,
                 ownerToken: ownerToken,
                 turnMilliseconds: context.turnMilliseconds,
-                heir: heir,
-                native: context.nativeDelete
+                heir: heir
             )
         )
     }
@@ -70,11 +66,6 @@ final class ReleaseExchange: ScriptReplyReceiver, RoundReceiver {
             reply.showsFailover(inCluster: releaser.nodes.context.surroundings.topology(of: node) == .cluster)
         {
             return connectionFailed(NodeFailure(.notServing, reply.problem), at: node, reply.problem)
-        }
-        if nativeNodes.contains(node), reply.error != nil {
-            nativeNodes.remove(node)
-            releaser.nodes.context.noteNativeDelete(nil, at: node)
-            return releaser.nodes.send(command(under: order.tokens[node]), to: [node], receiver: self)
         }
         guard let outcome = reply.integer, (0...4).contains(outcome) else { return doubt(node, reply.problem) }
         if outcome == 2 || outcome == 4 { wokeWaiter = true }

@@ -36,39 +36,17 @@ struct ReleaseResult {
     var isWorthRetrying: Bool = false
 }
 
-/// How attempts and leases take their keys out of the nodes.
-protocol Releasing: AnyObject {
-    /// Called once, at a quorum of answers or when no more can come.
-    typealias Completion = (ReleaseResult) -> Void
-
-    /// Releases an owner token on nodes. A node that does not confirm it is asked again in the background.
-    func release(_ order: ReleaseOrder, from nodes: NodeSet, completion: Completion?)
-
-    /// Releases all that an attempt or a lease has set or may have set.
-    func release(_ footprint: Footprint, heir: ClientIdentifier?, keptUntil: Instant?, completion: Completion?)
-
-    /// Leaves the keys to the process that has the owner token now: it must not lose them to a late release.
-    func giveAway(_ footprint: Footprint)
-
-    /// The nodes on which the release of a footprint is still being retried.
-    func unconfirmedNodes(of footprint: Footprint) -> NodeSet
-}
-
-extension Releasing {
-    /// Releases a footprint at once, and tells no result.
-    func release(_ footprint: Footprint) {
-        release(footprint, heir: nil, keptUntil: nil, completion: nil)
-    }
-}
-
 /// Sends releases, and sends them again until the nodes have confirmed them or the keys have surely expired.
 ///
 /// A key whose release was not confirmed would keep others out until its TTL is over.
-final class Releaser: Releasing {
+final class Releaser {
+    /// Called once, at a quorum of answers or when no more can come.
+    typealias Completion = (ReleaseResult) -> Void
+
     private static let retryNanoseconds: Int64 = 500_000_000
 
     let nodes: NodeAccess
-    @exclusivity(unchecked) private var ledger = ReleaseLedger()
+    private var ledger = ReleaseLedger()
     private var retryTimer: (any LoopTimer)?
     private var nodesWithQueuedRetries: NodeSet = []
     private var context: EngineContext { nodes.context }
@@ -77,6 +55,7 @@ final class Releaser: Releasing {
         self.nodes = nodes
     }
 
+    /// Releases an owner token on nodes. A node that does not confirm it is asked again in the background.
     func release(_ order: ReleaseOrder, from asked: NodeSet, completion: Completion?) {
         let round = ReleaseRound(quorum: context.quorum, asked: asked)
         if let decision = round.decision {
@@ -86,7 +65,13 @@ final class Releaser: Releasing {
         }
     }
 
-    func release(_ footprint: Footprint, heir: ClientIdentifier?, keptUntil: Instant?, completion: Completion?) {
+    /// Releases all that an attempt or a lease has set or may have set.
+    func release(
+        _ footprint: Footprint,
+        heir: ClientIdentifier? = nil,
+        keptUntil: Instant? = nil,
+        completion: Completion? = nil
+    ) {
         footprint.isClosed = true
         let order = ReleaseOrder(
             lock: footprint.lock,
@@ -98,6 +83,7 @@ final class Releaser: Releasing {
         release(order, from: footprint.nodesWithKey, completion: completion)
     }
 
+    /// Leaves the keys to the process that has the owner token now: it must not lose them to a late release.
     func giveAway(_ footprint: Footprint) {
         footprint.isClosed = true
         ledger.giveAway(footprint.ownerToken, until: surelyExpired(footprint.timing), now: context.now)

@@ -37,19 +37,19 @@ final class CommandThrottle {
     private let fixedWindow: Int?
     private var fullWindow: Int = 0
     /// The limit for renewals; other work stops at half of it, so that renewals always find room.
-    @exclusivity(unchecked) private var window: Int = 0
+    private var window: Int = 0
     /// The cost of the commands in flight, by node.
-    @exclusivity(unchecked) private var loads: [Int]
+    private var loads: [Int]
     private var renewals: Heap<Renewal> = []
     private var queues: [Deque<() -> Void>] = Priority.allCases.map { _ in [] }
-    @exclusivity(unchecked) private var queuedCount: Int = 0
+    private var queuedCount: Int = 0
     private var isDispatchScheduled: Bool = false
     private var growthStart: Instant = Instant(nanoseconds: .min)
     private(set) var hasQuorum: Bool = false
     /// While this is set, only renewals start.
     private var pause: (any LoopTimer)?
     /// Whether a burst has lost its quorum; its retries are then queued too, although nothing is in flight.
-    @exclusivity(unchecked) private(set) var isBurstStranded: Bool = false
+    private(set) var isBurstStranded: Bool = false
 
     init(nodeCount: Int, configuration: RedlockConfiguration, surroundings: any Surroundings) {
         self.surroundings = surroundings

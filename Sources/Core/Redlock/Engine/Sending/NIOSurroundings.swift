@@ -16,7 +16,7 @@ final class NIOSurroundings: Surroundings {
     private var linkConfiguration: NodeLink.Configuration
     private let endpoints: [RedisEndpoint]
     private let logger: Logger
-    @exclusivity(unchecked) private var links: [NodeLink] = []
+    private var links: [NodeLink] = []
     /// In the compatible profile, keys have no common hash tag, so a router replaces the link of each cluster.
     private var routers: [Int: ShardRouter] = [:]
     private let routedNodes: NodeSet
@@ -24,8 +24,8 @@ final class NIOSurroundings: Surroundings {
     private var subscriptions: [SubscriptionLink] = []
     /// Who is told the messages of the nodes, until the end.
     private var listener: (any SubscriptionLinkDelegate)?
-    @exclusivity(unchecked) private var encoder = CommandEncoder()
-    @exclusivity(unchecked) private var randomNumbers = RandomNumbers()
+    private var encoder = CommandEncoder()
+    private var randomNumbers = RandomNumbers()
 
     /// Checks what can be checked without a connection.
     init(

@@ -13,10 +13,10 @@ import RedisTransport
 final class NodeSender: CommandSending {
     /// What one node has yet to answer, and its votes that wait for the TIME behind them.
     private final class Backlog {
-        @exclusivity(unchecked) var awaited = Deque<Awaited>()
-        @exclusivity(unchecked) var unverified: [Vote] = []
+        var awaited = Deque<Awaited>()
+        var unverified: [Vote] = []
         /// When the clock was requested again, because a reading was slow.
-        @exclusivity(unchecked) var rereadStart: Instant?
+        var rereadStart: Instant?
     }
 
     private enum Awaited {
@@ -44,26 +44,26 @@ final class NodeSender: CommandSending {
         let receiver: any ReplyReceiver
     }
 
-    @exclusivity(unchecked) var connectedNodes: NodeSet = []
-    @exclusivity(unchecked) var auditor: (any ClockAuditing)?
+    var connectedNodes: NodeSet = []
+    var auditor: (any ClockAuditing)?
 
     private let context: EngineContext
     private let surroundings: any Surroundings
     private let verifiesVotes: Bool
     private let tasksWorthAWrite: Int
-    @exclusivity(unchecked) private var sendsBatches: Bool
+    private var sendsBatches: Bool
     private let backlogs: [Backlog]
-    @exclusivity(unchecked) private var nodesToFlush: NodeSet = []
+    private var nodesToFlush: NodeSet = []
     /// Those of them whose write is to end with TIME.
-    @exclusivity(unchecked) private var nodesToTime: NodeSet = []
+    private var nodesToTime: NodeSet = []
     /// Those of them that are asked for votes.
-    @exclusivity(unchecked) private var nodesVoting: NodeSet = []
-    @exclusivity(unchecked) private var votesAtHand: [Vote] = []
+    private var nodesVoting: NodeSet = []
+    private var votesAtHand: [Vote] = []
     /// Only the script for releases is preloaded.
-    @exclusivity(unchecked) private var releases = OpenBatch<Release>(form: .digest)
-    @exclusivity(unchecked) private var acquires = OpenBatch<Acquire>(form: .whole)
+    private var releases = OpenBatch<Release>(form: .digest)
+    private var acquires = OpenBatch<Acquire>(form: .whole)
     /// The node whose failure a receiver is told at this moment.
-    @exclusivity(unchecked) private var failing: (node: Int, failure: NodeFailure)?
+    private var failing: (node: Int, failure: NodeFailure)?
 
     init(context: EngineContext) {
         self.context = context
@@ -309,7 +309,7 @@ extension NodeSender: ReplyReceiver {
             (releases.form, acquires.form) = (.whole, .whole)
         } else if !context.profile.isStandard {
             // This profile does not ask what a node is. A cluster would refuse most batches, and each kind in other words.
-            sendsBatches = false
+            suspendBatches()
         }
         // One answer for all is an error, or 0 for another record; any other must not count as a grant.
         let reply = reply.error != nil || reply == .integer(0) ? reply : .null
@@ -319,6 +319,12 @@ extension NodeSender: ReplyReceiver {
             if reply.error != nil, resend(for: receiver, to: node) { continue }
             pass(reply, to: receiver, isVote: isVote, from: node)
         }
+    }
+
+    /// The error may be transient, so batches are tried again later.
+    private func suspendBatches() {
+        guard exchange(&sendsBatches, with: false) else { return }
+        _ = context.schedule(inNanoseconds: 10_000_000_000) { [weak self] in self?.sendsBatches = true }
     }
 
     /// Sends the command of a receiver again, with its whole script; false if it must not be sent any more.

@@ -3,8 +3,8 @@
 import LockCore
 import PlatformLibc
 
-/// Random numbers of the system, fetched several at once where many are needed: asking the kernel for each takes longer
-/// than encoding the command that it is for.
+/// Random numbers of the system, fetched in blocks: `SystemRandomNumberGenerator` makes a system call for each, which adds
+/// over 5 % to a lock cycle.
 ///
 /// None is kept for longer than a millisecond. A machine that is copied while it runs would otherwise give the same
 /// numbers as its copy, and two holders would have one owner token.

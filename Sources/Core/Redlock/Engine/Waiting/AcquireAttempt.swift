@@ -4,17 +4,6 @@ import Hiredis
 import LockCore
 import RedisTransport
 
-/// Who is told the decision of an attempt: one of the two, once, unless the attempt is abandoned before.
-protocol AttemptObserver: AnyObject {
-    /// When the waiter gives up; nil if it does not wait.
-    var waitEnd: Instant? { get }
-
-    func attemptSucceeded(_ attempt: AcquireAttempt, _ grant: QuorumGrant)
-
-    /// The release of what the attempt has set is on its way.
-    func attemptFailed(_ attempt: AcquireAttempt, _ reason: AcquireRound.Failure)
-}
-
 /// What the nodes told an attempt, beside their votes.
 struct AttemptFindings {
     /// Why each node did not grant, if it has no holder.
@@ -37,25 +26,25 @@ struct AttemptFindings {
 /// be, so that every vote that comes too late is taken back.
 final class AcquireAttempt: RoundReceiver {
     let footprint: Footprint
-    @exclusivity(unchecked) private(set) var findings = AttemptFindings()
+    private(set) var findings = AttemptFindings()
 
-    @exclusivity(unchecked) private var command: Acquire
-    @exclusivity(unchecked) private var round: AcquireRound
+    private var command: Acquire
+    private var round: AcquireRound
     /// Nil unless a slot is wanted.
-    @exclusivity(unchecked) private var slots: SlotChoice?
+    private var slots: SlotChoice?
     /// The nodes that are being connected to for the first time; they are asked when they are there.
-    @exclusivity(unchecked) private var untried: NodeSet = []
+    private var untried: NodeSet = []
     /// Nil after the decision, and when no task wants the lock any more.
-    @exclusivity(unchecked) private var observer: (any AttemptObserver)?
+    private var observer: LineDriver?
     private let nodes: NodeAccess
-    private let releaser: any Releasing
+    private let releaser: Releaser
 
     init(
         _ command: Acquire,
         round: AcquireRound,
         nodes: NodeAccess,
-        releaser: any Releasing,
-        observer: any AttemptObserver
+        releaser: Releaser,
+        observer: LineDriver
     ) {
         self.command = command
         self.round = round

@@ -183,14 +183,16 @@ extension LineDriver {
 
     /// Refuses the waiters for slots, which expect another number of slots than there is.
     private func refuseAll(agreedSlotCount: Int64) {
-        let refused = Array(waiters.all).filter(room.dismiss)
+        let refused = Array(waiters.all)
+        for operation in refused { room.dismiss(operation) }
         room.explainer.explain(agreedSlotCount: agreedSlotCount, of: lock) { [room] error in
             for operation in refused { room.fail(operation, error) }
         }
     }
 }
 
-extension LineDriver: AttemptObserver {
+extension LineDriver {
+    /// When the first waiter gives up; nil if it does not wait.
     var waitEnd: Instant? { waiters.first?.waitEnd }
 
     func attemptSucceeded(_ attempt: AcquireAttempt, _ grant: QuorumGrant) {
@@ -201,10 +203,7 @@ extension LineDriver: AttemptObserver {
         carryOver.findings = AttemptFindings()
         carryOver.wasGranted = true
         perform(line.attemptSucceeded(nodesWithoutPlace: attempt.nodesWithoutPlace))
-        let completion = operation.completion
-        let lease = room.keeper.makeLease(from: grant, for: operation, observer: self)
-        serve(operation, with: lease)
-        completion?.resume(returning: lease)
+        serve(operation, with: HeldLease(grant, for: operation, line: self))
         // Waiters that do not wait have hoped for this attempt. For a share or a slot, each gets one of its own.
         guard line.phase == .holding, waiters.impatientCount > 0 else { return }
         for operation in Array(waiters.all) where !operation.isPatient { room.giveUp(operation) }

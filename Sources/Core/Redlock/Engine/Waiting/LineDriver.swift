@@ -10,21 +10,21 @@ final class LineDriver {
     let lock: LockKind
     let room: WaitingRoom
     let context: EngineContext
-    @exclusivity(unchecked) var line: WaitingLine
-    @exclusivity(unchecked) var waiters = WaiterQueue()
+    var line: WaitingLine
+    var waiters = WaiterQueue()
     /// The attempt that is under way for the first waiter.
-    @exclusivity(unchecked) var attempt: AcquireAttempt?
+    var attempt: AcquireAttempt?
     /// What the last attempt has left for the next one, and for errors.
-    @exclusivity(unchecked) var carryOver = AttemptCarryOver()
+    var carryOver = AttemptCarryOver()
     /// The lease that the line is holding or releasing.
-    @exclusivity(unchecked) var lease: HeldLease?
+    var lease: HeldLease?
     /// What the nodes know the place of the line by, while it has one.
-    @exclusivity(unchecked) var place: PlaceIdentity?
-    @exclusivity(unchecked) private var timer: (any LoopTimer)?
+    var place: PlaceIdentity?
+    private var timer: (any LoopTimer)?
     /// Tells the timer that was set last from earlier ones: a timer whose call is on its way cannot be cancelled.
     private var timerCount = 0
     /// Where the next attempt is in the queue of the throttle.
-    @exclusivity(unchecked) var throttling: Throttling = .notQueued
+    var throttling: Throttling = .notQueued
 
     enum Throttling { case notQueued, queued, starting }
 
@@ -90,30 +90,25 @@ final class LineDriver {
     func join(_ operation: AcquireOperation, turnOfOthers: Instant?) {
         waiters.append(operation, to: self)
         perform(line.waiterJoined(operation.asWaiter, turnOfOthers: turnOfOthers, in: situation))
-        nameSuccessors()
     }
 
     /// Takes an operation out that does not get the lock; the line goes on without it.
-    ///
-    /// - Returns: false if the lock was handed over to it just now, by which it has its answer.
-    func leave(_ operation: AcquireOperation) -> Bool {
-        guard holder?.withdrawSuccessor(operation) != false else { return false }
+    func leave(_ operation: AcquireOperation) {
         let wasFirst = waiters.first === operation
         remove(operation)
         // The attempt goes on for the next waiter, if both asked for the same.
         let isAttemptWanted = !wasFirst || waiters.first?.terms.areAlike(operation.terms) == true
         perform(line.waiterLeft(isAttemptWanted: isAttemptWanted, in: situation))
-        nameSuccessors()
-        return true
     }
 
-    /// Takes the first waiter out, which has a lease now.
+    /// Gives the first waiter its lease.
     func serve(_ operation: AcquireOperation, with lease: HeldLease) {
+        room.keeper.keep(lease, for: operation)
         if line.phase == .holding { self.lease = lease }
-        operation.completion = nil
+        let completion: AcquireOperation.Completion? = operation.completion.take()
         remove(operation)
         perform(line.waiterServed(in: situation))
-        nameSuccessors()
+        completion?.resume(returning: lease)
     }
 
     private func remove(_ operation: AcquireOperation) {
@@ -121,37 +116,22 @@ final class LineDriver {
         waiters.remove(operation)
     }
 
-    // MARK: Hand-over
+    // MARK: The lease
 
     /// The lease by which this client has the lock alone; until it ends, there is nothing to ask the nodes.
     var holder: HeldLease? { line.phase == .holding ? lease : nil }
 
-    private func nameSuccessors() {
-        if waiters.count > 0 { holder?.nameSuccessors(from: waiters.all) }
-    }
-}
-
-extension LineDriver: LeaseObserver {
-    /// A successor would not hear the outcome of an extension that is under way: none is named meanwhile.
-    func extendingChanged(of lease: HeldLease) {
-        guard lease === holder else { return }
-        if lease.isExtending { lease.takeBackSuccessors() } else { nameSuccessors() }
-    }
-
-    func handedOver(_ lease: HeldLease, to next: Succession) {
-        serve(next.operation, with: next.lease)
-    }
-
+    /// The lease is lost, or another process may end it.
     func leaseEnded(_ lease: HeldLease) {
         guard lease === holder else { return }
-        stopHandingOver(lease)
+        lease.refuseHandOver()
         self.lease = nil
         perform(line.leaseEnded(in: situation, chance: chance))
     }
 
     func releaseBegan(of lease: HeldLease) {
         guard lease === holder else { return }
-        stopHandingOver(lease)
+        lease.refuseHandOver()
         perform(line.releaseBegan(granted: lease.footprint.start, in: situation, chance: chance))
     }
 
@@ -163,9 +143,4 @@ extension LineDriver: LeaseObserver {
         perform(line.releaseAnswered(turnOfOthers: turnOfOthers, in: situation))
     }
 
-    /// The named successors ask the nodes from now on.
-    private func stopHandingOver(_ lease: HeldLease) {
-        lease.refuseHandOver()
-        if waiters.count > 0 { lease.takeBackSuccessors() }
-    }
 }

@@ -9,26 +9,26 @@ import RedisTransport
 final class WaitingRoom {
     let context: EngineContext
     let nodes: NodeAccess
-    let releaser: any Releasing
-    let keeper: any LeaseKeeping
+    let releaser: Releaser
+    let keeper: LeaseKeeper
     let wakeUps: WakeUps
     let explainer: RefusalExplainer
 
-    @exclusivity(unchecked) private(set) var lines: [LockKind: LineDriver] = [:]
-    @exclusivity(unchecked) private var operationCount = 0
+    private(set) var lines: [LockKind: LineDriver] = [:]
+    private var operationCount = 0
     /// Operations that have left their lines, and whose errors are being worked out; by their numbers.
     private var leaving: [Int: AcquireOperation] = [:]
     /// Until when the clients that a release of this client woke have time to take the lock.
-    @exclusivity(unchecked) private var turnsOfOthers: [LockKind: Instant] = [:]
+    private var turnsOfOthers: [LockKind: Instant] = [:]
     /// Lines whose next attempt waits for the first connections.
     private var postponed: [LineDriver] = []
     private var isRedialScheduled: Bool = false
     /// The number of lines whose next attempt is queued in the throttle.
-    @exclusivity(unchecked) var throttledCount: Int = 0
+    var throttledCount: Int = 0
     /// Attempts that are to ask nodes which are not connected yet; emptied when every node was tried.
     private var attemptsAwaitingNodes: [AcquireAttempt] = []
 
-    init(nodes: NodeAccess, releaser: any Releasing, keeper: any LeaseKeeping) {
+    init(nodes: NodeAccess, releaser: Releaser, keeper: LeaseKeeper) {
         self.nodes = nodes
         self.releaser = releaser
         self.keeper = keeper
@@ -97,22 +97,21 @@ final class WaitingRoom {
                 )
             )
         }
-        guard let obstacle = operation.line?.obstacle, dismiss(operation) else { return }
+        guard let obstacle = operation.line?.obstacle else { return }
+        dismiss(operation)
         explainer.explain(obstacle, to: operation) { [self] error in fail(operation, error) }
     }
 
     /// Takes an operation out of its line; `fail` is to follow.
-    ///
-    /// - Returns: false if the lock was handed over to it just now, by which it has its answer.
-    func dismiss(_ operation: AcquireOperation) -> Bool {
-        guard operation.line?.leave(operation) != false else { return false }
+    func dismiss(_ operation: AcquireOperation) {
+        operation.line?.leave(operation)
         leaving[operation.number] = operation
-        return true
     }
 
     /// Ends an operation with an error, unless it has its answer.
     func fail(_ operation: AcquireOperation, _ error: any Error) {
-        guard operation.line?.leave(operation) != false, let completion = operation.completion.take() else { return }
+        operation.line?.leave(operation)
+        guard let completion = operation.completion.take() else { return }
         leaving[operation.number] = nil
         context.reporter.notObtained(operation.lock.resource, error)
         completion.resume(throwing: error)
@@ -151,14 +150,12 @@ final class WaitingRoom {
         guard let line = lines[lock], let holder = line.holder,
             [ownerToken, ownerToken.spare].contains(holder.ownerToken)
         else { return }
-        holder.refuseFurtherHandOver()
-        // If the lock went to another task just now, the lease of that task finds it lost when it is extended.
-        if !holder.isHandedOver { line.leaseEnded(holder) }
+        line.leaseEnded(holder)
     }
 
     /// Discards the reserved, unused tokens of a lock: it is not handed over any more.
     func discardReservedTokens(of lock: LockKind) {
-        for line in lines.values where line.lock.commonName(with: lock) != nil { line.holder?.refuseFurtherHandOver() }
+        for line in lines.values where line.lock.commonName(with: lock) != nil { line.holder?.refuseHandOver() }
     }
 
     /// Begins every attempt that is under way anew: its start was read from a clock that cannot be trusted.

@@ -11,7 +11,7 @@ final class WakeUps: SubscriptionLinkDelegate {
 
     private let context: EngineContext
     /// The nodes whose messages arrive.
-    @exclusivity(unchecked) private(set) var subscribedNodes: NodeSet = []
+    private(set) var subscribedNodes: NodeSet = []
     /// The lines that have a place, by what messages call it.
     private var lines: [QueueMember.Address: (driver: LineDriver, ticket: Int64)] = [:]
     private var memberCount = 0

@@ -78,7 +78,7 @@ final class CommandFleet {
     /// - Throws: `CommandFailure` if this process cannot supervise anything.
     static func startWatchingSignals() throws -> Mailbox<Event> {
         try InheritedState.ofThisProcess.requireComplete()
-        let mailbox = Mailbox<Event>()
+        let mailbox = try Mailbox<Event>()
         let others: [Int32] = [SIGCHLD, SIGUSR1, SIGUSR2, SIGTSTP, SIGTTIN, SIGTTOU]
         try SignalWatcher.start(SignalWatcher.ending + others) { mailbox.post(.signal($0)) }
         return mailbox

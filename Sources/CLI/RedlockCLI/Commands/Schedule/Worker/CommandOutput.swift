@@ -39,15 +39,17 @@ final class CommandOutput: Sendable {
     }
 
     /// Reads a pipe until its last writer closes it, which may be long after the command.
-    func copy(from descriptor: Int32, to destination: Int32) {
+    func copy(from descriptor: Int32, to destination: Int32, using reader: OutputReader) {
         var line: [UInt8] = []
-        OutputReader.shared.read(descriptor) { self.forward($0, after: &line, to: destination) }
+        reader.read(descriptor) { self.forward($0, after: &line, to: destination) }
     }
 
     /// Takes what the command left in its pipes; gives up if the reader of our own output is stuck.
     func drain() async {
+        // Without a reader, no pipe was opened.
+        guard let reader = try? OutputReader.shared() else { return }
         let done: Gate = Gate()
-        OutputReader.shared.drain { done.open() }
+        reader.drain { done.open() }
         DispatchQueue.global().asyncAfter(deadline: .now() + 2) { done.open() }
         await done.wait()
     }

@@ -43,9 +43,10 @@ final class CommandStreams {
     }
 
     private func pipe(to output: CommandOutput, _ destination: Int32) throws -> Int32 {
+        let reader: OutputReader = try .shared()
         let (readEnd, writeEnd) = try openPipe()
         descriptors.append(writeEnd)
-        output.copy(from: readEnd, to: destination)
+        output.copy(from: readEnd, to: destination, using: reader)
         return writeEnd
     }
 

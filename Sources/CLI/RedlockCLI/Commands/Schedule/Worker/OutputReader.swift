@@ -23,14 +23,26 @@ final class OutputReader: Sendable {
         var drains: [@Sendable () -> Void] = []
     }
 
-    static let shared: OutputReader = OutputReader()
+    private static let instance: Mutex<OutputReader?> = Mutex(nil)
     /// The largest capacity that an unprivileged process can give a pipe by default, so that one read empties it.
     private static let bufferSize: Int = 1 << 20
 
-    private let wakeUp: WakeUpPipe = WakeUpPipe()
+    private let wakeUp: WakeUpPipe
     private let requests: Mutex<Requests> = Mutex(Requests())
 
-    private init() { DispatchQueue(label: "redlock.output").async { self.run() } }
+    /// The reader of this process, which starts on first use.
+    static func shared() throws -> OutputReader {
+        try instance.withLock { instance in
+            let reader: OutputReader = try instance ?? OutputReader()
+            instance = reader
+            return reader
+        }
+    }
+
+    private init() throws {
+        wakeUp = try WakeUpPipe()
+        DispatchQueue(label: "redlock.output").async { self.run() }
+    }
 
     /// Reads a pipe until its last writer closes it, and then closes the descriptor.
     func read(_ descriptor: Int32, into consume: sending @escaping Consumer) {
