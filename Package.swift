@@ -25,6 +25,7 @@ let hotPath: [SwiftSetting] =
 
 let argumentParser: Target.Dependency = product("ArgumentParser", of: "swift-argument-parser")
 let asyncHTTPClient: Target.Dependency = product("AsyncHTTPClient", of: "async-http-client", trait: "AsyncHTTPClient")
+let crypto: Target.Dependency = product("Crypto", of: "swift-crypto")
 let dequeModule: Target.Dependency = product("DequeModule", of: "swift-collections")
 let grdb: Target.Dependency = product("GRDB", of: "GRDB.swift", trait: "GRDB")
 let heapModule: Target.Dependency = product("HeapModule", of: "swift-collections")
@@ -119,7 +120,7 @@ let useCases: [Target] = [
     ),
     library(
         "Sources/UseCases/SessionManagement",
-        ["FencedStorage", "Hiredis", "RedisTransport", "Redlock", logging, metrics, tracing],
+        ["FencedStorage", "Hiredis", "RedisTransport", "Redlock", crypto, logging, metrics, tracing],
         optimised
     ),
     library("Sources/UseCases/HummingbirdSessionManagement", ["SessionManagement", httpTypes, hummingbird, logging]),
@@ -154,7 +155,7 @@ let useCases: [Target] = [
 ]
 
 let testing: [Target] = [
-    library("Sources/Testing/LocalRedis", ["CSpawn", "PlatformLibc"]),
+    library("Sources/Testing/LocalRedis", ["CHiredis", "CSpawn", "PlatformLibc"]),
     library(
         "Sources/Testing/RedlockTesting",
         ["FencedStorage", "Hiredis", "LockCore", "RedisTransport", "Redlock", logging, nioCore, nioPosix],
@@ -193,10 +194,19 @@ let command: [Target] = [
         ],
         base
     ),
+    library(
+        "Sources/CLI/CrontabDaemon",
+        [
+            "CommandSupport", "Dashboard", "FencedStorage", "ProcessSupervision", "Redlock", "TaskScheduling",
+            argumentParser,
+        ],
+        base
+    ),
     executable(
         "Sources/CLI/RedlockCLI",
         [
-            "CBuild", "CSpawn", "CommandSupport", "Dashboard", "FencedStorage", "InventoryManagement", "LeaderElection",
+            "CBuild", "CSpawn", "CommandSupport", "CrontabDaemon", "Dashboard", "FencedStorage", "InventoryManagement",
+            "LeaderElection",
             "LocalRedis", "MicroservicesCoordination", "ProcessSupervision", "RedisTransport", "Redlock",
             "ResourceAllocation", "SessionManagement", "TaskScheduling", argumentParser, logging, nioCore,
         ]
@@ -422,8 +432,7 @@ let toolTests: [Target] = [
     tests(
         "RedlockCLITests",
         [
-            "CommandSupport", "Dashboard", "FencedStorage", "HTMLMarkup",
-            "Hiredis",
+            "CommandSupport", "CrontabDaemon", "Dashboard", "FencedStorage", "HTMLMarkup", "Hiredis",
             "InventoryManagement", "LocalRedis", "LockCore", "MicroservicesCoordination", "ProcessSupervision",
             "RedisTransport",
             "Redlock", "RedlockCLI", "RedlockTesting", "ResourceAllocation", "SessionManagement", "TaskScheduling",
@@ -484,6 +493,7 @@ let package = Package(
     dependencies: [
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.5.0"),
         .package(url: "https://github.com/apple/swift-collections", from: "1.1.0"),
+        .package(url: "https://github.com/apple/swift-crypto", "3.0.0"..<"5.0.0"),
         .package(url: "https://github.com/apple/swift-distributed-tracing", from: "1.2.0"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.0"),
         .package(url: "https://github.com/apple/swift-metrics", from: "2.5.0"),

@@ -24,7 +24,7 @@ QUERIES = f"""status:deploy, status:archive, list:, history:report, doctor:, fen
 PARTS = "servers locks elections schedules pools sagas stock sessions stores".split()
 # The scenario does not reach every event and metric, so their names are read from the sources too.
 LITERALS = {
-    "field in source": r'(?<![\w)])\(\s*"([a-z]\w*)",',
+    "field in source": r'"([a-z]\w*)"[:,]',
     "metric in source": r'(?:"redlock_|Gauge\(\s*")(\w+)"',
     "variable in source": r'"(REDLOCK_\w+)"',
 }

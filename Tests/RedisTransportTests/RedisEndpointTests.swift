@@ -103,10 +103,10 @@ struct RedisEndpointTests {
 
     /// A URL with a character that has another meaning there was cut at it, and the rest taken for something harmless.
     @Test(arguments: [
-        ("57#x", "a # must be written %23"), ("57?x", "a ? must be written %3F"), ("57/x", "a / must be written %2F"),
-        ("x@y", "an @ must be written %40"), ("50%", "a % must be written %25"), ("50%x1", "a % must be written %25"),
-        ("50%C3", "must be UTF-8"), ("[x", "a [ must be written %5B"), ("x]", "a ] must be written %5D"),
-        ("x y", "a space must be written %20"), ("x\ty", "a control character must be written %09"),
+        ("57#x", "# as %23"), ("57?x", "? as %3F"), ("57/x", "/ as %2F"),
+        ("x@y", "@ as %40"), ("50%", "% as %25"), ("50%x1", "% as %25"),
+        ("50%C3", "UTF-8"), ("[x", "[ as %5B"), ("x]", "] as %5D"),
+        ("x y", "a space as %20"), ("x\ty", "percent-encode other bytes"),
     ])
     func saysHowACharacterInAPasswordIsWritten(_ password: String, _ advice: String) {
         for url in ["redis://user:\(password)@a:7000/0", "rediss://:\(password)@a", "redis+unix://:\(password)@/tmp/r"]
@@ -120,7 +120,7 @@ struct RedisEndpointTests {
         ("redis+unix:///" + String(repeating: "a", count: 150), "151 bytes"), ("redis://a:0", "port"),
         ("redis://a:65536", "port"), ("redis://:7000", "no host"), ("redis://a/2147483648", "to 2147483647"),
         ("redis+unix:///tmp/r?database=2147483648", "to 2147483647"), ("redis://10.0.0.1#a@b", "@"),
-        ("redis+unix:///tmp/r#a@b", "an @ must be written %40"),
+        ("redis+unix:///tmp/r#a@b", "@ as %40"),
     ])
     func saysWhyAnAddressCannotBe(_ url: String, _ reason: String) {
         let error = #expect(throws: RedisEndpointError.self) { try RedisEndpoint(url: url) }

@@ -211,6 +211,6 @@ struct BenchTests {
             style: TextStyle(isColoured: false)
         )
         #expect(text.lines.last?.hasPrefix("OVERLAPS: 1 of ") == true, "\(text.lines)")
-        #expect(text.json.text.contains("\"overlaps\":1"))
+        #expect(text.json.jsonText.contains("\"overlaps\":1"))
     }
 }

@@ -5,6 +5,7 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import CrontabDaemon
 @testable import RedlockCLI
 @testable import TaskScheduling
 

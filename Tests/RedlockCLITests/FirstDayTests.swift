@@ -53,15 +53,15 @@ struct FirstDayTests {
 
     @Test(arguments: [
         #""tll": 1"#, #""ttl": "1h30""#, #""ttl" 1"#, #""redis": "http://a""#, #""redis": "rediss://a,b:1""#,
-        #""node-timeout": "2m""#, #""quorum": 4"#,
+        #""node-timeout": "2m""#, #""quorum": 4"#, #""redis": []"#,
     ])
-    func aBadFileNamesItsLine(entry: String) async throws {
+    func aBadFileIsNamed(entry: String) async throws {
         let result = try await Executable.run(
             ["status", "a"],
             environment: ["REDLOCK_CONFIG": "/dev/stdin"],
             input: "{\n\"note\": \"ttl\",\n\(entry)\n}"
         )
-        #expect(result.exitCode == 64 && result.errors.contains("/dev/stdin, line 3: "), "\(result.errors)")
+        #expect(result.exitCode == 64 && result.errors.contains("/dev/stdin: "), "\(result.errors)")
     }
 
     @Test

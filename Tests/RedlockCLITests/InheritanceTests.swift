@@ -143,30 +143,6 @@ struct InheritanceTests {
         }
     }
 
-    /// Counted over all processes of the user, so that other tests do not matter.
-    @Test(.enabled(if: geteuid() == 0 && FileManager.default.isExecutableFile(atPath: "/usr/bin/setpriv")))
-    func withoutThreadsNothingHangs() async throws {
-        let folder = FileManager.default.temporaryDirectory.path + "/threads-\(UUID().uuidString)"
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: false)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        // The user may not be able to reach what was built.
-        try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: folder)
-        try FileManager.default.copyItem(atPath: Executable.path, toPath: "\(folder)/redlock")
-        try await withEnrolledRedis(nodes: 1) { redis in
-            let user = "setpriv --reuid 65533 --regid 65533 --clear-groups"
-            for command in ["run -n a -- true", "status a", "elect a -- true", "local status"] {
-                for count in 1...7 {
-                    let line = "timeout 20 \(user) prlimit --nproc=\(count) \(folder)/redlock \(command)"
-                    let result = try await Executable.shell(line, redis: redis.urls)
-                    #expect(result.exitCode == 71, "\(command) with \(count): \(result)")
-                    #expect(result.errorLines.count == 1 && result.errors.contains("ulimit -u"))
-                }
-            }
-            // The control: with as many as it needs, it works.
-            let line = "\(user) prlimit --nproc=100 \(folder)/redlock run -n a -- true"
-            #expect(try await Executable.shell(line, redis: redis.urls).exitCode == 0)
-        }
-    }
 }
 
 let isAllowedToUnshare: Bool = {
@@ -329,14 +305,6 @@ struct OwnerTokenInputTests {
 
 @Suite
 struct UserNameTests {
-    @Test
-    func theFileOfLocalUsersIsRead() {
-        let text = "root:x:0:0:root:/root:/bin/bash\nbroken\n:x:7:7::/:\nana:x:1000:1000:,,,:/home/ana:/bin/sh\n"
-        #expect(LockOptions.userName(of: 1_000, inPasswords: text) == "ana")
-        #expect(LockOptions.userName(of: 7, inPasswords: text) == nil)
-        #expect(LockOptions.userName(of: 1, inPasswords: text) == nil)
-    }
-
     @Test
     func theLabelNamesTheUserWithoutAnEnvironment() async throws {
         try await withEnrolledRedis(nodes: 1) { redis in

@@ -2,6 +2,7 @@
 
 import Foundation
 import HTMLMarkup
+import Hummingbird
 import ResourceAllocation
 import Testing
 
@@ -18,7 +19,7 @@ struct PagePartsTests {
         var roles: Set<String> = []
         var gauges: [Gauge] = []
         let headline = "fixed"
-        let json = JSONLine.null
+        let json = JSONObject()
 
         func markup(for viewer: Viewer) -> Markup { "" }
     }
@@ -128,8 +129,9 @@ struct PagePartsTests {
     }
 
     @Test(arguments: ["a b+c&d=e%41", "ü/€\n", ""])
-    func namesComeBackFromAQuery(_ name: String) {
-        #expect(FormFields(query: FormFields(["name": name, "other": "1"]).query)["name"] == name)
+    func namesComeBackFromAQuery(_ name: String) throws {
+        let fields = try URLEncodedFormDecoder().decode([String: String].self, from: Action(.release, name).query)
+        #expect(try Action(fields).name == name)
     }
 
     @Test

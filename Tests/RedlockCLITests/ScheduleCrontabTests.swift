@@ -5,6 +5,7 @@ import RedlockTesting
 import Testing
 
 @testable import CommandSupport
+@testable import CrontabDaemon
 @testable import RedlockCLI
 @testable import TaskScheduling
 

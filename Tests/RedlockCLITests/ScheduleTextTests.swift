@@ -84,7 +84,7 @@ struct ScheduleTextTests {
         #expect(lines[5].hasPrefix("         paused since ") && lines[5].hasSuffix("\"the disk is full\""))
         #expect(lines[7] == "         runs on web-1:2441 for 4s")
         #expect(lines.dropFirst(8) == ["", "no worker is running, so no task starts"])
-        #expect(text.json.text.contains("\"failuresInARow\":2"))
+        #expect(text.json.jsonText.contains("\"failuresInARow\":2"))
     }
 
     @Test("What is late, what runs again, and the workers stand in the list")
@@ -211,7 +211,7 @@ struct ScheduleTextTests {
         #expect(
             lines.last?.contains("skipped 5 times until ") == true && lines.last?.hasSuffix("it was paused") == true
         )
-        #expect(text.json.text.contains("\"reason\":\"paused\",\"count\":5"))
+        #expect(text.json.jsonText.contains(/\{"count":5,[^}]*"reason":"paused"/))
         let nothing = ScheduleAccountText(task: "sync", entries: [], style: Self.plain)
         #expect(nothing.lines == ["sync: nothing was due in that time"])
     }
@@ -256,7 +256,7 @@ struct ScheduleTextTests {
             time: Self.now
         )
         #expect(list.lines[2].contains(" skipped") && list.lines[2].hasSuffix("no worker could start it in time"))
-        #expect(list.json.text.contains("\"omission\":{\"state\":\"omitted\",\"reason\":\"missed\""))
+        #expect(list.json.jsonText.contains(/"omission":\{[^}]*"reason":"missed"[^}]*"state":"omitted"/))
     }
 
     @Test(arguments: ["", "yesterday", "2026-13-01", "18.12.2026", "-3h"])

@@ -110,7 +110,10 @@ struct SecretTests {
         let code = String(Array(character.utf8)[0], radix: 16, uppercase: true)
         for result in results {
             #expect(result.exitCode == 64)
-            #expect(result.errors.contains("must be written %\(code)"), "\(result.errors)")
+            #expect(
+                result.errors.contains("\(character == " " ? "a space" : character) as %\(code)"),
+                "\(result.errors)"
+            )
             #expect(!showsSecret(result.errors + result.output), "\(result.errors)")
         }
         let option = try await Executable.run(["run", "--redis", url] + command)

@@ -33,11 +33,11 @@ struct ServerListTests {
     ])
     func aListIsNeverOneURL(_ list: String) {
         let error = #expect(throws: RedisEndpointError.self) { try RedisEndpoint(url: list) }
-        #expect(error?.description.contains("several") == true)
+        #expect(error?.description.contains(/not a list|not one valid URL/) == true)
     }
 
     @Test(arguments: [
-        "redis://:a,b@host", "redis+unix:///tmp/a,b.sock", "redis://host#dc1,rack:2", "redis://host#a;v1.2",
+        "redis://:a,b@host", "redis+unix:///tmp/a%2Cb.sock", "redis://host#dc1%2Crack:2", "redis://host#a%3Bv1.2",
         "redis://new#redis://old",
     ])
     func aSingleURLKeepsItsCommas(_ url: String) throws {

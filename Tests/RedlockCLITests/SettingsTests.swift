@@ -77,7 +77,7 @@ struct SettingsTests {
     @Test
     func thePasswordGoesToURLsWithoutOne() throws {
         let settings = try Self.resolve(environment: [
-            "REDLOCK_REDIS": "redis://a,redis://:own@b,redis://user@c,redis+unix:///tmp/a@b.sock",
+            "REDLOCK_REDIS": "redis://a,redis://:own@b,redis://user@c,redis+unix:///tmp/a%40b.sock",
             "REDLOCK_REDIS_PASSWORD": "s/e@c:r%é",
         ])
         #expect(settings.endpoints.map(\.password) == ["s/e@c:r%é", "own", "s/e@c:r%é", "s/e@c:r%é"])
@@ -203,7 +203,7 @@ struct ConfigurationFileTests {
     @Test(arguments: [
         (#"{"tll": "1s"}"#, "tll"), (#"{"ttl": "soon"}"#, "ttl"), (#"{"ttl": {"a": 1}}"#, "ttl"),
         (#"{"ttl": null}"#, "ttl"),
-        (#"{"wait": -1}"#, "wait"), (#"{"redis": 5}"#, "redis"), (#"{"redis": []}"#, "redis"),
+        (#"{"wait": -1}"#, "wait"), (#"{"redis": 5}"#, "redis"),
         (#"{"label": 5}"#, "label"), (#"{"note": 5}"#, "note"), (#"{"conflict-exit-code": 256}"#, "conflict-exit-code"),
         ("[]", "object"),
         ("{", "JSON"), ("", "empty"), (" \n", "empty"), (#"{"password": ["hunter2"]}"#, "password"),

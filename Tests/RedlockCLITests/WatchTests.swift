@@ -211,7 +211,7 @@ struct WatchTests {
         for (change, event) in changes {
             let text = ChangeText(change, time: Date(timeIntervalSince1970: 1.5), style: TextStyle(isColoured: false))
             #expect(!text.line.unicodeScalars.contains { $0.properties.generalCategory == .control }, "\(text.line)")
-            let json = text.json.text
+            let json = text.json.jsonText
             #expect(!json.unicodeScalars.contains { $0.properties.generalCategory == .control }, "\(json)")
             let object = try #require(try JSONSerialization.jsonObject(with: Data(json.utf8)) as? [String: Any])
             #expect(object["event"] as? String == event && object["timeMilliseconds"] as? Int == 1_500)

@@ -57,17 +57,22 @@
             router.get("json/journal") { _, _ in Response(overview.snapshot.journal.json) }
             router.get("json/:part") { _, context in json(ofPart: context.parameters.get("part") ?? "") }
             router.get("action") { request, _ in
-                await atDesk { await $0.ask(FormFields(query: request.uri.query ?? "")) }
+                await atDesk { await $0.ask(Self.fields(request.uri.query)) }
             }
             router.post("action") { request, context in
                 let form = String(buffer: try await request.body.collect(upTo: 64 * 1_024))
-                return await atDesk { await $0.act(FormFields(query: form), from: context.peer) }
+                return await atDesk { await $0.act(Self.fields(form), from: context.peer) }
             }
             return router
         }
 
+        /// A malformed form has no fields, and so names no action.
+        private static func fields(_ form: String?) -> [String: String] {
+            (try? URLEncodedFormDecoder().decode([String: String].self, from: form ?? "")) ?? [:]
+        }
+
         private func viewer(of request: Request) -> Viewer {
-            let fields: FormFields = FormFields(query: request.uri.query ?? "")
+            let fields: [String: String] = Self.fields(request.uri.query)
             return Viewer(
                 search: (fields["search"] ?? "").prefix(200).withoutBlankEnds,
                 mayAct: token != nil,
@@ -146,14 +151,19 @@
         }
 
         init(healthWith problems: [String]) {
-            let json: JSONLine = .object([
-                ("healthy", .boolean(problems.isEmpty)), ("problems", .array(problems.map(JSONLine.string))),
-            ])
-            self.init(json.text + "\n", type: "application/json", status: problems.isEmpty ? .ok : .serviceUnavailable)
+            let json: JSONObject = [
+                "healthy": problems.isEmpty,
+                "problems": problems,
+            ]
+            self.init(
+                json.jsonText + "\n",
+                type: "application/json",
+                status: problems.isEmpty ? .ok : .serviceUnavailable
+            )
         }
 
-        fileprivate init(_ json: JSONLine) {
-            self.init(json.text + "\n", type: "application/json")
+        fileprivate init(_ json: JSONObject) {
+            self.init(json.jsonText + "\n", type: "application/json")
         }
 
         fileprivate init(refusal: String, _ status: HTTPResponse.Status) {

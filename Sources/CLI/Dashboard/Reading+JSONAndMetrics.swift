@@ -5,18 +5,20 @@ import Foundation
 
 /// The parts as programs read them.
 extension Reading {
-    var json: JSONLine {
-        let items = items.map { JSONLine.object([("store", .optional($0.store)), ("state", $0.panel.json)]) }
-        return .object(summary + [("items", .array(items))])
+    var json: JSONObject {
+        let items = items.map { JSONObject(["store": $0.store, "state": $0.panel.json]) }
+        return summary + ["items": items]
     }
 
-    fileprivate var summary: [(String, JSONLine)] {
+    fileprivate var summary: JSONObject {
         let troubles = troubles.map {
-            JSONLine.object([("severity", .string($0.severity.rawValue)), ("text", .string($0.text))])
+            JSONObject(["severity": $0.severity.rawValue, "text": $0.text])
         }
         return [
-            ("part", .string(part.rawValue)), ("readMilliseconds", .time(time)), ("headline", .string(headline)),
-            ("troubles", .array(troubles)),
+            "part": part.rawValue,
+            "readMilliseconds": time,
+            "headline": headline,
+            "troubles": troubles,
         ]
     }
 
@@ -56,7 +58,7 @@ extension Reading {
 extension Overview.Snapshot {
     private var inOrder: [Reading] { Part.allCases.compactMap { readings[$0] } }
 
-    package var json: JSONLine { .object([("parts", .array(inOrder.map { .object($0.summary) }))]) }
+    package var json: JSONObject { ["parts": inOrder.map { $0.summary }] }
 
     /// See https://prometheus.io/docs/instrumenting/exposition_formats/.
     var metrics: String {
@@ -91,11 +93,11 @@ extension [Gauge] {
 }
 
 extension Journal {
-    var json: JSONLine { .object([("entries", .array(entries.map(\.json)))]) }
+    var json: JSONObject { ["entries": entries.map(\.json)] }
 }
 
 extension Journal.Entry {
-    fileprivate var json: JSONLine {
+    fileprivate var json: JSONObject {
         let name =
             switch kind {
             case .began(let severity): severity.rawValue
@@ -104,7 +106,7 @@ extension Journal.Entry {
             case .roleLeft: "roleLeft"
             case .action: "action"
             }
-        return .object([("timeMilliseconds", .time(time)), ("kind", .string(name)), ("text", .string(text))])
+        return ["timeMilliseconds": time, "kind": name, "text": text]
     }
 }
 

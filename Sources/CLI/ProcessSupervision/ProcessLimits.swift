@@ -28,22 +28,6 @@ package enum ProcessLimits {
         cprocess_limit_arenas()
     }
 
-    /// Tries whether the threads that are needed can be started: the event loop's, one for signals, and those of the pool
-    /// of tasks, one for each processor and some more.
-    ///
-    /// Where one is missing later, the libraries below crash or wait for ever.
-    package static func requireThreads(loopCount: Int) throws {
-        // Signals, the timers of Dispatch, workers, name resolution, and the command and its guardian, which count too.
-        let count: Int32 = Int32(loopCount) + 7
-        let error = cprocess_try_threads(count)
-        guard error != 0 else { return }
-        throw CommandFailure(
-            systemError: error,
-            "this process cannot start the \(count) threads it needs; raise the limit of processes (ulimit -u, or that "
-                + "of the container) or of memory (ulimit -v)"
-        )
-    }
-
     /// The event loop and one connection per node need some descriptors, and cannot say what they miss.
     ///
     /// Not raised further than needed: what the command inherits should be near to what the user set.

@@ -39,12 +39,11 @@ enum EntryPoint {
             try CommandArguments.checkEnvironment(inherited.environment)
             let arguments: [String] = Array(CommandArguments.words.dropFirst())
             if arguments.count == 2, arguments[0] == "help", let topic = HelpTopic(rawValue: arguments[1]) {
-                printWhatWasAskedFor(HelpLayout.page(topic.text))
+                printWhatWasAskedFor(topic.text)
             }
             // A client uses one loop; only the commands that serve connections need more.
             let loopCount: Int = ["serve", "pool"].contains(arguments.first) ? System.coreCount : 1
             NIOSingletons.groupLoopCountSuggestion = loopCount
-            try ProcessLimits.requireThreads(loopCount: loopCount)
             var command = try RedlockCommand.parseAsRoot(StockLinesArgument.packed(arguments))
             if var lockCommand = command as? any ResourceCommand {
                 if !lockCommand.names.isEmpty { resource = lockCommand.names.joined(separator: ", ") }
@@ -134,8 +133,7 @@ enum EntryPoint {
             let code = RedlockCommand.exitCode(for: error)
             // Help, version and completion scripts: asked for, and printed to standard output.
             if code == .success, unintendedHelp == nil {
-                let isBrief: Bool = CommandArguments.words.dropFirst().first != "help"
-                printWhatWasAskedFor(HelpLayout.rearranged(RedlockCommand.fullMessage(for: error), isBrief: isBrief))
+                printWhatWasAskedFor(RedlockCommand.fullMessage(for: error))
             }
             failure =
                 unintendedHelp

@@ -27,7 +27,7 @@ package enum StoredJSON {
 
     /// An array of objects with the same members, such as the rows of a ``JSONTable``.
     ///
-    /// An encoder would take several times as long, which is most of the time of a transaction that writes many rows.
+    /// `JSONEncoder` takes nine times as long, which is most of the time of a transaction that writes many rows.
     /// A zero byte becomes U+FFFD: PostgreSQL would refuse all rows for it.
     package static func text(ofRows rows: [[SQLValue]], named names: [String]) -> String {
         let names = names.map { "\"\($0)\":" }

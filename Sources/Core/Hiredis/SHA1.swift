@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// The digest by which Redis names scripts; not for anything that needs a secure one.
+///
+/// swift-crypto would make every user of the lock build BoringSSL for it.
 package enum SHA1 {
     package static func hexDigest(of text: String) -> String {
         var state: [UInt32] = [0x6745_2301, 0xEFCD_AB89, 0x98BA_DCFE, 0x1032_5476, 0xC3D2_E1F0]

@@ -1,21 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 
-public import Hiredis
-public import NIOCore
+package import Hiredis
+package import NIOCore
 
 extension NodeLink {
     /// The times and names that a link works with.
-    public struct Configuration: Sendable {
+    package struct Configuration: Sendable {
         /// How long an attempt to connect may take: name, TCP, TLS and handshake together.
-        public var connectTimeout: TimeAmount
+        package var connectTimeout: TimeAmount
         /// How long each reply may take.
-        public var replyTimeout: TimeAmount
+        package var replyTimeout: TimeAmount
         /// The name that the server shows for the connection.
-        public var connectionName: String
+        package var connectionName: String
         /// What else to ask in the handshake.
-        public var handshakeCommands: [[String]]
+        package var handshakeCommands: [[String]]
         /// How much a reply may hold; a server that exceeds it is not listened to any more.
-        public var replyLimits: ReplyLimits
+        package var replyLimits: ReplyLimits
         /// Whether the reply timeout grows with the measured round trip.
         package var adaptsToLatency: Bool = false
         /// Appended to the message of a reply timeout, to name its option.
@@ -31,7 +31,7 @@ extension NodeLink {
         var toleratesRefusedCredentials: Bool = false
 
         /// A configuration of the given values.
-        public init(
+        package init(
             connectTimeout: TimeAmount,
             replyTimeout: TimeAmount,
             connectionName: String,

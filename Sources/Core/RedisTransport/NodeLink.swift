@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Hiredis
-public import Logging
-public import NIOCore
+package import Logging
+package import NIOCore
 import RedlockSupport
 
 /// The way to one node: connects, shakes hands, sends, and connects again, with growing delays, as often as it must.
 ///
 /// Lives on one event loop: every call, and every call to its delegate, happens there. A link that was started is there
 /// until it is closed.
-public final class NodeLink {
+package final class NodeLink {
     private enum State {
         case idle
         case locating
@@ -25,16 +25,16 @@ public final class NodeLink {
     )
 
     /// Why the link cannot be used now; nil when it can.
-    public private(set) var failure: NodeFailure?
+    package private(set) var failure: NodeFailure?
 
     /// Whether commands can be sent now.
-    public var isUsable: Bool { if case .none = failure { true } else { false } }
+    package var isUsable: Bool { if case .none = failure { true } else { false } }
 
     /// The place of the node in the client's list.
-    public let node: Int
+    package let node: Int
 
     /// Where the node is.
-    public let endpoint: RedisEndpoint
+    package let endpoint: RedisEndpoint
 
     /// Who is told the messages of channels that the handshake subscribes to; to be set before the link is started.
     weak var messageReceiver: (any MessageReceiver)?
@@ -69,7 +69,7 @@ public final class NodeLink {
     /// A link that does nothing yet.
     ///
     /// - Throws: `NodeFailure` for an address that no connection can be made to, or TLS settings that cannot be used.
-    public convenience init(
+    package convenience init(
         node: Int,
         endpoint: RedisEndpoint,
         configuration: Configuration,
@@ -120,7 +120,7 @@ public final class NodeLink {
     ///
     /// - Parameter inheritsDeadline: whether the command stands in for the one whose reply is being handed out, so that
     ///   its own reply is due when that one was.
-    public func append(
+    package func append(
         _ command: UnsafeRawBufferPointer,
         receiver: any ReplyReceiver,
         inheritsDeadline: Bool = false
@@ -138,7 +138,7 @@ public final class NodeLink {
     }
 
     /// Writes what was appended since the last flush, in one write.
-    public func flush() {
+    package func flush() {
         ready?.flush()
     }
 
@@ -173,7 +173,7 @@ public final class NodeLink {
     // MARK: Connecting
 
     /// Begins to connect.
-    public func start() {
+    package func start() {
         guard case .idle = state else { return }
         connect()
     }
@@ -192,7 +192,7 @@ public final class NodeLink {
     }
 
     /// Ends the connection and tries no more.
-    public func close() {
+    package func close() {
         let before = state
         let end = NodeFailure(.closed, "the client was shut down")
         state = .closed

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-public import Hiredis
+package import Hiredis
 package import NIOCore
 
 /// Who sent a command and is told its reply, on the event loop of the link.
-public protocol ReplyReceiver: AnyObject {
+package protocol ReplyReceiver: AnyObject {
     /// The node answered.
     func received(_ reply: RESPValue, from node: Int)
 
@@ -16,7 +16,7 @@ public protocol ReplyReceiver: AnyObject {
 }
 
 /// Who is told when a node can be used and when not, on the event loop of the link.
-public protocol NodeLinkDelegate: AnyObject {
+package protocol NodeLinkDelegate: AnyObject {
     /// Every step of the handshake succeeded; commands can be sent. The replies are those to the delegate's own
     /// handshake commands.
     func linkBecameReady(_ node: Int, handshakeReplies: [RESPValue])
@@ -30,7 +30,7 @@ public protocol NodeLinkDelegate: AnyObject {
 
 extension NodeLinkDelegate {
     /// Does nothing.
-    public func linkAdaptedTimeout(_ node: Int, nanoseconds: Int64) {}
+    package func linkAdaptedTimeout(_ node: Int, nanoseconds: Int64) {}
 }
 
 /// A delegate that can postpone the reply timeout.

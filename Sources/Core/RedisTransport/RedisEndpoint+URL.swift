@@ -3,6 +3,12 @@
 import PlatformLibc
 import RedlockSupport
 
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
+
 extension RedisEndpoint {
     /// The endpoint that a URL names.
     ///
@@ -10,28 +16,34 @@ extension RedisEndpoint {
     /// - Throws: `RedisEndpointError` that says what is wrong with the URL, without its password.
     package init(url: String, defaultPassword: String?) throws(RedisEndpointError) {
         do throws(Problem) {
-            let text = RedisURLText(url)
-            guard !text.canonicalScheme.isEmpty else { throw Problem("it is not a URL such as redis://127.0.0.1:6379") }
-            guard !text.isList else {
+            let text: RedisURLText = RedisURLText(url)
+            guard !text.scheme.isEmpty || text.isBareAddress else {
+                throw Problem("it is not a URL such as redis://127.0.0.1:6379")
+            }
+            guard let parts = text.components, parts.percentEncodedUser == nil || parts.user != nil,
+                parts.percentEncodedPassword == nil || parts.password != nil
+            else {
                 throw Problem(
-                    "it names several servers where one URL is expected; only the command's lock servers are a list, separated by commas"
+                    "it is not one valid URL; in a password, path or name, write # as %23, % as %25, / as %2F, ? as %3F, "
+                        + "@ as %40, [ as %5B, ] as %5D and a space as %20, and percent-encode other bytes as UTF-8"
                 )
             }
-            let user = try Self.userInformation(of: text)
-            let name = try Self.name(of: text)
-            switch text.canonicalScheme {
-            case "redis", "rediss", "redis+sentinel", "rediss+sentinel", "redis+cluster", "rediss+cluster":
-                self = try Self.host(of: text)
-            case "redis+unix": self = try Self.socket(of: text)
-            default:
+            // Another server would otherwise become a part of the path, an option or the name.
+            let tail: [String?] = [parts.percentEncodedPath, parts.percentEncodedQuery, parts.percentEncodedFragment]
+            guard !tail.contains(where: { $0?.contains(where: ",;".contains) == true }) else {
                 throw Problem(
-                    "the scheme must be redis, rediss or redis+unix, or redis or rediss with +sentinel or +cluster (valkey, valkeys and unix are aliases)"
+                    "one URL is expected here, not a list; in a path, option or name, write , as %2C and ; as %3B"
                 )
             }
-            if let query = text.query { try apply(query: query) }
-            self.name = name
-            username = user.name
-            password = user.password ?? defaultPassword
+            try self.init(scheme: text.canonicalScheme, parts)
+            for option in parts.queryItems ?? [] { try apply(option) }
+            if let user = parts.queryItems?.last(where: { $0.name == "sentinel-user" }) {
+                guard sentinelCredentials != nil else { throw Problem("sentinel-user needs sentinel-password") }
+                sentinelCredentials?.username = user.value
+            }
+            if parts.percentEncodedFragment != nil { name = try Self.nodeName(parts.fragment ?? "") }
+            username = parts.user?.isEmpty == false ? parts.user : nil
+            password = parts.password ?? defaultPassword
             guard username == nil || password != nil || credentialsProvider != nil else {
                 throw Problem("it names a user without a password")
             }
@@ -39,6 +51,86 @@ extension RedisEndpoint {
         } catch {
             throw RedisEndpointError(url: url, problem: error.text)
         }
+    }
+
+    private init(scheme: String, _ parts: URLComponents) throws(Problem) {
+        self.init(address: .unixSocket(path: parts.path))
+        var path: Substring = parts.percentEncodedPath.dropFirst()
+        switch scheme {
+        case "redis+unix":
+            guard parts.host ?? "" == "", parts.port == nil else {
+                throw Problem("a socket path needs three slashes: redis+unix:///path/to/socket")
+            }
+            guard parts.path.count > 1 else { throw Problem("it names no socket path") }
+            guard !parts.path.containsControlCharacters else { throw Problem("the socket path has control characters") }
+            return
+        case "redis", "rediss": break
+        case "redis+cluster", "rediss+cluster": topology = .cluster
+        case "redis+sentinel", "rediss+sentinel":
+            let name: Substring = path.prefix { $0 != "/" }
+            guard let service = URLComponents(string: "/" + name)?.path.dropFirst(), !service.isEmpty else {
+                throw Problem("it names no service; write \(scheme)://HOST:26379/SERVICE")
+            }
+            topology = .sentinel(service: String(service))
+            path = path[name.endIndex...].dropFirst()
+        default:
+            throw Problem(
+                "the scheme must be redis, rediss or redis+unix, or redis or rediss with +sentinel or +cluster (valkey, valkeys and unix are aliases)"
+            )
+        }
+        tls = scheme.hasPrefix("rediss") ? TLSSettings() : nil
+        address = try address(in: parts)
+        database = try Self.database(path.isEmpty ? "0" : path)
+    }
+
+    private func address(in parts: URLComponents?) throws(Problem) -> Address {
+        let isBracketed: Bool = parts?.host?.first == "["
+        guard let parts, let host = isBracketed ? parts.host?.dropFirst().dropLast() : parts.host?[...],
+            host.allSatisfy({ $0.isLetter || $0.isNumber || (isBracketed ? "-._:%" : "-._").contains($0) })
+        else { throw Problem("the host has characters that no host name or address has") }
+        let defaultPort: Int = if case .sentinel = topology { 26379 } else { 6379 }
+        // A port that overflows has a range, but no value.
+        return .host(host.lowercased(), port: parts.port ?? (parts.rangeOfPort?.isEmpty == false ? 0 : defaultPort))
+    }
+
+    private mutating func apply(_ option: URLQueryItem) throws(Problem) {
+        guard let value = option.value, !value.isEmpty else {
+            throw Problem("each query option must be NAME=VALUE, with a percent-encoded value")
+        }
+        let isSentinel: Bool = if case .sentinel = topology { true } else { false }
+        switch option.name {
+        case "addr" where topology != .direct && !value.contains(where: "/?#@".contains):
+            additionalAddresses.append(try address(in: RedisURLText(value).components))
+        case "database", "db": database = try Self.database(value[...])
+        case "password-file": credentialsProvider = .passwordFile(value)
+        case "sentinel-user" where isSentinel: break
+        case "sentinel-password" where isSentinel: sentinelCredentials = RedisCredentials(password: value)
+        case "tls-ca" where tls != nil: tls?.certificateAuthorityFile = value
+        case "tls-pin" where tls != nil: tls?.pinnedCertificateFile = value
+        case "tls-server-name" where tls != nil: tls?.serverName = value
+        case "allow-data-loss" where Bool(value) != nil: allowsDataLoss = value == "true"
+        default:
+            // The name is not repeated: it may be part of a password with an unescaped character.
+            throw Problem(
+                "a query option is not valid here; use database, password-file, allow-data-loss=true, "
+                    + "addr (Sentinel and Cluster), sentinel-user, sentinel-password, "
+                    + "or with TLS tls-ca, tls-pin and tls-server-name"
+            )
+        }
+    }
+
+    private static func nodeName(_ name: String) throws(Problem) -> String {
+        // The default name of a node is its address, which can be longer.
+        let limit: Int = name.contains { $0 == ":" || $0 == "/" } ? 272 : 64
+        guard (1...limit).contains(name.utf8.count), !name.containsControlCharacters else {
+            throw Problem("the name after # must have 1 to 64 bytes without control characters")
+        }
+        return name
+    }
+
+    private static func database(_ text: Substring) throws(Problem) -> Int {
+        guard text.first?.isNumber == true, let number = Int(text) else { throw wrongDatabase }
+        return number
     }
 
     /// What is wrong with an endpoint, without any part of its password.
@@ -77,102 +169,4 @@ extension RedisEndpoint {
 
     /// The zero that ends the path takes a byte as well.
     private static var longestSocketPath: Int { MemoryLayout.size(ofValue: sockaddr_un().sun_path) - 1 }
-
-    // MARK: The parts of a URL
-
-    private static func userInformation(
-        of text: RedisURLText
-    ) throws(Problem) -> (name: String?, password: String?) {
-        guard let information = text.userInformation else { return (nil, nil) }
-        let parts = information.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
-        do throws(RedisURLText.WrongCharacter) {
-            var decoded: [String] = []
-            for part in parts { decoded.append(try RedisURLText.decoded(part, reserved: "#?/@[] ")) }
-            return (decoded[0].isEmpty ? nil : decoded[0], decoded.count > 1 ? decoded[1] : nil)
-        } catch {
-            // A name behind # or a socket path with an @ looks the same.
-            throw Problem("in a user name or password, \(error.advice); all before the last @ is taken for them")
-        }
-    }
-
-    private static func name(of text: RedisURLText) throws(Problem) -> String? {
-        guard let fragment = text.fragment else { return nil }
-        let name: String
-        do throws(RedisURLText.WrongCharacter) {
-            name = try RedisURLText.decoded(fragment, reserved: "@ ")
-        } catch {
-            throw Problem("in the name after #, \(error.advice)")
-        }
-        // The default name of a node is its address, which can be longer.
-        let limit: Int = name.contains { $0 == ":" || $0 == "/" } ? 272 : 64
-        guard (1...limit).contains(name.utf8.count), !name.containsControlCharacters else {
-            throw Problem("the name after # must have 1 to 64 bytes without control characters")
-        }
-        return name
-    }
-
-    private static func host(of text: RedisURLText) throws(Problem) -> RedisEndpoint {
-        let scheme: String = text.canonicalScheme
-        var endpoint: RedisEndpoint = RedisEndpoint(address: .host("", port: 0))
-        endpoint.tls = scheme.hasPrefix("rediss") ? TLSSettings() : nil
-        var path: Substring = text.path.dropFirst()
-        if scheme.hasSuffix("+cluster") { endpoint.topology = .cluster }
-        if scheme.hasSuffix("+sentinel") {
-            let name: Substring = path.prefix { $0 != "/" }
-            guard let service = try? RedisURLText.decoded(name, reserved: " "), !service.isEmpty else {
-                throw Problem("it names no service; write \(scheme)://HOST:26379/SERVICE")
-            }
-            endpoint.topology = .sentinel(service: service)
-            path = path[name.endIndex...].dropFirst()
-        }
-        endpoint.address = try endpoint.address(in: text.authority)
-        endpoint.database = try database(path.isEmpty ? "0" : path)
-        return endpoint
-    }
-
-    func address(in authority: Substring) throws(Problem) -> Address {
-        let isBracketed = authority.first == "["
-        let end = authority.firstIndex(of: isBracketed ? "]" : ":") ?? authority.endIndex
-        let written = isBracketed ? authority[..<end].dropFirst() : authority[..<end]
-        let behindHost = isBracketed ? authority[end...].dropFirst() : authority[end...]
-        guard let host = try? RedisURLText.decoded(written, reserved: " "),
-            host.allSatisfy({ Self.canStandInHost($0) || isBracketed && ":%".contains($0) }),
-            !isBracketed || end < authority.endIndex, behindHost.isEmpty || behindHost.first == ":"
-        else { throw Problem("the host has characters that no host name or address has") }
-        let defaultPort: Int = if case .sentinel = topology { 26379 } else { 6379 }
-        return .host(
-            host.lowercased(),
-            port: behindHost.count <= 1 ? defaultPort : Self.number(behindHost.dropFirst()) ?? 0
-        )
-    }
-
-    private static func socket(of text: RedisURLText) throws(Problem) -> RedisEndpoint {
-        guard text.authority.isEmpty else {
-            throw Problem("a socket path needs three slashes: redis+unix:///path/to/socket")
-        }
-        guard text.path.count > 1 else { throw Problem("it names no socket path") }
-        let path: String
-        do throws(RedisURLText.WrongCharacter) {
-            path = try RedisURLText.decoded(text.path, reserved: " ")
-        } catch {
-            throw Problem("in a socket path, \(error.advice)")
-        }
-        guard !path.containsControlCharacters else { throw Problem("the socket path has control characters") }
-        return RedisEndpoint(address: .unixSocket(path: path))
-    }
-
-    /// Letters and digits of any script, and what stands between them in names and addresses.
-    static func canStandInHost(_ character: Character) -> Bool {
-        character.isLetter || character.isNumber || "-._".contains(character)
-    }
-
-    static func database(_ text: Substring) throws(Problem) -> Int {
-        guard let number = number(text) else { throw wrongDatabase }
-        return number
-    }
-
-    /// Digits and nothing else.
-    private static func number(_ text: Substring) -> Int? {
-        text.utf8.allSatisfy { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) } ? Int(text) : nil
-    }
 }

@@ -30,4 +30,9 @@ static inline const char *redlock_reader_error_text(const redisReader *reader) {
     return reader->errstr;
 }
 
+/// The same for a connection.
+static inline const char *redlock_context_error_text(const redisContext *context) {
+    return context->errstr;
+}
+
 #endif

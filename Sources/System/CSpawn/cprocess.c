@@ -7,7 +7,6 @@
 #include "internal.h"
 
 #include <errno.h>
-#include <pthread.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -108,39 +107,6 @@ pid_t cprocess_parent(pid_t id) {
 bool cprocess_is_named(pid_t id, const char *name) {
     struct cprocess process;
     return cprocess_read(id, &process) && strcmp(process.name, name) == 0;
-}
-
-/// Threads that wait for the last of them.
-struct meeting {
-    pthread_mutex_t mutex;
-    pthread_cond_t ending;
-    bool is_over;
-};
-
-static void *attend(void *argument) {
-    struct meeting *meeting = argument;
-    pthread_mutex_lock(&meeting->mutex);
-    while (!meeting->is_over) pthread_cond_wait(&meeting->ending, &meeting->mutex);
-    pthread_mutex_unlock(&meeting->mutex);
-    return NULL;
-}
-
-int cprocess_try_threads(int count) {
-    pthread_t *threads = calloc((size_t)count, sizeof *threads);
-    if (threads == NULL) return ENOMEM;
-    struct meeting meeting = {PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, false};
-    int error = 0, started = 0;
-    while (started < count && error == 0) {
-        error = pthread_create(&threads[started], NULL, attend, &meeting);
-        if (error == 0) started++;
-    }
-    pthread_mutex_lock(&meeting.mutex);
-    meeting.is_over = true;
-    pthread_cond_broadcast(&meeting.ending);
-    pthread_mutex_unlock(&meeting.mutex);
-    for (int place = 0; place < started; place++) pthread_join(threads[place], NULL);
-    free(threads);
-    return error;
 }
 
 void cprocess_limit_arenas(void) {

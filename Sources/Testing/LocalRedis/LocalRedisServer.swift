@@ -162,8 +162,7 @@ public final class LocalRedisServer: Sendable {
         let name = "server \(number)"
         return try await offPool {
             do {
-                var socket = try ControlSocket(path: path, timeout: timeout)
-                switch try socket.send(arguments) {
+                switch try ControlSocket.send(arguments, to: path, timeout: timeout) {
                 case .text(let text): return text
                 case .none: return nil
                 case .error(let text): throw LocalRedisError(.command, "\(name) answered: \(text)")
@@ -270,8 +269,7 @@ public final class LocalRedisServer: Sendable {
 
     // An error reply (a password is needed, say) is an answer, unless it says that the server still loads its data.
     private static func answers(path: String) -> Bool {
-        guard var socket = try? ControlSocket(path: path, timeout: .milliseconds(250)),
-            let reply = try? socket.send(["PING"])
+        guard let reply = try? ControlSocket.send(["PING"], to: path, timeout: .milliseconds(250))
         else { return false }
         if case .error(let text) = reply { return !text.hasPrefix("LOADING") }
         return true

@@ -63,8 +63,12 @@ struct ServerFiles: Sendable {
 
     /// The process that answers on the socket; nil if none does.
     private var processOnSocket: ProcessIdentity? {
-        guard var connection = try? ControlSocket(path: socket, timeout: .seconds(1)),
-            case .text(let information)? = try? connection.send(["INFO", "server"])
+        guard
+            case .text(let information)? = try? ControlSocket.send(
+                ["INFO", "server"],
+                to: socket,
+                timeout: .seconds(1)
+            )
         else { return nil }
         let line = information.split(whereSeparator: \.isNewline).first { $0.hasPrefix("process_id:") }
         guard let process = line.flatMap({ Int32($0.dropFirst("process_id:".count)) }),

@@ -70,15 +70,6 @@ func openStreamSocket(_ family: Int32) -> Int32 {
     return descriptor
 }
 
-/// Writes to a socket; a peer that is gone is an error, not SIGPIPE.
-func sendWithoutSignal(_ descriptor: Int32, _ bytes: UnsafeRawBufferPointer) -> Int {
-    #if canImport(Darwin)
-        send(descriptor, bytes.baseAddress, bytes.count, 0)
-    #else
-        send(descriptor, bytes.baseAddress, bytes.count, Int32(MSG_NOSIGNAL))
-    #endif
-}
-
 func errorText(_ number: Int32) -> String {
     String(cString: strerror(number))
 }

@@ -11,35 +11,35 @@ import Synchronization
 /// answer what the given function makes of the script, or null.
 public final class FakeRedisNode: Sendable {
     /// The keys of the node; one whose time has come is not there.
-    public struct Keyspace: Sendable {
+    package struct Keyspace: Sendable {
         private var entries: [String: (value: String, expiry: Duration?)] = [:]
         fileprivate var now: Duration = .zero
 
         /// The value of a key.
-        public subscript(key: String) -> String? {
+        package subscript(key: String) -> String? {
             live(key)?.value
         }
 
         /// The time that a key has to live, or nil if it lives for ever or is not there.
-        public func timeToLive(of key: String) -> Duration? {
+        package func timeToLive(of key: String) -> Duration? {
             live(key)?.expiry.map { $0 - now }
         }
 
         /// Stores a value, which goes after `timeToLive`, or never.
-        public mutating func set(_ key: String, to value: String, timeToLive: Duration? = nil) {
+        package mutating func set(_ key: String, to value: String, timeToLive: Duration? = nil) {
             entries[key] = (value, timeToLive.map { now + $0 })
         }
 
         /// Removes a key; false if it was not there.
         @discardableResult
-        public mutating func remove(_ key: String) -> Bool {
+        package mutating func remove(_ key: String) -> Bool {
             let wasThere = live(key) != nil
             entries[key] = nil
             return wasThere
         }
 
         /// Removes all keys.
-        public mutating func removeAll() {
+        package mutating func removeAll() {
             entries.removeAll()
         }
 
@@ -69,6 +69,9 @@ public final class FakeRedisNode: Sendable {
     private let timeSinceStart: @Sendable () -> Duration
     private let wallClockAtStart: Duration
 
+    /// Creates a node without keys.
+    public convenience init() { self.init(password: nil) }
+
     /// A node without keys.
     ///
     /// - Parameters:
@@ -76,7 +79,7 @@ public final class FakeRedisNode: Sendable {
     ///   - clock: decides when keys expire, and how `TIME` goes on from the wall clock of now.
     ///   - intercept: sees every command first, and may answer it in place of the node.
     ///   - evaluate: stands in for Lua: gets the source of a script, its keys and its arguments.
-    public init(
+    package init(
         password: String? = nil,
         clock: some Clock<Duration> = ContinuousClock(),
         intercept: @escaping @Sendable (_ command: [String]) -> ScriptedReply? = { _ in nil },
@@ -97,7 +100,7 @@ public final class FakeRedisNode: Sendable {
     }
 
     /// Looks at the keys of the node, or changes them behind the back of its clients.
-    public func withKeyspace<Result: Sendable>(_ body: (inout Keyspace) -> Result) -> Result {
+    package func withKeyspace<Result: Sendable>(_ body: (inout Keyspace) -> Result) -> Result {
         withState { body(&$0.keyspace) }
     }
 

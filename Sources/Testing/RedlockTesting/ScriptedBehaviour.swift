@@ -6,13 +6,13 @@
 public struct ScriptedBehaviour: Sendable {
     let play: @Sendable (ScriptedConnection) async throws -> Void
 
-    /// A behaviour in code, which runs once for every connection; ``ScriptedConnection/number`` tells them apart.
-    public init(_ play: @escaping @Sendable (ScriptedConnection) async throws -> Void) {
+    /// A behaviour in code, which runs once for every connection; `ScriptedConnection.number` tells them apart.
+    package init(_ play: @escaping @Sendable (ScriptedConnection) async throws -> Void) {
         self.play = play
     }
 
     /// One step of a script.
-    @nonexhaustive(warn) public enum Step: Sendable {
+    package enum Step: Sendable {
         /// Waits for a command.
         case receive
         /// Sends text as it is.
@@ -26,7 +26,7 @@ public struct ScriptedBehaviour: Sendable {
     }
 
     /// Plays steps one after another, then closes the connection.
-    public static func script(_ steps: Step...) -> ScriptedBehaviour {
+    package static func script(_ steps: Step...) -> ScriptedBehaviour {
         ScriptedBehaviour { connection in
             for step in steps {
                 switch step {
@@ -41,7 +41,7 @@ public struct ScriptedBehaviour: Sendable {
     }
 
     /// Answers every command with what `reply` makes of it, for as long as the client wants.
-    public static func answering(
+    package static func answering(
         _ reply: @escaping @Sendable ([String]) async throws -> ScriptedReply
     ) -> ScriptedBehaviour {
         ScriptedBehaviour { connection in
@@ -52,7 +52,7 @@ public struct ScriptedBehaviour: Sendable {
     }
 
     /// Gives the first connection the first behaviour and so on; the last one also serves all that follow.
-    public static func perConnection(_ first: ScriptedBehaviour, _ others: ScriptedBehaviour...) -> ScriptedBehaviour {
+    package static func perConnection(_ first: ScriptedBehaviour, _ others: ScriptedBehaviour...) -> ScriptedBehaviour {
         let behaviours = [first] + others
         return ScriptedBehaviour { connection in
             try await behaviours[min(connection.number, behaviours.count) - 1].play(connection)
@@ -64,13 +64,13 @@ public struct ScriptedBehaviour: Sendable {
 
 extension ScriptedBehaviour {
     /// Accepts and never answers: a server stopped with SIGSTOP, or hanging on a dead disk.
-    public static let acceptsAndNeverAnswers = script(.never)
+    package static let acceptsAndNeverAnswers = script(.never)
 
     /// Closes the connection before a word was said: `maxclients`, or a load balancer without a server.
-    public static let closesAtOnce = script()
+    package static let closesAtOnce = script()
 
     /// Sends the beginning of a reply to the first command, then closes: a server that died in the middle of a reply.
-    public static let closesMidReply = script(.receive, .send("$40\r\n0123456789"))
+    package static let closesMidReply = script(.receive, .send("$40\r\n0123456789"))
 
     /// Answers the first command in another protocol: the port belongs to a web server.
     public static let answersHTTP = ScriptedBehaviour { connection in
@@ -83,22 +83,22 @@ extension ScriptedBehaviour {
 
     /// Announces an array of 2,147,483,647 elements in answer to the first command, and nothing after it: a client that
     /// believes it spends gigabytes.
-    public static let hugeArray = script(.receive, .send("*2147483647\r\n"), .never)
+    package static let hugeArray = script(.receive, .send("*2147483647\r\n"), .never)
 
     /// Announces a text of 512 MB in answer to the first command, and nothing after it.
-    public static let hugeText = script(.receive, .send("$536870912\r\n"), .never)
+    package static let hugeText = script(.receive, .send("$536870912\r\n"), .never)
 
     /// Nests arrays 10,000 deep in answer to the first command: a reader that recurses overflows its stack.
-    public static let deepArray = script(.receive, .send(String(repeating: "*1\r\n", count: 10_000)), .never)
+    package static let deepArray = script(.receive, .send(String(repeating: "*1\r\n", count: 10_000)), .never)
 
     /// Answers the first command twice, so that the second reply seems to belong to the next command.
-    public static let surplusReply = script(.receive, .send("-ERR x\r\n+OK\r\n"), .never)
+    package static let surplusReply = script(.receive, .send("-ERR x\r\n+OK\r\n"), .never)
 
     /// Sends two replies before the client has said anything.
-    public static let speaksFirst = script(.send("+OK\r\n+OK\r\n"), .never)
+    package static let speaksFirst = script(.send("+OK\r\n+OK\r\n"), .never)
 
     /// Answers the first command with bytes that are no Redis protocol.
-    public static let garbage = ScriptedBehaviour { connection in
+    package static let garbage = ScriptedBehaviour { connection in
         _ = try await connection.receive()
         var random = SeededRandom(seed: UInt64(connection.number))
         // No type of reply begins with zero, so the first byte is wrong already.
@@ -107,7 +107,7 @@ extension ScriptedBehaviour {
     }
 
     /// Answers every command, one byte of the reply every `interval`: it never stays silent for long, and never ends.
-    public static func trickles(
+    package static func trickles(
         _ reply: ScriptedReply = .ok,
         interval: Duration = .milliseconds(20)
     ) -> ScriptedBehaviour {
@@ -123,7 +123,7 @@ extension ScriptedBehaviour {
     }
 
     /// Answers every command with the same reply.
-    public static func always(_ reply: ScriptedReply) -> ScriptedBehaviour {
+    package static func always(_ reply: ScriptedReply) -> ScriptedBehaviour {
         answering { _ in reply }
     }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// A reply in the second version of the Redis protocol.
-@nonexhaustive(warn) public enum ScriptedReply: Sendable, Hashable {
+package enum ScriptedReply: Sendable, Hashable {
     /// A status such as `OK`.
     case status(String)
     /// An error, which by custom begins with a word in capitals: `ERR unknown command`.
@@ -16,10 +16,10 @@
     case array([ScriptedReply])
 
     /// `OK`.
-    public static let ok = ScriptedReply.status("OK")
+    package static let ok = ScriptedReply.status("OK")
 
     /// The reply as it goes over the wire.
-    public var encoded: String {
+    package var encoded: String {
         switch self {
         case .status(let text): "+\(text)\r\n"
         case .error(let text): "-\(text)\r\n"

@@ -6,46 +6,39 @@ package import FencedStorage
 public struct StockError: Error, Hashable, Sendable {
     /// The kinds of errors; more may come.
     public struct Code: Hashable, Sendable, CustomStringConvertible {
-        private enum Value: String {
-            case insufficient, unknownArticle, unknownHold, holdEnded, keyReused, keyTooOld, countOutdated,
-                countUnderWay
-            case storeUnavailable, locksUnavailable, outcomeUnknown, invalidArgument
-            case newerSchema, storeRejected
-        }
+        /// The name of the code.
+        public let description: String
 
-        private let value: Value
+        private init(_ name: String) { description = name }
 
         /// There is too little; ``StockError/shortfalls`` tells of what, for all articles at once.
-        public static let insufficient = Code(value: .insufficient)
+        public static let insufficient = Code("insufficient")
         /// There is no such article, or not at that location: receive or define it first.
-        public static let unknownArticle = Code(value: .unknownArticle)
+        public static let unknownArticle = Code("unknownArticle")
         /// There is no hold with that key.
-        public static let unknownHold = Code(value: .unknownHold)
+        public static let unknownHold = Code("unknownHold")
         /// The hold was released, has expired, or was sold in another way.
-        public static let holdEnded = Code(value: .holdEnded)
+        public static let holdEnded = Code("holdEnded")
         /// The key belongs to another request.
-        public static let keyReused = Code(value: .keyReused)
+        public static let keyReused = Code("keyReused")
         /// The key is older than the oldest that is remembered, so that the request may have had its effect.
-        public static let keyTooOld = Code(value: .keyTooOld)
+        public static let keyTooOld = Code("keyTooOld")
         /// The stock has changed since it was counted: count it again.
-        public static let countOutdated = Code(value: .countOutdated)
+        public static let countOutdated = Code("countOutdated")
         /// Another person or program counts the article at that location.
-        public static let countUnderWay = Code(value: .countUnderWay)
+        public static let countUnderWay = Code("countUnderWay")
         /// The database cannot be used.
-        public static let storeUnavailable = Code(value: .storeUnavailable)
+        public static let storeUnavailable = Code("storeUnavailable")
         /// The store rejected the request, and a retry cannot help: a constraint, an encoding, a privilege or a full disk.
-        public static let storeRejected: Code = Code(value: .storeRejected)
+        public static let storeRejected: Code = Code("storeRejected")
         /// A newer version of this package has written what was to be read: update this program.
-        public static let newerSchema = Code(value: .newerSchema)
+        public static let newerSchema = Code("newerSchema")
         /// Too few lock nodes can be used.
-        public static let locksUnavailable = Code(value: .locksUnavailable)
+        public static let locksUnavailable = Code("locksUnavailable")
         /// The database did not answer, and may have made the change: make the same request again, with the same key.
-        public static let outcomeUnknown = Code(value: .outcomeUnknown)
+        public static let outcomeUnknown = Code("outcomeUnknown")
         /// An argument cannot be used.
-        public static let invalidArgument = Code(value: .invalidArgument)
-
-        /// The name of the code.
-        public var description: String { value.rawValue }
+        public static let invalidArgument = Code("invalidArgument")
     }
 
     /// The kind of error.

@@ -6,34 +6,29 @@ public import Redlock
 public struct ElectionError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The kinds of errors; more may come.
     public struct Code: Hashable, Sendable, CustomStringConvertible {
-        private enum Value: String {
-            case invalidConfiguration, campaignsAlready, termEnds, resigned, handedOver, notEligible, outOfTouch
-            case noSuchCandidate, handoverFailed
-        }
+        /// The name of the code.
+        public let description: String
 
-        private let value: Value
+        private init(_ name: String) { description = name }
 
         /// The times of the election contradict each other, or a name cannot be used.
-        public static let invalidConfiguration = Code(value: .invalidConfiguration)
+        public static let invalidConfiguration = Code("invalidConfiguration")
         /// What was to be done does not fit into what is left of the term.
-        public static let termEnds = Code(value: .termEnds)
+        public static let termEnds = Code("termEnds")
         /// The term was ended by ``LeaderElector/resign()``.
-        public static let resigned = Code(value: .resigned)
+        public static let resigned = Code("resigned")
         /// The elector campaigns already; it does so once at a time.
-        public static let campaignsAlready = Code(value: .campaignsAlready)
+        public static let campaignsAlready = Code("campaignsAlready")
         /// The term was ended to let another candidate lead.
-        public static let handedOver = Code(value: .handedOver)
+        public static let handedOver = Code("handedOver")
         /// The candidate was not fit to lead any more.
-        public static let notEligible = Code(value: .notEligible)
+        public static let notEligible = Code("notEligible")
         /// No candidate of that identity campaigns.
-        public static let noSuchCandidate = Code(value: .noSuchCandidate)
+        public static let noSuchCandidate = Code("noSuchCandidate")
         /// The leader did not hand over in time.
-        public static let handoverFailed = Code(value: .handoverFailed)
+        public static let handoverFailed = Code("handoverFailed")
         /// Too few nodes answered to say who leads.
-        public static let outOfTouch = Code(value: .outOfTouch)
-
-        /// The name of the code.
-        public var description: String { value.rawValue }
+        public static let outOfTouch = Code("outOfTouch")
     }
 
     /// The kind of error.

@@ -8,53 +8,47 @@ package import FencedStorage
 public struct SessionError: Error, Hashable, Sendable {
     /// The kinds of errors; more may come.
     public struct Code: Hashable, Sendable, CustomStringConvertible {
-        private enum Value: String {
-            case ended, conflict, busy, stale, tooLarge, unreadable, malformedCookie, notSignedIn, invalidCSRFToken
-            case storeUnavailable, locksUnavailable, outcomeUnknown, notAllowed, closed, invalidArgument
-            case newerSchema, storeRejected
-        }
+        /// The name of the code.
+        public let description: String
 
-        private let value: Value
+        private init(_ name: String) { description = name }
 
         /// The session is over.
         ///
         /// ``SessionError/endReason`` tells why. A browser with its new cookie may try again.
-        public static let ended = Code(value: .ended)
+        public static let ended = Code("ended")
         /// Another request has changed the same values meanwhile; the request may succeed when it is made again.
-        public static let conflict = Code(value: .conflict)
+        public static let conflict = Code("conflict")
         /// Others have the session alone for longer than the request may wait.
-        public static let busy = Code(value: .busy)
+        public static let busy = Code("busy")
         /// The request had the session alone, and has no more: another request has come after it.
-        public static let stale = Code(value: .stale)
+        public static let stale = Code("stale")
         /// The values would take more room than they may.
-        public static let tooLarge = Code(value: .tooLarge)
+        public static let tooLarge = Code("tooLarge")
         /// What was kept under a key is not of the type that the key has now.
-        public static let unreadable = Code(value: .unreadable)
+        public static let unreadable = Code("unreadable")
         /// The cookie is none that this package gives out.
-        public static let malformedCookie = Code(value: .malformedCookie)
+        public static let malformedCookie = Code("malformedCookie")
         /// The route is for users who are signed in.
-        public static let notSignedIn = Code(value: .notSignedIn)
+        public static let notSignedIn = Code("notSignedIn")
         /// The request does not bring the token of its session, so that another site may have sent it.
-        public static let invalidCSRFToken = Code(value: .invalidCSRFToken)
+        public static let invalidCSRFToken = Code("invalidCSRFToken")
         /// The store cannot be used; nothing was changed.
-        public static let storeUnavailable = Code(value: .storeUnavailable)
+        public static let storeUnavailable = Code("storeUnavailable")
         /// The store rejected the request, and a retry cannot help: a constraint, an encoding, a privilege or a full disk.
-        public static let storeRejected: Code = Code(value: .storeRejected)
+        public static let storeRejected: Code = Code("storeRejected")
         /// A newer version of this package has written what was to be read: update this program.
-        public static let newerSchema = Code(value: .newerSchema)
+        public static let newerSchema = Code("newerSchema")
         /// Too few lock nodes can be used for a request that needs its session alone.
-        public static let locksUnavailable = Code(value: .locksUnavailable)
+        public static let locksUnavailable = Code("locksUnavailable")
         /// The store did not answer, and may have kept the changes: look before the request is made again.
-        public static let outcomeUnknown = Code(value: .outcomeUnknown)
+        public static let outcomeUnknown = Code("outcomeUnknown")
         /// The access that the route declares does not allow it.
-        public static let notAllowed = Code(value: .notAllowed)
+        public static let notAllowed = Code("notAllowed")
         /// The changes of the request were kept already.
-        public static let closed = Code(value: .closed)
+        public static let closed = Code("closed")
         /// An argument or a setting cannot be used.
-        public static let invalidArgument = Code(value: .invalidArgument)
-
-        /// The name of the code.
-        public var description: String { value.rawValue }
+        public static let invalidArgument = Code("invalidArgument")
     }
 
     /// The kind of error.

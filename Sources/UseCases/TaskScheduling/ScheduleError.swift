@@ -4,40 +4,35 @@
 public struct ScheduleError: Error, Hashable, Sendable {
     /// The kinds of errors; more may come.
     public struct Code: Hashable, Sendable, CustomStringConvertible {
-        private enum Value: String {
-            case invalidExpression, impossibleDate, unknownTimeZone, invalidSchedule, invalidArgument
-            case nameTaken, unknownTask, runsAlready, runIsOver, otherDatabase, newerSchema
-        }
+        /// The name of the code.
+        public let description: String
 
-        private let value: Value
+        private init(_ name: String) { description = name }
 
         /// The dialect does not allow the text of the expression.
-        public static let invalidExpression = Code(value: .invalidExpression)
+        public static let invalidExpression = Code("invalidExpression")
         /// The expression is well formed and never matches, such as one for 30 February.
-        public static let impossibleDate = Code(value: .impossibleDate)
+        public static let impossibleDate = Code("impossibleDate")
         /// The time zone database of this machine has no such region, or its file cannot be read.
-        public static let unknownTimeZone = Code(value: .unknownTimeZone)
+        public static let unknownTimeZone = Code("unknownTimeZone")
         /// The parts of the schedule do not fit together.
-        public static let invalidSchedule = Code(value: .invalidSchedule)
+        public static let invalidSchedule = Code("invalidSchedule")
         /// A name, a key, a time or a rule cannot be used.
-        public static let invalidArgument = Code(value: .invalidArgument)
+        public static let invalidArgument = Code("invalidArgument")
         /// The scheduler has a task of that name already.
-        public static let nameTaken = Code(value: .nameTaken)
+        public static let nameTaken = Code("nameTaken")
         /// The ledger knows no task of that name.
-        public static let unknownTask = Code(value: .unknownTask)
+        public static let unknownTask = Code("unknownTask")
         /// The scheduler runs already; it does so once at a time.
-        public static let runsAlready = Code(value: .runsAlready)
+        public static let runsAlready = Code("runsAlready")
         /// The ledger has the end of the run already, or another worker has taken it over.
-        public static let runIsOver = Code(value: .runIsOver)
+        public static let runIsOver = Code("runIsOver")
         /// The ledger is in no database with SQL.
-        public static let otherDatabase = Code(value: .otherDatabase)
+        public static let otherDatabase = Code("otherDatabase")
         /// A newer version of this package wrote what the ledger has of a task.
         ///
         /// Other tasks go on. If it made the tables, opening the ledger throws `StorageError` with the same code.
-        public static let newerSchema = Code(value: .newerSchema)
-
-        /// The name of the code.
-        public var description: String { value.rawValue }
+        public static let newerSchema = Code("newerSchema")
     }
 
     /// The kind of error.

@@ -166,110 +166,109 @@ package struct Reporter: Sendable {
 
     private func jsonLine(for report: Report, time: Date) -> String {
         let (kind, fields) = Self.jsonFields(of: report)
-        var all: [(String, JSONLine)] = [
-            ("event", .string(kind)),
-            ("timeMilliseconds", .integer(Int64(time.timeIntervalSince1970 * 1_000))),
+        var all: JSONObject = [
+            "event": kind,
+            "timeMilliseconds": Int64(time.timeIntervalSince1970 * 1_000),
         ]
-        if let resource { all.append(("resource", .string(resource))) }
-        return JSONLine.object(all + fields).text
+        if let resource { all += ["resource": resource] }
+        return (all + fields).jsonText
     }
 
-    private static func jsonFields(of report: Report) -> (kind: String, fields: [(String, JSONLine)]) {
-        func milliseconds(_ duration: Duration) -> JSONLine { .integer(duration.milliseconds) }
+    private static func jsonFields(of report: Report) -> (kind: String, fields: JSONObject) {
         return switch report {
         case .waiting(let obstacle):
             (
                 "waiting",
                 jsonFields(of: obstacle.holder) + [
-                    ("holderRemainingMilliseconds", .milliseconds(obstacle.holder?.remaining)),
-                    ("otherHolders", json(ofOthers: obstacle.otherHolders)),
-                    ("nodesWithoutVote", obstacle.missingVotes?.json ?? .array([])),
-                ] + (obstacle.units.map { [("units", .string($0))] } ?? [])
+                    "holderRemainingMilliseconds": obstacle.holder?.remaining?.milliseconds,
+                    "otherHolders": json(ofOthers: obstacle.otherHolders),
+                    "nodesWithoutVote": obstacle.missingVotes?.json ?? [],
+                ] + (obstacle.units.map { ["units": $0] } ?? [:])
             )
         case .acquired(let owner, let token, let slot, let waited, let validity):
             (
                 "acquired",
                 [
-                    ("owner", .string(owner)),
-                    ("fencingToken", .token(token)),
-                    ("slot", .optional(slot)),
-                    ("waitedMilliseconds", milliseconds(waited)),
-                    ("validityMilliseconds", milliseconds(validity)),
+                    "owner": owner,
+                    "fencingToken": token,
+                    "slot": slot,
+                    "waitedMilliseconds": waited.milliseconds,
+                    "validityMilliseconds": validity.milliseconds,
                 ]
             )
         case .lost(let reason, let signal, let killAfter):
             (
                 "lost",
                 [
-                    ("reason", .string(reason.rawValue)),
-                    ("signal", .string(signal.description)),
-                    ("killAfterMilliseconds", milliseconds(killAfter)),
+                    "reason": reason.rawValue,
+                    "signal": signal.description,
+                    "killAfterMilliseconds": killAfter.milliseconds,
                 ]
             )
         case .unstoppable(let reason, let keepsLock, let lockEndsAfter):
             (
                 "unstoppable",
                 [
-                    ("reason", .string(reason)),
-                    ("keepsLock", .boolean(keepsLock)),
-                    ("lockEndsAfterMilliseconds", milliseconds(lockEndsAfter)),
+                    "reason": reason,
+                    "keepsLock": keepsLock,
+                    "lockEndsAfterMilliseconds": lockEndsAfter.milliseconds,
                 ]
             )
-        case .overrun: ("overrun", [])
+        case .overrun: ("overrun", [:])
         case .released(let held, let rest):
-            ("released", [("heldMilliseconds", milliseconds(held)), ("staysMilliseconds", .milliseconds(rest))])
+            ("released", ["heldMilliseconds": held.milliseconds, "staysMilliseconds": rest?.milliseconds])
         case .releaseUnconfirmed(let release):
             (
                 "releaseUnconfirmed",
                 [
-                    ("staysMilliseconds", .milliseconds(release.restOfMinimumHold)),
-                    ("longestRemainingMilliseconds", milliseconds(release.longestRemaining)),
-                    ("nodes", .array(release.nodes.map(json(of:)))),
+                    "staysMilliseconds": release.restOfMinimumHold?.milliseconds,
+                    "longestRemainingMilliseconds": release.longestRemaining.milliseconds,
+                    "nodes": release.nodes.map(json(of:)),
                 ]
             )
-        case .signal(let signal): ("signal", [("signal", .string(signal.description))])
+        case .signal(let signal): ("signal", ["signal": signal.description])
         case .exited(let code, let signal):
             (
                 "exited",
                 [
-                    ("exitCode", .integer(Int64(code))),
-                    ("signal", signal.map { .string($0.description) } ?? .null),
+                    "exitCode": code,
+                    "signal": signal.map { $0.description },
                 ]
             )
         case .error(let failure): ("error", jsonFields(of: failure))
-        case .warning(let message): ("warning", [("message", .string(message))])
+        case .warning(let message): ("warning", ["message": message])
         case .schedule(let event): (event.kind, event.fields)
         }
     }
 
-    private static func jsonFields(of failure: CommandFailure) -> [(String, JSONLine)] {
+    private static func jsonFields(of failure: CommandFailure) -> JSONObject {
         [
-            ("code", .string(failure.code)),
-            ("message", .string(failure.description)),
-            ("exitCode", .integer(Int64(failure.exitCode))),
+            "code": failure.code,
+            "message": failure.description,
+            "exitCode": failure.exitCode,
         ]
             + (failure.code == "timedOut"
-                ? jsonFields(of: failure.holder) + [("otherHolders", json(ofOthers: failure.otherHolders))] : [])
-            + (failure.nodes.isEmpty ? [] : [("nodes", .array(failure.nodes.map(json(of:))))])
+                ? jsonFields(of: failure.holder) + ["otherHolders": json(ofOthers: failure.otherHolders)] : [:])
+            + (failure.nodes.isEmpty ? [:] : ["nodes": failure.nodes.map(json(of:))])
     }
 
-    private static func jsonFields(of holder: LockStatus.Holder?) -> [(String, JSONLine)] {
+    private static func jsonFields(of holder: LockStatus.Holder?) -> JSONObject {
         [
-            ("holder", .optional(holder?.name)),
-            ("holderSinceMilliseconds", .milliseconds(holder?.since)),
-            ("holderHost", .optional(holder?.host)),
-            ("holderProcess", .optional(holder?.process.map { Int($0) })),
-            ("holderNote", .optional(holder?.note)),
+            "holder": holder?.name,
+            "holderSinceMilliseconds": holder?.since?.milliseconds,
+            "holderHost": holder?.host,
+            "holderProcess": holder?.process,
+            "holderNote": holder?.note,
         ]
     }
 
     /// The holders of the other slots.
-    private static func json(ofOthers holders: [LockStatus.Holder]) -> JSONLine {
-        .array(holders.map { .object(HolderText.fields(of: $0)) })
+    private static func json(ofOthers holders: [LockStatus.Holder]) -> [JSONObject] {
+        holders.map { HolderText.fields(of: $0) }
     }
 
-    package static func json(of node: RedlockError.NodeReport) -> JSONLine {
-        .object([("node", .string(node.node)), ("outcome", .string(node.outcome))])
+    package static func json(of node: RedlockError.NodeReport) -> JSONObject {
+        ["node": node.node, "outcome": node.outcome]
     }
 
     /// Names and labels come from other people: no line break and no terminal escape of theirs may reach a terminal.

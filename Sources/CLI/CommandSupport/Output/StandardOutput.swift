@@ -47,6 +47,11 @@ package enum StandardOutput {
         throw CommandFailure(exitCode: ExitStatus.systemError, "a line could not be written to standard output")
     }
 
+    /// Writes the result of a command.
+    package static func write(_ view: some View, asJSON: Bool) throws(CommandFailure) {
+        try writeResult(view.text(asJSON: asJSON))
+    }
+
     /// Writes the line that a command was run for.
     package static func writeResult(_ line: String) throws(CommandFailure) {
         guard write(line) else {

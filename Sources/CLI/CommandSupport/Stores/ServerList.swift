@@ -12,7 +12,7 @@ package enum ServerList {
 
     /// The URLs of repeated options or of a JSON array, each of which may be a list.
     ///
-    /// A single URL keeps the commas in its password, path or name.
+    /// A single URL keeps the commas in its password.
     package static func urls(inEach entries: [String]) -> [String] {
         entries.flatMap { entry in
             let parts: [String] = urls(in: entry)
@@ -38,7 +38,7 @@ package enum ServerList {
     /// told from the rest.
     package static func listWithoutSecrets(_ list: String) -> String? {
         guard firstEntryNeedingScheme(urls(in: list)) == nil else { return nil }
-        let urls = urls(in: list).map { RedisURLText($0).withoutUserInformation }
+        let urls: [String] = urls(in: list).map { RedisURLText($0).withoutUserInformation ?? "" }
         return urls.allSatisfy { (try? RedisEndpoint(url: $0)) != nil } ? urls.joined(separator: ",") : nil
     }
 }

@@ -50,10 +50,12 @@ package struct StoreMigration: Sendable {
         return Reporter.inOneLine("\(url): \(state) (\(names))")
     }
 
-    package var json: JSONLine {
-        .object([
-            ("store", .string(url.description)), ("modules", .array(modules.map { .string($0.rawValue) })),
-            ("pending", .boolean(isPending)), ("sql", script.map(JSONLine.string) ?? .null),
-        ])
+    package var json: JSONObject {
+        [
+            "store": url.description,
+            "modules": modules.map { $0.rawValue },
+            "pending": isPending,
+            "sql": script,
+        ]
     }
 }

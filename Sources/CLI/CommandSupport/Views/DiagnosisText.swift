@@ -5,7 +5,7 @@ import Redlock
 /// What `redlock doctor` found, for people and as JSON.
 ///
 /// Texts come from servers in part, so every line is made printable before it is coloured.
-package struct DiagnosisText {
+package struct DiagnosisText: View {
     let diagnosis: Diagnosis
     package let style: TextStyle
     /// Whether also what passes has its reason.
@@ -224,37 +224,37 @@ extension Diagnosis.Verdict {
 
 extension DiagnosisText {
     /// The fields that the help of `redlock doctor` names.
-    package var json: JSONLine {
-        .object([
-            ("allVotesCount", .boolean(diagnosis.allVotesCount)),
-            ("hasQuorum", .boolean(diagnosis.hasQuorum)),
-            ("quorum", .integer(Int64(diagnosis.quorum))),
-            ("nodesThatMayFail", .integer(Int64(diagnosis.nodesThatMayFail))),
-            ("nodesThatMayForget", .integer(Int64(diagnosis.nodesThatMayForget))),
-            ("nodes", .array(diagnosis.nodes.map(Self.json(of:)))),
-            ("client", .array(diagnosis.client.map { Self.json(of: $0, impact: nil) })),
-        ])
+    package var json: JSONObject {
+        [
+            "allVotesCount": diagnosis.allVotesCount,
+            "hasQuorum": diagnosis.hasQuorum,
+            "quorum": diagnosis.quorum,
+            "nodesThatMayFail": diagnosis.nodesThatMayFail,
+            "nodesThatMayForget": diagnosis.nodesThatMayForget,
+            "nodes": diagnosis.nodes.map(Self.json(of:)),
+            "client": diagnosis.client.map { Self.json(of: $0, impact: nil) },
+        ]
     }
 
-    private static func json(of node: Diagnosis.Node) -> JSONLine {
-        .object([
-            ("node", .string(node.name)),
-            ("server", .optional(node.server)),
-            ("voteCounts", .boolean(node.hasVote)),
-            ("standby", .boolean(node.isStandby)),
-            ("reason", .optional(node.reason)),
-            ("quarantineMilliseconds", .milliseconds(node.quarantineRemaining)),
-            ("assumptions", .array(node.findings.map { json(of: $0, impact: FailureImpact($0, on: node)) })),
-        ])
+    private static func json(of node: Diagnosis.Node) -> JSONObject {
+        [
+            "node": node.name,
+            "server": node.server,
+            "voteCounts": node.hasVote,
+            "standby": node.isStandby,
+            "reason": node.reason,
+            "quarantineMilliseconds": node.quarantineRemaining?.milliseconds,
+            "assumptions": node.findings.map { json(of: $0, impact: FailureImpact($0, on: node)) },
+        ]
     }
 
-    private static func json(of finding: Diagnosis.Finding, impact: FailureImpact?) -> JSONLine {
-        .object([
-            ("assumption", .string(finding.assumption.rawValue)),
-            ("verdict", .string(finding.verdict.rawValue)),
-            ("reason", .string(finding.reason)),
-            ("remedy", .optional(finding.remedy)),
-            ("impact", .optional(impact?.rawValue)),
-        ])
+    private static func json(of finding: Diagnosis.Finding, impact: FailureImpact?) -> JSONObject {
+        [
+            "assumption": finding.assumption.rawValue,
+            "verdict": finding.verdict.rawValue,
+            "reason": finding.reason,
+            "remedy": finding.remedy,
+            "impact": impact?.rawValue,
+        ]
     }
 }

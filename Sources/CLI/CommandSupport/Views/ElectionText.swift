@@ -5,7 +5,7 @@ import LeaderElection
 import Redlock
 
 /// Who leads at one moment, for people and as JSON.
-package struct LeadershipText {
+package struct LeadershipText: View {
     private let leadership: Leadership
     private let election: String
     /// When it was seen.
@@ -18,6 +18,8 @@ package struct LeadershipText {
         self.time = time
         self.style = style
     }
+
+    package var lines: [String] { [line] }
 
     /// The time, the election, and who leads, in one line.
     package var line: String {
@@ -37,7 +39,7 @@ package struct LeadershipText {
     }
 
     /// The fields that the help of `redlock elect` names.
-    package var json: JSONLine {
+    package var json: JSONObject {
         let event =
             switch leadership {
             case .led: "led"
@@ -45,20 +47,20 @@ package struct LeadershipText {
             case .unknown: "unknown"
             }
         let leader = leadership.leader
-        return .object([
-            ("event", .string(event)),
-            ("timeMilliseconds", .integer(Int64(time.timeIntervalSince1970 * 1_000))),
-            ("resource", .string(election)),
-            ("leader", .optional(leader?.candidate.identity)),
-            ("metadata", .optional(leader?.candidate.metadata)),
-            ("term", .token(leader?.term)),
-            ("sinceMilliseconds", .milliseconds(leader?.since)),
-        ])
+        return [
+            "event": event,
+            "timeMilliseconds": Int64(time.timeIntervalSince1970 * 1_000),
+            "resource": election,
+            "leader": leader?.candidate.identity,
+            "metadata": leader?.candidate.metadata,
+            "term": leader?.term,
+            "sinceMilliseconds": leader?.since?.milliseconds,
+        ]
     }
 }
 
 /// Who campaigns, and the last terms, for people and as JSON.
-package struct ElectionText {
+package struct ElectionText: View {
     package let name: String
     package let leader: Leadership.Leader?
     package let candidates: [LiveCandidate]
@@ -108,40 +110,38 @@ package struct ElectionText {
     }
 
     /// The fields that the help of `redlock elect` names.
-    package var json: JSONLine {
-        .object([
-            ("name", .string(name)),
-            ("leader", .optional(leader?.candidate.identity)),
-            ("candidates", .array(candidates.map(Self.json(of:)))),
-            ("terms", .array(terms.map(Self.json(of:)))),
-        ])
+    package var json: JSONObject {
+        [
+            "name": name,
+            "leader": leader?.candidate.identity,
+            "candidates": candidates.map(Self.json(of:)),
+            "terms": terms.map(Self.json(of:)),
+        ]
     }
 
-    private static func json(of live: LiveCandidate) -> JSONLine {
-        .object([
-            ("identity", .string(live.candidate.identity)),
-            ("metadata", .optional(live.candidate.metadata)),
-            ("priority", .integer(Int64(live.priority))),
-            ("host", .optional(live.host)),
-            ("process", .optional(live.process.map { Int($0) })),
-            ("sinceMilliseconds", .milliseconds(live.since)),
-        ])
+    private static func json(of live: LiveCandidate) -> JSONObject {
+        [
+            "identity": live.candidate.identity,
+            "metadata": live.candidate.metadata,
+            "priority": live.priority,
+            "host": live.host,
+            "process": live.process,
+            "sinceMilliseconds": live.since?.milliseconds,
+        ]
     }
 
-    private static func json(of term: PastTerm) -> JSONLine {
-        .object(
-            [
-                ("term", .token(term.number)),
-                ("leader", .string(term.leader.identity)),
-                ("metadata", .optional(term.leader.metadata)),
-            ]
-                + GrantRow.fields(
-                    host: term.host,
-                    process: term.process,
-                    began: term.began,
-                    ended: term.ended,
-                    ending: term.ending
-                )
-        )
+    private static func json(of term: PastTerm) -> JSONObject {
+        [
+            "term": term.number,
+            "leader": term.leader.identity,
+            "metadata": term.leader.metadata,
+        ]
+            + GrantRow.fields(
+                host: term.host,
+                process: term.process,
+                began: term.began,
+                ended: term.ended,
+                ending: term.ending
+            )
     }
 }

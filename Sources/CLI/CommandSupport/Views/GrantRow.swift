@@ -57,13 +57,13 @@ package struct GrantRow {
         began: Duration?,
         ended: Duration?,
         ending: String?
-    ) -> [(String, JSONLine)] {
+    ) -> JSONObject {
         [
-            ("host", .optional(host)),
-            ("process", .optional(process.map { Int($0) })),
-            ("beganMilliseconds", .milliseconds(began)),
-            ("endedMilliseconds", .milliseconds(ended)),
-            ("ending", .optional(ending)),
+            "host": host,
+            "process": process,
+            "beganMilliseconds": began?.milliseconds,
+            "endedMilliseconds": ended?.milliseconds,
+            "ending": ending,
         ]
     }
 }

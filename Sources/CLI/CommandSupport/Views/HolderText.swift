@@ -86,15 +86,15 @@ package struct HolderText {
     package var note: String? { holder.note.map { "\"\($0)\"" } }
 
     /// The fields that the help of the commands names.
-    package static func fields(of holder: LockStatus.Holder?) -> [(String, JSONLine)] {
+    package static func fields(of holder: LockStatus.Holder?) -> JSONObject {
         [
-            ("owner", .optional(holder?.label)),
-            ("host", .optional(holder?.host)),
-            ("process", .optional(holder?.process.map { Int($0) })),
-            ("sinceMilliseconds", .milliseconds(holder?.since)),
-            ("note", .optional(holder?.note)),
-            ("keptUntilMilliseconds", .milliseconds(holder?.keptUntil)),
-            ("remainingMilliseconds", .milliseconds(holder?.remaining)),
+            "owner": holder?.label,
+            "host": holder?.host,
+            "process": holder?.process,
+            "sinceMilliseconds": holder?.since?.milliseconds,
+            "note": holder?.note,
+            "keptUntilMilliseconds": holder?.keptUntil?.milliseconds,
+            "remainingMilliseconds": holder?.remaining?.milliseconds,
         ]
     }
 }

@@ -4,7 +4,7 @@ import Foundation
 import Redlock
 
 /// Locks that are held, for people and as JSON.
-package struct ListText {
+package struct ListText: View {
     private let locks: [LockStatus]
     /// When they were looked at.
     private let time: Date
@@ -45,25 +45,18 @@ package struct ListText {
     }
 
     /// The fields that the help of `redlock list` names.
-    package var json: JSONLine {
-        .object([
-            (
-                "locks",
-                .array(
-                    locks.map { lock in
-                        .object(
-                            [("name", .string(lock.resource)), ("slot", .optional(lock.slot))]
-                                + HolderText.fields(of: lock.holder) + [
-                                    ("sharers", .array(lock.sharers.map { .object(HolderText.fields(of: $0)) })),
-                                    ("lastFencingToken", .token(lock.lastFencingToken)),
-                                    ("waitingClients", .optional(lock.waitingClients)),
-                                    ("notALock", .boolean(lock.isNotALock)),
-                                    ("quorumReachable", .boolean(lock.isQuorumReachable)),
-                                ]
-                        )
-                    }
-                )
-            )
-        ])
+    package var json: JSONObject {
+        [
+            "locks": locks.map { lock in
+                ["name": lock.resource, "slot": lock.slot]
+                    + HolderText.fields(of: lock.holder) + [
+                        "sharers": lock.sharers.map { HolderText.fields(of: $0) },
+                        "lastFencingToken": lock.lastFencingToken,
+                        "waitingClients": lock.waitingClients,
+                        "notALock": lock.isNotALock,
+                        "quorumReachable": lock.isQuorumReachable,
+                    ]
+            }
+        ]
     }
 }

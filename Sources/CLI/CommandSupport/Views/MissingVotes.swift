@@ -49,37 +49,13 @@ package struct MissingVotes: Sendable {
     }
 
     /// The field of events that names these nodes.
-    package var json: JSONLine {
-        .array(
-            nodes.map { node in
-                .object([
-                    ("node", .string(node.name)),
-                    ("reason", .optional(node.reason)),
-                    ("quarantineMilliseconds", .milliseconds(node.quarantineRemaining)),
-                ])
-            }
-        )
-    }
-}
-
-extension JSONLine {
-    /// Whole milliseconds, or null.
-    package static func milliseconds(_ duration: Duration?) -> JSONLine {
-        duration.map { .integer($0.milliseconds) } ?? .null
-    }
-
-    /// The text, or null.
-    package static func optional(_ text: String?) -> JSONLine {
-        text.map(JSONLine.string) ?? .null
-    }
-
-    /// The number, or null.
-    package static func optional(_ number: Int?) -> JSONLine {
-        number.map { .integer(Int64($0)) } ?? .null
-    }
-
-    /// The number of a fencing token, or null.
-    package static func token(_ token: FencingToken?) -> JSONLine {
-        token.map { .integer($0.rawValue) } ?? .null
+    package var json: [JSONObject] {
+        nodes.map { node in
+            JSONObject([
+                "node": node.name,
+                "reason": node.reason,
+                "quarantineMilliseconds": node.quarantineRemaining?.milliseconds,
+            ])
+        }
     }
 }

@@ -4,7 +4,7 @@ import Foundation
 import ResourceAllocation
 
 /// One unit of a pool, for people and as JSON.
-package struct PoolUnitText {
+package struct PoolUnitText: View {
     package let unit: PoolUnit
     /// When it was looked at.
     package var time: Date
@@ -13,6 +13,8 @@ package struct PoolUnitText {
         self.unit = unit
         self.time = time
     }
+
+    package var lines: [String] { [line] }
 
     package var line: String { Reporter.inOneLine("\(unit.definition.name) is \(state)") }
 
@@ -49,26 +51,21 @@ package struct PoolUnitText {
         }
     }
 
-    package var json: JSONLine { .object(fields) }
+    package var json: JSONObject { fields }
 
-    package func json(waiting: [String]) -> JSONLine {
-        .object(
-            fields + [
-                ("protection", .string("\(unit.definition.protection)")),
-                ("waiting", .array(waiting.map(JSONLine.string))),
-            ]
-        )
+    package func json(waiting: [String]) -> JSONObject {
+        fields + [
+            "protection": "\(unit.definition.protection)",
+            "waiting": waiting,
+        ]
     }
 
-    private var fields: [(String, JSONLine)] {
+    private var fields: JSONObject {
         [
-            ("unit", .string(unit.definition.name)),
-            ("kind", .string(unit.definition.kind)),
-            (
-                "attributes",
-                .object(unit.definition.attributes.sorted { $0.key < $1.key }.map { ($0.key, .string($0.value)) })
-            ),
-            ("claim", .optional(unit.claim)),
+            "unit": unit.definition.name,
+            "kind": unit.definition.kind,
+            "attributes": unit.definition.attributes,
+            "claim": unit.claim,
         ] + unit.state.fields
     }
 }
@@ -94,19 +91,19 @@ extension UnitState {
     }
 
     /// What scripts read of it.
-    fileprivate var fields: [(String, JSONLine)] {
+    fileprivate var fields: JSONObject {
         func fields(
             holder: String? = nil,
             since: Date? = nil,
             until: Date? = nil,
             note: String? = nil
-        ) -> [(String, JSONLine)] {
+        ) -> JSONObject {
             [
-                ("state", .string(name)),
-                ("holder", .optional(holder)),
-                ("sinceMilliseconds", .time(since)),
-                ("untilMilliseconds", .time(until)),
-                ("note", .optional(note)),
+                "state": name,
+                "holder": holder,
+                "sinceMilliseconds": since,
+                "untilMilliseconds": until,
+                "note": note,
             ]
         }
         return switch self {
@@ -124,7 +121,7 @@ extension UnitState {
 }
 
 /// All units of a pool and the claims that wait, for people and as JSON.
-package struct PoolOverviewText {
+package struct PoolOverviewText: View {
     package let pool: String
     package let units: [PoolUnitText]
     package let waiting: [PoolClaim]
@@ -167,31 +164,26 @@ package struct PoolOverviewText {
         Duration.seconds(max(0, time.timeIntervalSince(since))).readable
     }
 
-    package var json: JSONLine {
-        .object([
-            ("pool", .string(pool)),
-            ("timeMilliseconds", .time(time)),
-            ("units", .array(units.map(\.json))),
-            (
-                "waiting",
-                .array(
-                    waiting.map { claim in
-                        .object([
-                            ("claim", .string(claim.name)),
-                            ("label", .string(claim.label)),
-                            ("request", .string("\(claim.request)")),
-                            ("sinceMilliseconds", .time(claim.since)),
-                            ("isProcessAlive", .boolean(claim.isProcessAlive)),
-                        ])
-                    }
-                )
-            ),
-        ])
+    package var json: JSONObject {
+        [
+            "pool": pool,
+            "timeMilliseconds": time,
+            "units": units.map(\.json),
+            "waiting": waiting.map { claim in
+                JSONObject([
+                    "claim": claim.name,
+                    "label": claim.label,
+                    "request": "\(claim.request)",
+                    "sinceMilliseconds": claim.since,
+                    "isProcessAlive": claim.isProcessAlive,
+                ])
+            },
+        ]
     }
 }
 
 /// Who had a unit, for people and as JSON.
-package struct PoolHistoryText {
+package struct PoolHistoryText: View {
     package let uses: [PastUse]
     package var time: Date
 
@@ -214,18 +206,16 @@ package struct PoolHistoryText {
         return rows.linesInColumns
     }
 
-    package var json: JSONLine {
-        .array(
-            uses.map { use in
-                .object([
-                    ("claim", .string(use.claim)),
-                    ("label", .string(use.label)),
-                    ("fencingToken", .token(use.fencingToken)),
-                    ("beganMilliseconds", .time(use.began)),
-                    ("endedMilliseconds", .time(use.ended)),
-                    ("trouble", .optional(use.trouble)),
-                ])
-            }
-        )
+    package var json: [JSONObject] {
+        uses.map { use in
+            JSONObject([
+                "claim": use.claim,
+                "label": use.label,
+                "fencingToken": use.fencingToken,
+                "beganMilliseconds": use.began,
+                "endedMilliseconds": use.ended,
+                "trouble": use.trouble,
+            ])
+        }
     }
 }

@@ -55,35 +55,35 @@ package struct SagaStatisticsText {
             + kinds.map { kind in participant.calls[kind].map { "\($0) (\($0 * 100 / total) %)" } ?? "0" }
     }
 
-    package var json: JSONLine {
-        .object([
-            ("definitions", .array(statistics.definitions.map(Self.json))),
-            ("participants", .array(statistics.participants.map(Self.json))),
-        ])
+    package var json: JSONObject {
+        [
+            "definitions": statistics.definitions.map(Self.json),
+            "participants": statistics.participants.map(Self.json),
+        ]
     }
 
-    private static func json(of definition: SagaStatistics.Definition) -> JSONLine {
+    private static func json(of definition: SagaStatistics.Definition) -> JSONObject {
         let coordinators = definition.coordinators.map {
-            JSONLine.object([("name", .string($0.name)), ("shards", .optional($0.shardCount))])
+            JSONObject(["name": $0.name, "shards": $0.shardCount])
         }
-        var fields: [(String, JSONLine)] = [
-            ("definition", .string(definition.version.name)), ("version", .optional(definition.version.number)),
+        var fields: JSONObject = [
+            "definition": definition.version.name,
+            "version": definition.version.number,
         ]
-        fields += SagaState.allCases.map { ($0.rawValue, .optional(definition.counts[$0] ?? 0)) }
+        for state in SagaState.allCases { fields += [state.rawValue: definition.counts[state] ?? 0] }
         fields += [
-            ("overdue", .optional(definition.overdueCount)),
-            ("oldestOpenMilliseconds", .milliseconds(definition.oldestOpen)),
-            ("orphaned", .boolean(definition.isOrphaned)), ("shards", .optional(definition.shardCount)),
-            ("coordinators", .array(coordinators)),
+            "overdue": definition.overdueCount,
+            "oldestOpenMilliseconds": definition.oldestOpen?.milliseconds,
+            "orphaned": definition.isOrphaned,
+            "shards": definition.shardCount,
+            "coordinators": coordinators,
         ]
-        return .object(fields)
+        return fields
     }
 
-    private static func json(of participant: SagaStatistics.Participant) -> JSONLine {
-        let counts = kinds.map { ($0.rawValue, JSONLine.optional(participant.calls[$0] ?? 0)) }
-        return .object(
-            [("participant", .string(participant.name)), ("calls", .optional(participant.calls.values.reduce(0, +)))]
-                + counts
-        )
+    private static func json(of participant: SagaStatistics.Participant) -> JSONObject {
+        let counts = kinds.reduce(JSONObject()) { $0 + [$1.rawValue: participant.calls[$1] ?? 0] }
+        return ["participant": participant.name, "calls": participant.calls.values.reduce(0, +)]
+            + counts
     }
 }

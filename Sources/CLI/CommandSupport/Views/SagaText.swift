@@ -39,22 +39,29 @@ package struct SagaText {
 
     package var colour: TextStyle.Colour? { saga.state == .stuck ? .red : saga.isOrphaned ? .yellow : nil }
 
-    package var json: JSONLine { .object(fields) }
+    package var json: JSONObject { fields }
 
-    package var fields: [(String, JSONLine)] {
+    package var fields: JSONObject {
         let steps = saga.steps.map { step in
-            JSONLine.object([
-                ("step", .string(step.name)), ("stage", .optional(step.stage)), ("state", .string(step.state.rawValue)),
-                ("problem", .optional(step.problem)), ("nextAttemptMilliseconds", .time(step.nextAttempt)),
+            JSONObject([
+                "step": step.name,
+                "stage": step.stage,
+                "state": step.state.rawValue,
+                "problem": step.problem,
+                "nextAttemptMilliseconds": step.nextAttempt,
             ])
         }
         return [
-            ("id", .string("\(saga.id)")), ("definition", .string(saga.version.name)),
-            ("version", .optional(saga.version.number)),
-            ("state", .string(saga.state.rawValue)), ("orphaned", .boolean(saga.isOrphaned)),
-            ("abortReason", .optional(saga.abortReason)),
-            ("startedMilliseconds", .time(saga.started)), ("deadlineMilliseconds", .time(saga.deadline)),
-            ("endedMilliseconds", .time(saga.ended)), ("steps", .array(steps)),
+            "id": "\(saga.id)",
+            "definition": saga.version.name,
+            "version": saga.version.number,
+            "state": saga.state.rawValue,
+            "orphaned": saga.isOrphaned,
+            "abortReason": saga.abortReason,
+            "startedMilliseconds": saga.started,
+            "deadlineMilliseconds": saga.deadline,
+            "endedMilliseconds": saga.ended,
+            "steps": steps,
         ]
     }
 }
@@ -85,7 +92,7 @@ package struct SagaListText {
             + (hasMore ? ["there are more: see --limit and --state"] : [])
     }
 
-    package var json: JSONLine { .object([("sagas", .array(sagas.map(\.json))), ("more", .boolean(hasMore))]) }
+    package var json: JSONObject { ["sagas": sagas.map(\.json), "more": hasMore] }
 }
 
 /// All about one saga.
@@ -162,18 +169,20 @@ package struct SagaTimelineText {
         }
     }
 
-    package var json: JSONLine {
+    package var json: JSONObject {
         let entries = timeline.map { entry in
-            JSONLine.object([
-                ("timeMilliseconds", .time(entry.time)), ("event", .string(entry.event.kind.rawValue)),
-                ("step", .optional(entry.event.step)),
-                ("operation", .optional(entry.event.operation?.rawValue)),
-                ("participant", .optional(entry.participant)),
-                ("detail", .optional(entry.event.detail)), ("by", .string(entry.author)),
-                ("fencingToken", entry.fencingToken.map { .integer($0.rawValue) } ?? .null),
+            JSONObject([
+                "timeMilliseconds": entry.time,
+                "event": entry.event.kind.rawValue,
+                "step": entry.event.step,
+                "operation": entry.event.operation?.rawValue,
+                "participant": entry.participant,
+                "detail": entry.event.detail,
+                "by": entry.author,
+                "fencingToken": entry.fencingToken.map { $0.rawValue },
             ])
         }
-        return .object(SagaText(saga: saga).fields + [("input", .optional(input)), ("timeline", .array(entries))])
+        return SagaText(saga: saga).fields + ["input": input, "timeline": entries]
     }
 }
 

@@ -5,7 +5,7 @@ import Redlock
 import TaskScheduling
 
 /// What became of the times at which a task was due, for people and as JSON.
-package struct ScheduleAccountText {
+package struct ScheduleAccountText: View {
     package let task: String
     /// The newest first, as the ledger tells them.
     package let entries: [AccountEntry]
@@ -87,26 +87,26 @@ package struct ScheduleAccountText {
     }
 
     /// The fields that the help of `redlock schedule runs` names.
-    package var json: JSONLine {
-        .object([("task", .string(task)), ("entries", .array(entries.reversed().map(Self.json(of:))))])
+    package var json: JSONObject {
+        ["task": task, "entries": entries.reversed().map(Self.json(of:))]
     }
 
-    private static func json(of entry: AccountEntry) -> JSONLine {
+    private static func json(of entry: AccountEntry) -> JSONObject {
         switch entry {
         case .run(let run): ScheduleRunText(run).json
         case .omission(let omission): json(of: omission)
         }
     }
 
-    package static func json(of omission: Omission) -> JSONLine {
-        .object([
-            ("state", .string("omitted")),
-            ("reason", .string(omission.reason.rawValue)),
-            ("count", .integer(Int64(omission.count))),
-            ("occurrence", .string(omission.first.identifier)),
-            ("scheduledForMilliseconds", .time(omission.first.scheduledFor)),
-            ("lastOccurrence", .string(omission.last.identifier)),
-            ("lastScheduledForMilliseconds", .time(omission.last.scheduledFor)),
-        ])
+    package static func json(of omission: Omission) -> JSONObject {
+        [
+            "state": "omitted",
+            "reason": omission.reason.rawValue,
+            "count": omission.count,
+            "occurrence": omission.first.identifier,
+            "scheduledForMilliseconds": omission.first.scheduledFor,
+            "lastOccurrence": omission.last.identifier,
+            "lastScheduledForMilliseconds": omission.last.scheduledFor,
+        ]
     }
 }

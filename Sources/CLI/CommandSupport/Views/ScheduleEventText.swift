@@ -13,14 +13,14 @@ package struct ScheduleEventText {
     package let task: String?
     package let line: String
     /// The fields that the help of `redlock schedule run` names.
-    package let fields: [(String, JSONLine)]
+    package let fields: JSONObject
 
     private init(
         _ importance: Reporter.Verbosity,
         _ kind: String,
         task: String? = nil,
         _ line: String,
-        _ fields: [(String, JSONLine)] = []
+        _ fields: JSONObject = [:]
     ) {
         self.importance = importance
         self.kind = kind
@@ -43,7 +43,7 @@ package struct ScheduleEventText {
                 "omitted",
                 task: task,
                 ScheduleAccountText.sentence(about: task, omission, seenAt: Date()),
-                [("omission", ScheduleAccountText.json(of: omission))]
+                ["omission": ScheduleAccountText.json(of: omission)]
             )
         case .overrun(let task, let run):
             self.init(.quiet, "overdue", task: task, "\(task) was cancelled but has not exited", Self.fields(run))
@@ -53,14 +53,14 @@ package struct ScheduleEventText {
                 "definitionDiffers",
                 task: task,
                 "\(task): \(reason)",
-                [("difference", .string(difference.rawValue)), ("reason", .string(reason))]
+                ["difference": difference.rawValue, "reason": reason]
             )
         case .standingAside(let obstacle, let reason):
             self.init(
                 .quiet,
                 "standingAside",
                 "no task starts here: \(reason)",
-                [("obstacle", .string(obstacle.rawValue)), ("reason", .string(reason))]
+                ["obstacle": obstacle.rawValue, "reason": reason]
             )
         case .ready: self.init(.normal, "ready", "tasks start here again")
         }
@@ -68,10 +68,10 @@ package struct ScheduleEventText {
 
     package init(_ incident: ScheduleIncident) {
         let text: ScheduleIncidentText = ScheduleIncidentText(incident)
-        self.init(.quiet, "incident", task: incident.subject, text.sentence, [("incident", text.json)])
+        self.init(.quiet, "incident", task: incident.subject, text.sentence, ["incident": text.json])
     }
 
-    private static func fields(_ run: RunRecord) -> [(String, JSONLine)] { [("run", ScheduleRunText(run).json)] }
+    private static func fields(_ run: RunRecord) -> JSONObject { ["run": ScheduleRunText(run).json] }
 
     /// The first time that tasks can start on this worker.
     ///
@@ -91,7 +91,7 @@ package struct ScheduleEventText {
             .normal,
             "ending",
             "draining; \(commands) \(grace.readable) to finish",
-            [("commands", .integer(Int64(commandCount))), ("graceMilliseconds", .integer(grace.milliseconds))]
+            ["commands": commandCount, "graceMilliseconds": grace.milliseconds]
         )
     }
 }
@@ -102,7 +102,7 @@ extension ScheduleEventText {
             .normal,
             "reloaded",
             "reloaded \(taskCount) \(taskCount == 1 ? "task" : "tasks")",
-            [("tasks", .integer(Int64(taskCount)))]
+            ["tasks": taskCount]
         )
     }
 
@@ -111,7 +111,7 @@ extension ScheduleEventText {
             .quiet,
             "reloadFailed",
             "the reload failed for these files, whose previous tasks continue unless the file is unsafe: \(reason)",
-            [("reason", .string(reason))]
+            ["reason": reason]
         )
     }
 
@@ -120,7 +120,7 @@ extension ScheduleEventText {
             .normal,
             "listening",
             "/health and /metrics are at \(address)",
-            [("address", .string(address))]
+            ["address": address]
         )
     }
 }

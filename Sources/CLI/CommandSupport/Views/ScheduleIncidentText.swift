@@ -17,13 +17,15 @@ package struct ScheduleIncidentText {
         incident.kind == .timeZone ? incident.reason : "\(incident.subject): \(incident.kind): \(incident.reason)"
     }
 
-    package var json: JSONLine {
-        .object([
-            ("kind", .string(incident.kind.rawValue)), ("subject", .string(incident.subject)),
-            ("reason", .string(incident.reason)),
-            ("occurrence", .optional(incident.occurrence?.identifier)), ("timeMilliseconds", .time(incident.time.date)),
-            ("isOpen", .boolean(isOpen)),
-        ])
+    package var json: JSONObject {
+        [
+            "kind": incident.kind.rawValue,
+            "subject": incident.subject,
+            "reason": incident.reason,
+            "occurrence": incident.occurrence?.identifier,
+            "timeMilliseconds": incident.time.date,
+            "isOpen": isOpen,
+        ]
     }
 
     package static func table(_ incidents: [ScheduleIncidentText], seenAt now: Date) -> [String] {

@@ -5,7 +5,7 @@ import Redlock
 import TaskScheduling
 
 /// The tasks and the workers of a scheduler, for people and as JSON.
-package struct ScheduleListText {
+package struct ScheduleListText: View {
     package let scheduler: String
     package let tasks: [TaskStatus]
     /// Times without a run since the last one, by the names of the tasks.
@@ -132,35 +132,35 @@ package struct ScheduleListText {
     }
 
     /// The fields that the help of `redlock schedule list` names.
-    package var json: JSONLine {
-        .object([
-            ("scheduler", .string(scheduler)),
-            ("tasks", .array(tasks.map(json(of:)))),
-            ("workers", ScheduleWorkersText(workers: workers, style: style, time: time).json),
-        ])
+    package var json: JSONObject {
+        [
+            "scheduler": scheduler,
+            "tasks": tasks.map(json(of:)),
+            "workers": ScheduleWorkersText(workers: workers, style: style, time: time).json,
+        ]
     }
 
-    package func json(of task: TaskStatus) -> JSONLine {
-        func json(of runs: [RunRecord]) -> JSONLine { .array(runs.map { ScheduleRunText($0).json }) }
-        return .object([
-            ("name", .string(task.name)),
-            ("schedule", .string("\(task.schedule)")),
-            ("file", .optional(task.source?.file)),
-            ("line", .optional(task.source?.line)),
-            ("command", .optional(task.source?.command)),
-            ("successor", .optional(task.successor)),
-            ("revision", .optional(task.revision)),
-            ("nextMilliseconds", .time(task.next)),
-            ("pausedSinceMilliseconds", .time(task.pausedSince)),
-            ("pauseNote", .optional(task.pauseNote)),
-            ("running", json(of: task.running)),
-            ("waiting", json(of: task.waiting)),
-            ("backfillCount", .integer(Int64(task.backfillCount))),
-            ("last", task.last.map { ScheduleRunText($0).json } ?? .null),
-            ("omission", omissions[task.name].map(ScheduleAccountText.json(of:)) ?? .null),
-            ("previousSuccessMilliseconds", .time(task.previousSuccess)),
-            ("failuresInARow", .integer(Int64(task.failuresInARow))),
-        ])
+    package func json(of task: TaskStatus) -> JSONObject {
+        func json(of runs: [RunRecord]) -> [JSONObject] { runs.map { ScheduleRunText($0).json } }
+        return [
+            "name": task.name,
+            "schedule": "\(task.schedule)",
+            "file": task.source?.file,
+            "line": task.source?.line,
+            "command": task.source?.command,
+            "successor": task.successor,
+            "revision": task.revision,
+            "nextMilliseconds": task.next,
+            "pausedSinceMilliseconds": task.pausedSince,
+            "pauseNote": task.pauseNote,
+            "running": json(of: task.running),
+            "waiting": json(of: task.waiting),
+            "backfillCount": task.backfillCount,
+            "last": task.last.map { ScheduleRunText($0).json },
+            "omission": omissions[task.name].map(ScheduleAccountText.json(of:)),
+            "previousSuccessMilliseconds": task.previousSuccess,
+            "failuresInARow": task.failuresInARow,
+        ]
     }
 }
 

@@ -55,27 +55,20 @@ package struct ScheduleRunText {
     }
 
     /// The fields that the help of `redlock schedule` names.
-    package var json: JSONLine {
-        .object([
-            ("occurrence", .string(run.occurrence.identifier)),
-            ("origin", .string(run.occurrence.origin.rawValue)),
-            ("scheduledForMilliseconds", .time(run.occurrence.scheduledFor)),
-            ("attempt", .integer(Int64(run.attempt))),
-            ("state", .string(run.state.rawValue)),
-            ("detail", .optional(run.detail)),
-            ("worker", .optional(run.worker)),
-            ("fencingToken", .token(run.fencingToken)),
-            ("startedMilliseconds", .time(run.started)),
-            ("endedMilliseconds", .time(run.ended)),
-            ("latenessMilliseconds", .milliseconds(run.lateness)),
-        ])
-    }
-}
-
-extension JSONLine {
-    /// The Unix time in milliseconds, or null.
-    package static func time(_ date: Date?) -> JSONLine {
-        date.map { .integer(Int64(($0.timeIntervalSince1970 * 1_000).rounded())) } ?? .null
+    package var json: JSONObject {
+        [
+            "occurrence": run.occurrence.identifier,
+            "origin": run.occurrence.origin.rawValue,
+            "scheduledForMilliseconds": run.occurrence.scheduledFor,
+            "attempt": run.attempt,
+            "state": run.state.rawValue,
+            "detail": run.detail,
+            "worker": run.worker,
+            "fencingToken": run.fencingToken,
+            "startedMilliseconds": run.started,
+            "endedMilliseconds": run.ended,
+            "latenessMilliseconds": run.lateness?.milliseconds,
+        ]
     }
 }
 

@@ -5,7 +5,7 @@ import Redlock
 import TaskScheduling
 
 /// The workers of a scheduler: what an operator asks for first whose tasks do not start.
-package struct ScheduleWorkersText {
+package struct ScheduleWorkersText: View {
     package let workers: [WorkerStatus]
     package let style: TextStyle
     package let time: Date
@@ -44,17 +44,15 @@ package struct ScheduleWorkersText {
     }
 
     /// The field `workers` of `redlock schedule list`.
-    package var json: JSONLine {
-        .array(
-            workers.map { worker in
-                .object([
-                    ("name", .string(worker.name)),
-                    ("isThere", .boolean(worker.isThere)),
-                    ("seenMilliseconds", .time(worker.seen)),
-                    ("clockOffsetMilliseconds", .milliseconds(worker.clockOffset)),
-                ])
-            }
-        )
+    package var json: [JSONObject] {
+        workers.map { worker in
+            JSONObject([
+                "name": worker.name,
+                "isThere": worker.isThere,
+                "seenMilliseconds": worker.seen,
+                "clockOffsetMilliseconds": worker.clockOffset.milliseconds,
+            ])
+        }
     }
 }
 

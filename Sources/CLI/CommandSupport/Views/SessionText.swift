@@ -4,7 +4,7 @@ import Foundation
 import SessionManagement
 
 /// Sessions, for people and as JSON; nothing in it opens a session.
-package struct SessionListText {
+package struct SessionListText: View {
     private let sessions: [SessionStatus]
     /// When they were looked at.
     private let time: Date
@@ -49,27 +49,24 @@ package struct SessionListText {
 
     private func text(_ date: Date) -> String { ClockText.brief(of: date, seenAt: time) }
 
-    package var json: JSONLine { .array(sessions.map(Self.json)) }
+    package var json: [JSONObject] { sessions.map(Self.json) }
 
-    package static func json(_ session: SessionStatus) -> JSONLine {
-        .object([
-            ("id", .string(session.id)),
-            ("user", .optional(session.user)),
-            ("device", .optional(session.device)),
-            ("createdMilliseconds", .time(session.created)),
-            ("lastUsedMilliseconds", .time(session.lastUsed)),
-            ("expiryMilliseconds", .time(session.expiry)),
-            ("endReason", .optional(session.endReason?.rawValue)),
-            (
-                "valueBytes",
-                .object(session.valueBytes.sorted { $0.key < $1.key }.map { ($0.key, .integer(Int64($0.value))) })
-            ),
-        ])
+    package static func json(_ session: SessionStatus) -> JSONObject {
+        [
+            "id": session.id,
+            "user": session.user,
+            "device": session.device,
+            "createdMilliseconds": session.created,
+            "lastUsedMilliseconds": session.lastUsed,
+            "expiryMilliseconds": session.expiry,
+            "endReason": session.endReason?.rawValue,
+            "valueBytes": session.valueBytes,
+        ]
     }
 }
 
 /// How many sessions a service has, and what takes their room.
-package struct SessionStatisticsText {
+package struct SessionStatisticsText: View {
     package let count: Int
     package let signedInCount: Int
     package let userCount: Int
@@ -102,25 +99,21 @@ package struct SessionStatisticsText {
         return [summary] + rows.map { $0.map(Reporter.inOneLine) }.linesInColumns
     }
 
-    package var json: JSONLine {
-        .object([
-            ("sessions", .integer(Int64(count))),
-            ("signedIn", .integer(Int64(signedInCount))),
-            ("users", .integer(Int64(userCount))),
-            ("medianBytes", .integer(Int64(sizes.median))),
-            ("largestBytes", .integer(Int64(sizes.last ?? 0))),
-            (
-                "values",
-                .array(
-                    values.map {
-                        .object([
-                            ("name", .string($0.name)), ("sessions", .integer(Int64($0.count))),
-                            ("bytes", .integer(Int64($0.size))),
-                        ])
-                    }
-                )
-            ),
-        ])
+    package var json: JSONObject {
+        [
+            "sessions": count,
+            "signedIn": signedInCount,
+            "users": userCount,
+            "medianBytes": sizes.median,
+            "largestBytes": sizes.last ?? 0,
+            "values": values.map {
+                JSONObject([
+                    "name": $0.name,
+                    "sessions": $0.count,
+                    "bytes": $0.size,
+                ])
+            },
+        ]
     }
 }
 

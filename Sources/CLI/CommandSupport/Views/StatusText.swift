@@ -4,7 +4,7 @@ import Foundation
 import Redlock
 
 /// The state of a lock, for people and as JSON.
-package struct StatusText {
+package struct StatusText: View {
     /// What the nodes together say.
     package enum Verdict: Equatable {
         case held
@@ -146,52 +146,43 @@ package struct StatusText {
     }
 
     /// The fields that the help of `redlock status` names.
-    package var json: JSONLine {
-        let problem: [(String, JSONLine)] = status.counterProblem.map { [("counterProblem", .string($0))] } ?? []
-        let held: JSONLine =
-            switch verdict {
-            case .held: .boolean(true)
-            case .free, .taken: .boolean(false)
-            case .unknown: .null
-            }
-        return .object(
-            [
-                ("name", .string(status.resource)),
-                ("slot", .optional(status.slot)),
-                ("held", held),
-                ("free", verdict == .unknown ? .null : .boolean(verdict == .free)),
-                ("quorumReachable", .boolean(verdict != .unknown)),
-            ] + HolderText.fields(of: status.holder) + [
-                ("sharers", .array(status.sharers.map { .object(HolderText.fields(of: $0)) })),
-                ("lastFencingToken", .token(status.lastFencingToken)),
-                ("waitingClients", .optional(status.waitingClients)),
-                ("slots", .integer(Int64(slots.count))),
-                ("heldSlots", .integer(Int64(heldSlotCount))),
-                ("nodes", .array(status.nodes.indices.map(jsonOfNode))),
-            ] + problem
-        )
+    package var json: JSONObject {
+        let problem: JSONObject = status.counterProblem.map { ["counterProblem": $0] } ?? [:]
+        return [
+            "name": status.resource,
+            "slot": status.slot,
+            "held": verdict == .unknown ? nil : verdict == .held,
+            "free": verdict == .unknown ? nil : verdict == .free,
+            "quorumReachable": verdict != .unknown,
+        ] + HolderText.fields(of: status.holder) + [
+            "sharers": status.sharers.map { HolderText.fields(of: $0) },
+            "lastFencingToken": status.lastFencingToken,
+            "waitingClients": status.waitingClients,
+            "slots": slots.count,
+            "heldSlots": heldSlotCount,
+            "nodes": status.nodes.indices.map(jsonOfNode),
+        ] + problem
     }
 
-    private func jsonOfNode(_ index: Int) -> JSONLine {
+    private func jsonOfNode(_ index: Int) -> JSONObject {
         let node = status.nodes[index]
         let vote = votes?.nodes[index]
-        var (state, holder, number, reason): (String, LockStatus.Holder?, JSONLine, JSONLine) =
-            ("free", nil, .null, .null)
+        var (state, holder, number, reason): (String, LockStatus.Holder?, Int?, String?) =
+            ("free", nil, nil, nil)
         switch node.state {
         case .free: break
         case .held(let theHolder, let ownerNumber):
-            (state, holder, number) = ("held", theHolder, .integer(Int64(ownerNumber)))
+            (state, holder, number) = ("held", theHolder, ownerNumber)
         case .shared: state = "shared"
         case .notALock: state = "notALock"
-        case .unavailable(let text): (state, reason) = ("unavailable", .string(text))
+        case .unavailable(let text): (state, reason) = ("unavailable", text)
         }
-        return .object(
-            [("node", .string(node.name)), ("state", .string(state))] + HolderText.fields(of: holder)
-                + [
-                    ("holder", number), ("reason", reason),
-                    ("voteCounts", vote.map { .boolean($0.hasVote) } ?? .null),
-                    ("voteReason", .optional(vote?.reason)),
-                ]
-        )
+        return ["node": node.name, "state": state] + HolderText.fields(of: holder)
+            + [
+                "holder": number,
+                "reason": reason,
+                "voteCounts": vote.map { $0.hasVote },
+                "voteReason": vote?.reason,
+            ]
     }
 }

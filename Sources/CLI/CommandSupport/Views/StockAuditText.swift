@@ -4,7 +4,7 @@ import Foundation
 import InventoryManagement
 
 /// Which numbers of the stock do not agree, and what becomes of them, for people and as JSON.
-package struct StockAuditText {
+package struct StockAuditText: View {
     package let audit: StockAudit
     /// How many of the levels that differed agree now; nil if none were to be repaired.
     package let repairedCount: Int?
@@ -60,25 +60,25 @@ package struct StockAuditText {
     }
 
     /// The fields that the help of `redlock stock audit` names.
-    package var json: JSONLine {
-        .object([
-            ("timeMilliseconds", .time(time)),
-            ("levels", .integer(Int64(audit.entries.count))),
-            ("repaired", .optional(repairedCount)),
-            ("differences", .array(audit.differences.map(Self.json(of:)))),
-        ])
+    package var json: JSONObject {
+        [
+            "timeMilliseconds": time,
+            "levels": audit.entries.count,
+            "repaired": repairedCount,
+            "differences": audit.differences.map(Self.json(of:)),
+        ]
     }
 
-    private static func json(of entry: StockAudit.Entry) -> JSONLine {
-        .object([
-            ("sku", .string(entry.level.sku)),
-            ("location", .string(entry.level.location)),
-            ("held", .integer(Int64(entry.level.held))),
-            ("heldByBuyers", .integer(Int64(entry.heldByBuyers))),
-            ("backordered", .integer(Int64(entry.level.backordered))),
-            ("owedToBuyers", .integer(Int64(entry.owedToBuyers))),
-            ("onHand", .integer(Int64(entry.level.onHand))),
-            ("moved", .integer(Int64(entry.moved))),
-        ])
+    private static func json(of entry: StockAudit.Entry) -> JSONObject {
+        [
+            "sku": entry.level.sku,
+            "location": entry.level.location,
+            "held": entry.level.held,
+            "heldByBuyers": entry.heldByBuyers,
+            "backordered": entry.level.backordered,
+            "owedToBuyers": entry.owedToBuyers,
+            "onHand": entry.level.onHand,
+            "moved": entry.moved,
+        ]
     }
 }

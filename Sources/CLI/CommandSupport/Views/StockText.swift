@@ -4,7 +4,7 @@ import Foundation
 import InventoryManagement
 
 /// How much there is of articles, for people and as JSON.
-package struct StockLevelsText {
+package struct StockLevelsText: View {
     package let levels: [StockLevel]
 
     package init(levels: [StockLevel]) {
@@ -22,23 +22,23 @@ package struct StockLevelsText {
         return ([header] + rows).withNumbers(from: 2).linesInColumns
     }
 
-    package var json: JSONLine { .array(levels.map(Self.json(of:))) }
+    package var json: [JSONObject] { levels.map(Self.json(of:)) }
 
-    package static func json(of level: StockLevel) -> JSONLine {
-        .object([
-            ("sku", .string(level.sku)),
-            ("location", .string(level.location)),
-            ("onHand", .integer(Int64(level.onHand))),
-            ("held", .integer(Int64(level.held))),
-            ("available", .integer(Int64(level.available))),
-            ("backordered", .integer(Int64(level.backordered))),
-            ("incoming", .integer(Int64(level.incoming))),
-        ])
+    package static func json(of level: StockLevel) -> JSONObject {
+        [
+            "sku": level.sku,
+            "location": level.location,
+            "onHand": level.onHand,
+            "held": level.held,
+            "available": level.available,
+            "backordered": level.backordered,
+            "incoming": level.incoming,
+        ]
     }
 }
 
 /// What one buyer holds or has bought, for people and as JSON.
-package struct StockHoldText {
+package struct StockHoldText: View {
     package let hold: Hold
     /// When it was looked at.
     package var time: Date
@@ -62,6 +62,8 @@ package struct StockHoldText {
         return hold.expiry > time ? "until \(end)" : "expired \(end): the units are available"
     }
 
+    package var lines: [String] { [line] }
+
     package var line: String {
         let state =
             switch hold.state {
@@ -72,28 +74,28 @@ package struct StockHoldText {
         return Reporter.inOneLine("\(hold.key): \(units), \(state)")
     }
 
-    package var json: JSONLine {
-        .object([
-            ("key", .string(hold.key)),
-            ("state", .string(hold.state.rawValue)),
-            ("lines", .array(hold.lines.map(Self.json(of:)))),
-            ("createdMilliseconds", .time(hold.created)),
-            ("expiryMilliseconds", .time(hold.expiry)),
-        ])
+    package var json: JSONObject {
+        [
+            "key": hold.key,
+            "state": hold.state.rawValue,
+            "lines": hold.lines.map(Self.json(of:)),
+            "createdMilliseconds": hold.created,
+            "expiryMilliseconds": hold.expiry,
+        ]
     }
 
-    private static func json(of line: Hold.Line) -> JSONLine {
-        .object([
-            ("sku", .string(line.sku)),
-            ("location", .string(line.location)),
-            ("quantity", .integer(Int64(line.quantity))),
-            ("backordered", .integer(Int64(line.backordered))),
-        ])
+    private static func json(of line: Hold.Line) -> JSONObject {
+        [
+            "sku": line.sku,
+            "location": line.location,
+            "quantity": line.quantity,
+            "backordered": line.backordered,
+        ]
     }
 }
 
 /// What buyers hold, for people and as JSON.
-package struct StockHoldsText {
+package struct StockHoldsText: View {
     private let holds: [StockHoldText]
 
     package init(holds: [Hold]) {
@@ -107,11 +109,11 @@ package struct StockHoldsText {
         return holds.map { [$0.hold.key, $0.units, $0.end].map(Reporter.inOneLine) }.linesInColumns
     }
 
-    package var json: JSONLine { .array(holds.map(\.json)) }
+    package var json: [JSONObject] { holds.map(\.json) }
 }
 
 /// What came and went of an article, for people and as JSON.
-package struct StockHistoryText {
+package struct StockHistoryText: View {
     package let movements: [StockMovement]
     /// When they were looked at.
     package var time: Date
@@ -137,24 +139,22 @@ package struct StockHistoryText {
         return rows.linesInColumns
     }
 
-    package var json: JSONLine {
-        .array(
-            movements.map { movement in
-                .object([
-                    ("timeMilliseconds", .time(movement.date)),
-                    ("location", .string(movement.location)),
-                    ("quantity", .integer(Int64(movement.quantity))),
-                    ("kind", .string(movement.kind.rawValue)),
-                    ("key", .string(movement.key)),
-                    ("note", .optional(movement.note)),
-                ])
-            }
-        )
+    package var json: [JSONObject] {
+        movements.map { movement in
+            JSONObject([
+                "timeMilliseconds": movement.date,
+                "location": movement.location,
+                "quantity": movement.quantity,
+                "kind": movement.kind.rawValue,
+                "key": movement.key,
+                "note": movement.note,
+            ])
+        }
     }
 }
 
 /// What a change by an operator has done, for people and as JSON.
-package struct StockChangeText {
+package struct StockChangeText: View {
     package let sku: String
     package let location: String
     /// How many units came; below zero if they went, and zero if the change was applied before.
@@ -189,6 +189,8 @@ package struct StockChangeText {
         self.ended = ended
     }
 
+    package var lines: [String] { [line] }
+
     package var line: String {
         let effect = quantity == 0 ? "nothing changed: \(key) was applied before" : "\(quantity.signed) \(sku)"
         let orders = [("complete now", complete), ("cancelled (notify their buyers)", ended)].map { what, keys in
@@ -199,15 +201,15 @@ package struct StockChangeText {
         )
     }
 
-    package var json: JSONLine {
-        .object([
-            ("sku", .string(sku)),
-            ("location", .string(location)),
-            ("change", .integer(Int64(quantity))),
-            ("onHand", .integer(Int64(onHand))),
-            ("complete", .array(complete.map(JSONLine.string))),
-            ("ended", .array(ended.map(JSONLine.string))),
-        ])
+    package var json: JSONObject {
+        [
+            "sku": sku,
+            "location": location,
+            "change": quantity,
+            "onHand": onHand,
+            "complete": complete,
+            "ended": ended,
+        ]
     }
 }
 

@@ -31,16 +31,20 @@ package struct StoreDiagnosisText {
     }
 
     /// The fields that the help of `redlock doctor` names.
-    package var json: JSONLine {
+    package var json: JSONObject {
         let checks = diagnosis.findings.map {
-            JSONLine.object([
-                ("check", .string($0.need.rawValue)), ("verdict", .string($0.verdict.rawValue)),
-                ("reason", .string($0.reason)), ("remedy", .optional($0.remedy)),
+            JSONObject([
+                "check": $0.need.rawValue,
+                "verdict": $0.verdict.rawValue,
+                "reason": $0.reason,
+                "remedy": $0.remedy,
             ])
         }
-        return .object([
-            ("store", .string(diagnosis.store)), ("server", .optional(diagnosis.server)),
-            ("contents", .array(diagnosis.contents.map { .string($0) })), ("checks", .array(checks)),
-        ])
+        return [
+            "store": diagnosis.store,
+            "server": diagnosis.server,
+            "contents": diagnosis.contents.map { $0 },
+            "checks": checks,
+        ]
     }
 }

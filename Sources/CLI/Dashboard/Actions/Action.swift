@@ -45,7 +45,7 @@ struct Action: Sendable {
         (self.kind, self.name, self.group, self.store, self.slot) = (kind, name, group, store, slot)
     }
 
-    init(_ fields: FormFields) throws(UsageError) {
+    init(_ fields: [String: String]) throws(UsageError) {
         guard let kind = fields["kind"].flatMap(Kind.init), let name = fields["name"],
             // What is recorded of an action has a bound.
             ["name", "group", "store"].allSatisfy({ fields[$0]?.utf8.count ?? 0 <= 1_024 }),
@@ -54,8 +54,16 @@ struct Action: Sendable {
         self.init(kind, name, of: fields["group"], in: fields["store"], slot: fields["slot"].flatMap { Int($0) })
     }
 
-    var fields: FormFields {
-        FormFields(["kind": kind.rawValue, "name": name, "group": group, "store": store, "slot": slot.map { "\($0)" }])
+    var fields: [String: String] {
+        ["kind": kind.rawValue, "name": name, "group": group, "store": store, "slot": slot.map { "\($0)" }]
+            .compactMapValues(\.self)
+    }
+
+    var query: String {
+        var url: URLComponents = URLComponents()
+        url.queryItems = fields.sorted(by: <).map(URLQueryItem.init)
+        // In a form, a plus sign stands for a space.
+        return url.percentEncodedQuery?.replacing("+", with: "%2B") ?? ""
     }
 
     var title: String {
@@ -131,7 +139,7 @@ extension Action {
         /// For how long a unit is reserved.
         let duration: Duration
 
-        init(_ fields: FormFields) throws {
+        init(_ fields: [String: String]) throws {
             func text(_ name: String, _ what: String) throws -> String {
                 let text = Reporter.inOneLine(fields[name] ?? "").withoutBlankEnds
                 guard (1...80).contains(text.utf8.count) else { throw UsageError("\(what) has 1 to 80 bytes") }

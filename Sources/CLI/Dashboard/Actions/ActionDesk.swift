@@ -44,7 +44,7 @@ struct ActionDesk: Sendable {
     /// When a wrong token was recorded last: a visitor without the token must not fill the disk.
     private static let lastRefusal = Mutex<ContinuousClock.Instant?>(nil)
 
-    func ask(_ fields: FormFields) async -> Answer {
+    func ask(_ fields: [String: String]) async -> Answer {
         do {
             let action = try Action(fields)
             return Answer(status: 200, page: Self.form(action, try await action.question(in: overview.sources)))
@@ -54,7 +54,7 @@ struct ActionDesk: Sendable {
     }
 
     /// - Parameter peer: the address that the request came from.
-    func act(_ fields: FormFields, from peer: String) async -> Answer {
+    func act(_ fields: [String: String], from peer: String) async -> Answer {
         do {
             let (action, consent) = (try Action(fields), try Action.Consent(fields))
             func record(_ event: String, _ detail: String? = nil) async throws {
@@ -98,15 +98,16 @@ struct ActionDesk: Sendable {
         from peer: String,
         detail: String?
     ) async throws(CommandFailure) {
-        let line = JSONLine.object(
-            [("event", .string(event)), ("timeMilliseconds", .time(Date()))]
-                + action.fields.pairs.map { ($0.name, .string($0.value)) } + [
-                    ("person", .string(consent.person)), ("reason", .string(consent.reason)), ("peer", .string(peer)),
-                    ("detail", .optional(detail)),
-                ]
-        )
+        let line: JSONObject =
+            ["event": event, "timeMilliseconds": Date()]
+            + JSONObject(action.fields) + [
+                "person": consent.person,
+                "reason": consent.reason,
+                "peer": peer,
+                "detail": detail,
+            ]
         let isWritten = await withCheckedContinuation { continuation in
-            output.async { continuation.resume(returning: StandardOutput.write(line.text)) }
+            output.async { continuation.resume(returning: StandardOutput.write(line.jsonText)) }
         }
         guard isWritten else {
             throw CommandFailure(exitCode: ExitStatus.systemError, "the action cannot be recorded on standard output")
@@ -116,7 +117,7 @@ struct ActionDesk: Sendable {
     // MARK: Pages
 
     private static func form(_ action: Action, _ question: Action.Question) -> String {
-        let hidden = (action.fields.pairs + [("holding", question.holding)]).map {
+        let hidden = (action.fields.sorted(by: <) + [("holding", question.holding)]).map {
             Markup.html("<input type=\"hidden\" name=\"\($0.0)\" value=\"\($0.1)\">")
         }
         let duration = Markup.html(

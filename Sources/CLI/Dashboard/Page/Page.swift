@@ -200,9 +200,10 @@ struct PageUpdates {
             if sentMarkup.updateValue(markup, forKey: piece) != markup { pieces.append(markup) }
         }
         sent = numbers
-        let data = JSONLine.object([
-            ("title", .string(page.title)), ("pieces", .array(pieces.map { .string($0.text) })),
+        let data = JSONObject([
+            "title": page.title,
+            "pieces": pieces.map { $0.text },
         ])
-        return "data: \(data.text)\n\n"
+        return "data: \(data.jsonText)\n\n"
     }
 }

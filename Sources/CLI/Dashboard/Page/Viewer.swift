@@ -36,7 +36,7 @@ struct Viewer: Sendable {
     func link(to action: Action) -> Markup {
         guard mayAct else { return "" }
         return .html(
-            "<a class=\"action\" href=\"action?\(action.fields.query)\" aria-label=\"\(action.title)\">\(action.kind.verb)…</a>"
+            "<a class=\"action\" href=\"action?\(action.query)\" aria-label=\"\(action.title)\">\(action.kind.verb)…</a>"
         )
     }
 }

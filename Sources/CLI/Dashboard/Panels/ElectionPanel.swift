@@ -54,7 +54,7 @@ struct ElectionPanel: Panel {
         return Set(leader + election.candidates.map { "\($0.candidate.identity) campaigns for \"\(election.name)\"" })
     }
 
-    var json: JSONLine { election.json }
+    var json: JSONObject { election.json }
 
     var gauges: [Gauge] {
         [

@@ -14,7 +14,7 @@ protocol Panel: Sendable {
     var isComplete: Bool { get }
     /// What processes do in it, each as a sentence: the journal tells when they begin and end.
     var roles: Set<String> { get }
-    var json: JSONLine { get }
+    var json: JSONObject { get }
     var gauges: [Gauge] { get }
     func markup(for viewer: Viewer) -> Markup
 }

@@ -34,7 +34,7 @@ struct PoolPanel: Panel {
         }
     }
 
-    var json: JSONLine { pool.json }
+    var json: JSONObject { pool.json }
 
     var gauges: [Gauge] {
         [Gauge("pool_waiting_claims", "How many claims wait.", ["pool": pool.pool], pool.waiting.count)]

@@ -56,8 +56,8 @@ struct SagasPanel: Panel {
         )
     }
 
-    var json: JSONLine {
-        SagaStatisticsText(statistics: statistics).json.adding("sagas", .array(sagas.map { SagaText(saga: $0).json }))
+    var json: JSONObject {
+        SagaStatisticsText(statistics: statistics).json + ["sagas": sagas.map { SagaText(saga: $0).json }]
     }
 
     var gauges: [Gauge] {

@@ -94,9 +94,8 @@ struct SchedulePanel: Panel {
         Set(list.workers.filter(\.isThere).map { "\($0.name) works for the scheduler \"\(list.scheduler)\"" })
     }
 
-    var json: JSONLine {
-        let strips = list.tasks.map { ($0.name, self.strips[$0.name]?.json ?? .null) }
-        return list.json.adding("strips", .object(strips))
+    var json: JSONObject {
+        list.json + ["strips": Dictionary(list.tasks.map { ($0.name, strips[$0.name]?.json) }) { $1 }]
     }
 
     var gauges: [Gauge] {

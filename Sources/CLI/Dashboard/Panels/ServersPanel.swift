@@ -38,7 +38,7 @@ struct ServersPanel: Panel {
         return DiagnosisText.reason(of: node) + (remedy.map { "; \($0)" } ?? "")
     }
 
-    var json: JSONLine { text.json }
+    var json: JSONObject { text.json }
 
     var gauges: [Gauge] {
         [

@@ -14,7 +14,7 @@ struct SessionsPanel: Panel {
 
     var headline: String { "\(statistics.count.grouped) live, \(statistics.signedInCount.grouped) signed in" }
 
-    var json: JSONLine { statistics.json }
+    var json: JSONObject { statistics.json }
 
     var gauges: [Gauge] {
         [

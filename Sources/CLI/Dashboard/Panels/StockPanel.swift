@@ -48,15 +48,16 @@ struct StockPanel: Panel {
         audit.advice.map { [Trouble(severity: .warning, subject: "audit", text: "Stock: \($0)")] } ?? []
     }
 
-    var json: JSONLine {
+    var json: JSONObject {
         let rooms = crowds.map {
-            JSONLine.object([
-                ("room", .string($0.room)), ("buyers", .optional($0.buyerCount)),
-                ("processes", .optional($0.processCount)),
+            JSONObject([
+                "room": $0.room,
+                "buyers": $0.buyerCount,
+                "processes": $0.processCount,
             ])
         }
-        let levels = levels.map { StockLevelsText.json(of: $0).adding("rung", .string(rung(of: $0).rawValue)) }
-        return .object([("levels", .array(levels)), ("waitingRooms", .array(rooms)), ("audit", audit.json)])
+        let levels = levels.map { StockLevelsText.json(of: $0) + ["rung": rung(of: $0).rawValue] }
+        return ["levels": levels, "waitingRooms": rooms, "audit": audit.json]
     }
 
     var gauges: [Gauge] {

@@ -34,7 +34,7 @@ struct StorePanel: Panel {
             }
     }
 
-    var json: JSONLine { text.json }
+    var json: JSONObject { text.json }
 
     var gauges: [Gauge] {
         [

@@ -82,16 +82,16 @@ struct TaskStrip: Sendable {
         (oldest...newest).map { (Self.start(of: $0), cells[$0] ?? Cell()) }
     }
 
-    var json: JSONLine {
-        .array(
-            halfHours.map { start, cell in
-                .object([
-                    ("startMilliseconds", .time(start)), ("succeeded", .optional(cell.succeeded)),
-                    ("failed", .optional(cell.failed)), ("running", .optional(cell.running)),
-                    ("hasOmissions", .boolean(cell.hasOmissions)),
-                ])
-            }
-        )
+    var json: [JSONObject] {
+        halfHours.map { start, cell in
+            JSONObject([
+                "startMilliseconds": start,
+                "succeeded": cell.succeeded,
+                "failed": cell.failed,
+                "running": cell.running,
+                "hasOmissions": cell.hasOmissions,
+            ])
+        }
     }
 
     /// The height of a mark tells the same as its colour.

@@ -1,5 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import ArgumentParser
+
+private struct ConnectionHelp: ParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(usage: "", helpNames: [])
+
+    @OptionGroup(title: ConnectionOptions.title) var options: ClientOptions
+}
+
 /// A page of `redlock help` that belongs to no subcommand; `man redlock` includes them all.
 enum HelpTopic: String, CaseIterable {
     case configuration
@@ -13,8 +21,8 @@ enum HelpTopic: String, CaseIterable {
         case .configuration:
             """
             SERVERS
-              Set them with --redis (once per node), REDLOCK_REDIS (comma separated), or "redis" in the --config \
-            file. The default is redis://127.0.0.1:6379.
+              Set them with --redis (once per node), REDLOCK_REDIS (comma separated), or
+              "redis" in the --config file. The default is redis://127.0.0.1:6379.
 
               redis://HOST:PORT/DB#NAME  port, database and node name are optional
               rediss://HOST              TLS
@@ -24,13 +32,13 @@ enum HelpTopic: String, CaseIterable {
 
               HOST:PORT, valkey://, valkeys://, unix:// and ?db=N work too.
 
-              Passwords are refused on the command line. Use REDLOCK_REDIS_PASSWORD, or \
-            redis://USER:PASSWORD@HOST in the environment or the file. Percent-encode # % / : ? @ [ ] , and \
-            spaces there, such as @ as %40.
+              Passwords are refused on the command line. Use REDLOCK_REDIS_PASSWORD, or
+              redis://USER:PASSWORD@HOST in the environment or the file. Percent-encode # %
+              / : ? @ [ ] , and spaces there, such as @ as %40.
 
             CONFIGURATION FILE
-              One JSON object, with the long options as keys. Options override the environment, which overrides \
-            the file.
+              One JSON object, with the long options as keys. Options override the
+              environment, which overrides the file.
 
               {"redis": ["rediss://a.example", "rediss://b.example", "rediss://c.test"],
                "password": "…", "tls-ca": "ca.pem", "tls-certificate": "client.pem",
@@ -38,7 +46,8 @@ enum HelpTopic: String, CaseIterable {
                "node-timeout": "100ms", "max-ttl": "30s", "quorum": 2,
                "drift": "standard", "prefix": "redlock:", "compatible": false,
                "connect-timeout": "2s", "trust-uptime": false, "outage-tolerance": "1m",
-               "assume-no-eviction": false, "failover-bound": "10s", "acknowledged-votes": false,
+               "assume-no-eviction": false, "failover-bound": "10s", "acknowledged-votes":
+               false,
                "password-file": "…", "tls-server-name": "…", "tls-pin": "server.pem",
                "ttl": "10s", "wait": "1m", "conflict-exit-code": 1, "label": "…",
                "note": "…", "signal": "TERM", "kill-after": "5s", "max-hold": "1h",
@@ -54,7 +63,7 @@ enum HelpTopic: String, CaseIterable {
             FILES
               ~/.local/state/redlock/local  the servers of `redlock local`
             """
-        case .connection: OptionSections.connectionOptions
+        case .connection: ConnectionHelp.helpMessage(columns: 79)
         case .environment:
             """
             ENVIRONMENT
@@ -80,24 +89,28 @@ enum HelpTopic: String, CaseIterable {
         case .events:
             """
             EVENTS
-              With --json, each event is one line on standard error. It has "event", "timeMilliseconds" (Unix \
-            time), "resource" once known, and these fields:
+              With --json, each event is one line on standard error. It has "event",
+              "timeMilliseconds" (Unix time), "resource" once known, and these fields:
 
-              waiting      holder, holderSinceMilliseconds, holderHost, holderProcess, holderNote, \
-            holderRemainingMilliseconds; otherHolders (of slots): [{owner, host, process, sinceMilliseconds, \
-            note, keptUntilMilliseconds, remainingMilliseconds}]; units (of claim); nodesWithoutVote (empty if \
-            there is a quorum): [{node, reason, quarantineMilliseconds}]
-              acquired     owner, fencingToken, slot, waitedMilliseconds, validityMilliseconds
+              waiting      holder, holderSinceMilliseconds, holderHost, holderProcess,
+                           holderNote, holderRemainingMilliseconds; otherHolders (of
+                           slots): [{owner, host, process, sinceMilliseconds, note,
+                           keptUntilMilliseconds, remainingMilliseconds}]; units (of
+                           claim); nodesWithoutVote (empty if there is a quorum): [{node,
+                           reason, quarantineMilliseconds}]
+              acquired     owner, fencingToken, slot, waitedMilliseconds,
+                           validityMilliseconds
               signal       signal: it was forwarded to the command
               exited       exitCode, signal
               lost         reason (lost, maximumHold), signal, killAfterMilliseconds
               unstoppable  reason, keepsLock, lockEndsAfterMilliseconds
               overrun      the command may have outlived the lease
               released     heldMilliseconds, staysMilliseconds (the rest of --min-hold)
-              releaseUnconfirmed  staysMilliseconds, longestRemainingMilliseconds, nodes: [{node, outcome}]
+              releaseUnconfirmed  staysMilliseconds, longestRemainingMilliseconds, nodes:
+                                  [{node, outcome}]
               warning      message
-              error        code, message, exitCode, nodes; with timedOut also the holder, as in waiting. See \
-            `redlock help exit-codes`.
+              error        code, message, exitCode, nodes; with timedOut also the holder,
+                           as in waiting. See `redlock help exit-codes`.
             """
         case .exitCodes:
             """
@@ -116,15 +129,18 @@ enum HelpTopic: String, CaseIterable {
             Otherwise run, elect and claim exit with the code of their command.
 
             ERROR CODES (--json), by exit code
-              1      timedOut, notHeld, enrolmentRefused, noSuchCandidate, handoverFailed, noLedger, noTasks, \
-            unknownTask, runsAlready, notConfirmed, noStore, noSession, conflictingRequest, claimedAlready, \
-            unknownUnit, unknownClaim, unitInUse, differences, insufficient, unknownArticle, unknownHold, \
-            holdEnded, keyReused, keyTooOld, countOutdated, countUnderWay, unknownSaga, notStuck, unrepeatable, \
-            migrationPending
-              64     usage, slotCountRefused, neverSatisfiable, wouldDeadlock, otherDatabase
-              69     quorumUnavailable, overloaded, votesMissing, notALock, outOfTouch, ledgerUnavailable, \
-            storeUnavailable, storeUnfit, outcomeUnknown, gateUnavailable, tokenOutdated, databaseRestored, \
-            locksUnavailable, undecodable, newerSchema, storeRejected
+              1      timedOut, notHeld, enrolmentRefused, noSuchCandidate, handoverFailed,
+                     noLedger, noTasks, unknownTask, runsAlready, notConfirmed, noStore,
+                     noSession, conflictingRequest, claimedAlready, unknownUnit,
+                     unknownClaim, unitInUse, differences, insufficient, unknownArticle,
+                     unknownHold, holdEnded, keyReused, keyTooOld, countOutdated,
+                     countUnderWay, unknownSaga, notStuck, unrepeatable, migrationPending
+              64     usage, slotCountRefused, neverSatisfiable, wouldDeadlock,
+                     otherDatabase
+              69     quorumUnavailable, overloaded, votesMissing, notALock, outOfTouch,
+                     ledgerUnavailable, storeUnavailable, storeUnfit, outcomeUnknown,
+                     gateUnavailable, tokenOutdated, databaseRestored, locksUnavailable,
+                     undecodable, newerSchema, storeRejected
               70     internalError, clientShutDown
               71     systemError
               75     lost, maximumHold, revoked, outdatedHolder, incompleteTransfer

@@ -33,15 +33,15 @@ struct ConfiguredCommandOptions: ParsableArguments {
 
     /// Runs the body as ``run(with:about:_:)`` does, and prints what it found or did.
     ///
-    /// - Parameter body: answers the same for people and for programs.
+    /// - Parameter body: returns the result.
     func printAnswer(
         with options: PartialSettings,
-        _ body: @escaping @Sendable (Settings) async throws -> (text: String, json: JSONLine)
+        _ body: @escaping @Sendable (Settings) async throws -> any View
     ) throws -> Never {
         let printsJSON = output.json
         try run(with: options) { settings in
             let answer = try await body(settings)
-            try StandardOutput.writeResult(printsJSON ? answer.json.text : answer.text)
+            try StandardOutput.write(answer, asJSON: printsJSON)
             return ExitStatus.success
         }
     }

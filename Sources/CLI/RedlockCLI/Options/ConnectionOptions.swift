@@ -13,9 +13,7 @@ struct ConnectionOptions: ParsableArguments {
         parsing: .unconditionalSingleValue,
         help: ArgumentHelp(
             "The Redis servers, separated by commas; repeatable.",
-            discussion: """
-                See `redlock help configuration`.
-                """,
+            discussion: "`redlock help connection` has the options for TLS and timeouts.",
             valueName: "url"
         )
     )
@@ -29,6 +27,17 @@ struct ConnectionOptions: ParsableArguments {
     )
     var config: String?
 
+    @OptionGroup(visibility: .hidden) var client: ClientOptions
+
+    var partialSettings: PartialSettings {
+        var settings: PartialSettings = client.partialSettings
+        settings.redis = redis.isEmpty ? nil : ServerList.urls(inEach: redis)
+        return settings
+    }
+}
+
+/// The connection options that only `redlock help connection` lists.
+struct ClientOptions: ParsableArguments {
     @Option(
         name: .long,
         parsing: .unconditional,
@@ -178,7 +187,6 @@ struct ConnectionOptions: ParsableArguments {
     /// What these options say, for `Settings`.
     var partialSettings: PartialSettings {
         PartialSettings(
-            redis: redis.isEmpty ? nil : ServerList.urls(inEach: redis),
             nodeTimeout: nodeTimeout,
             connectTimeout: connectTimeout,
             outageTolerance: outageTolerance,

@@ -2,6 +2,7 @@
 
 import CommandSupport
 import Foundation
+import ProcessSupervision
 import Redlock
 
 extension Settings {
@@ -117,29 +118,15 @@ extension WaitPolicy {
 extension LockOptions {
     /// The library's own label, and the user before it: `user@host:pid`.
     ///
-    /// The user is taken from the environment, or else from the file of local users: a look-up may ask a directory server.
+    /// The environment comes first, because a lookup may ask a directory server.
     static let defaultLabel: String = {
         let environment = ProcessInfo.processInfo.environment
         let user =
-            ["USER", "LOGNAME"].compactMap { environment[$0] }.first { !$0.isEmpty } ?? localUserName
+            ["USER", "LOGNAME"].compactMap { environment[$0] }.first { !$0.isEmpty } ?? UserAccount.current?.name
             ?? String(geteuid())
         return "\(user)@\(RedlockConfiguration().label)"
     }()
 
-    private static var localUserName: String? {
-        if geteuid() == 0 { return "root" }
-        guard let users = try? SettingsFile.contents(path: "/etc/passwd") else { return nil }
-        return userName(of: geteuid(), inPasswords: String(decoding: users, as: UTF8.self))
-    }
-
-    /// The name of a user in a text as /etc/passwd has it.
-    static func userName(of user: uid_t, inPasswords text: String) -> String? {
-        for line in text.split(whereSeparator: \.isNewline) {
-            let fields = line.split(separator: ":", omittingEmptySubsequences: false)
-            if fields.count > 2, fields[2] == String(user), !fields[0].isEmpty { return String(fields[0]) }
-        }
-        return nil
-    }
 }
 
 extension Lease {

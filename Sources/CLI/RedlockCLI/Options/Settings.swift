@@ -13,7 +13,7 @@ struct Settings: Sendable {
     var endpoints: [RedisEndpoint]
     /// What the user should know before anything is done.
     let warnings: [String]
-    /// The line of the configuration file whose value no client accepts.
+    /// The configuration file, if only its values can make the client refuse its configuration.
     var invalidSettingLocation: String?
 
     static let defaultNode = "redis://127.0.0.1:6379"
@@ -34,14 +34,10 @@ struct Settings: Sendable {
             environment: PartialSettings(environment: environment),
             file: file?.settings ?? PartialSettings(),
             warnings: file?.warnings ?? [],
-            serversInFile: file?.serversLocation
+            serversInFile: file?.settings.redis == nil ? nil : configurationPath
         )
-        settings.invalidSettingLocation = file?.location { [endpoints = settings.endpoints] fileSettings in
-            let configuration: RedlockConfiguration = options.or(fileSettings).configuration
-            guard case .failure(let error) = Result(catching: { try configuration.validate(endpoints) }) else {
-                return nil
-            }
-            return "\(error)"
+        if file != nil, (try? options.configuration.validate(settings.endpoints)) != nil {
+            settings.invalidSettingLocation = configurationPath
         }
         try await settings.checkPasswordFiles()
         if let configurationPath, let password = file?.settings.password,
@@ -95,11 +91,6 @@ struct Settings: Sendable {
             )
         }
         let urls = values.redis ?? [defaultNode]
-        for url in urls where RedisURLText(url).fragment?.contains("," as Character) == true {
-            warnings.append(
-                "\(RedisURLText(url).redacted) is one server with a comma in its name; write %2C, or a full URL for each server"
-            )
-        }
         return Settings(
             values: values,
             nodesAreDefault: values.redis == nil,

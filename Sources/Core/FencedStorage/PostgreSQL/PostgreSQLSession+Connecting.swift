@@ -58,11 +58,14 @@
         }
 
         /// The settings for which we have defaults, as libpq takes them from the string, the service and the environment.
-        private static func effectiveSettings(of connectionString: String) throws(StorageError) -> [String: String] {
+        ///
+        /// Nil if the service is defined where only libpq finds it.
+        private static func effectiveSettings(of connectionString: String) throws(StorageError) -> [String: String]? {
             let environment: [String: String] = ProcessInfo.processInfo.environment
             var settings: [String: String] = try validate(connectionString)
             if let service = settings["service"] ?? environment["PGSERVICE"] {
-                settings.merge(ServiceFile.settings(of: service, environment: environment)) { given, _ in given }
+                guard let found = ServiceFile.settings(of: service, environment: environment) else { return nil }
+                settings.merge(found) { given, _ in given }
             }
             for (keyword, variable) in [
                 "host": "PGHOST", "hostaddr": "PGHOSTADDR", "connect_timeout": "PGCONNECT_TIMEOUT",
@@ -80,9 +83,9 @@
             address: String? = nil
         ) throws(StorageError) -> OpaquePointer {
             let seconds = max(1, (timeout.bounded.milliseconds + 999) / 1_000)
-            let given: [String: String] = try effectiveSettings(of: connectionString)
-            let hasSeveralHosts: Bool = [given["host"], given["hostaddr"]].contains { $0?.contains(",") == true }
-            let findsPrimary: Bool = hasSeveralHosts && given["target_session_attrs"] == nil
+            let given: [String: String]? = try effectiveSettings(of: connectionString)
+            let hasSeveralHosts: Bool = [given?["host"], given?["hostaddr"]].contains { $0?.contains(",") == true }
+            let findsPrimary: Bool = hasSeveralHosts && given?["target_session_attrs"] == nil
             // libpq translates its messages in a program that has set a locale.
             let untranslated: locale_t? = newlocale(0, "C", nil)
             let previousLocale: locale_t? = uselocale(untranslated)
@@ -92,7 +95,7 @@
             }
             // Names are compared as bytes, so the encoding is fixed.
             let settings: KeyValuePairs<String, String?> = [
-                "connect_timeout": given["connect_timeout"] == nil ? "\(seconds)" : nil,
+                "connect_timeout": given != nil && given?["connect_timeout"] == nil ? "\(seconds)" : nil,
                 "target_session_attrs": findsPrimary ? (PQlibVersion() >= 140_000 ? "primary" : "read-write") : nil,
                 "hostaddr": address,
                 "dbname": connectionString, "client_encoding": "UTF8", "fallback_application_name": "redlock-guard",

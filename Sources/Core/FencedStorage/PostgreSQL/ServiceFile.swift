@@ -11,23 +11,18 @@
 /// libpq reports a service's settings only after connecting, and then mixed with its own defaults.
 /// See https://www.postgresql.org/docs/current/libpq-pgservice.html.
 enum ServiceFile {
-    /// The places that distributions compile into libpq.
-    private static let systemFolders: [String] = [
-        "/etc/postgresql-common", "/etc/sysconfig/pgsql", "/etc/postgresql", "/etc", "/usr/local/pgsql/etc",
-        "/opt/homebrew/etc/postgresql", "/usr/local/etc/postgresql",
-    ]
-
-    /// The settings of the first file that defines the service; libpq reports a missing one.
-    static func settings(of service: String, environment: [String: String]) -> [String: String] {
+    /// The settings of the first file that defines the service; nil if it is in none that the environment locates.
+    static func settings(of service: String, environment: [String: String]) -> [String: String]? {
         let home: String = environment["HOME"] ?? FileManager.default.homeDirectoryForCurrentUser.path()
-        let folders: [String] = environment["PGSYSCONFDIR"].map { [$0] } ?? systemFolders
-        let paths: [String] =
-            [environment["PGSERVICEFILE"] ?? home + "/.pg_service.conf"] + folders.map { $0 + "/pg_service.conf" }
+        let paths: [String] = [
+            environment["PGSERVICEFILE"] ?? home + "/.pg_service.conf",
+            environment["PGSYSCONFDIR"].map { $0 + "/pg_service.conf" },
+        ].compactMap(\.self)
         for path in paths {
             guard let bytes = FileManager.default.contents(atPath: path) else { continue }
             if let found = settings(of: service, in: String(decoding: bytes, as: UTF8.self)) { return found }
         }
-        return [:]
+        return nil
     }
 
     /// As in libpq, the first section of that name and the first value of each setting count.

@@ -4,39 +4,34 @@
 public struct StorageError: Error, Hashable, Sendable, CustomStringConvertible {
     /// What is known of the write; more may come.
     public struct Code: Hashable, Sendable, CustomStringConvertible {
-        private enum Value: String {
-            case invalidConnectionString, unreachable, refused, conflict, timedOut, outcomeUnknown
-            case newerSchema, rowMissing, unexpectedValue, invalidArgument
-        }
+        /// The name of the code.
+        public let description: String
 
-        private let value: Value
+        private init(_ name: String) { description = name }
 
         /// The connection string cannot be read.
-        public static let invalidConnectionString = Code(value: .invalidConnectionString)
+        public static let invalidConnectionString = Code("invalidConnectionString")
         /// There is no connection, or none any more; nothing was written.
-        public static let unreachable = Code(value: .unreachable)
+        public static let unreachable = Code("unreachable")
         /// The store answered with an error, and a database undid the transaction; ``StorageError/sqlState`` tells which, where
         /// there is one.
-        public static let refused = Code(value: .refused)
+        public static let refused = Code("refused")
         /// Another transaction was in the way, so that this one was undone; the same transaction may succeed when it is tried
         /// again.
-        public static let conflict = Code(value: .conflict)
+        public static let conflict = Code("conflict")
         /// It took too long; nothing was written.
-        public static let timedOut = Code(value: .timedOut)
+        public static let timedOut = Code("timedOut")
         /// No answer came to the commit: all was written or nothing, see ``SQLDatabase/resolve(_:)``.
-        public static let outcomeUnknown = Code(value: .outcomeUnknown)
+        public static let outcomeUnknown = Code("outcomeUnknown")
         /// The tables were made by a newer version of the code.
-        public static let newerSchema = Code(value: .newerSchema)
+        public static let newerSchema = Code("newerSchema")
         /// The row that carries the fencing token is not there.
-        public static let rowMissing = Code(value: .rowMissing)
+        public static let rowMissing = Code("rowMissing")
         /// A column is not there, or its value is not of the type that was asked for.
-        public static let unexpectedValue = Code(value: .unexpectedValue)
+        public static let unexpectedValue = Code("unexpectedValue")
 
         /// An argument of this call cannot be used.
-        public static let invalidArgument = Code(value: .invalidArgument)
-
-        /// The name of the code.
-        public var description: String { value.rawValue }
+        public static let invalidArgument = Code("invalidArgument")
     }
 
     /// What is known of the write.

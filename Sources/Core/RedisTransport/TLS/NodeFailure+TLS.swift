@@ -2,6 +2,7 @@
 
 #if TLS
 
+    import RedlockSupport
     internal import NIOCore
     internal import NIOSSL
     import PlatformLibc
@@ -105,14 +106,8 @@
                 + "expired; configure a CA file, or update the pinned certificate"
         }
 
-        /// As 2026-01-31, in UTC.
-        private static func day(_ time: time_t) -> String {
-            var time = time
-            var parts = tm()
-            gmtime_r(&time, &parts)
-            func twoDigits(_ number: CInt) -> String { number < 10 ? "0\(number)" : "\(number)" }
-            return "\(parts.tm_year + 1900)-\(twoDigits(parts.tm_mon + 1))-\(twoDigits(parts.tm_mday))"
-        }
+        /// The UTC date, such as 2026-01-31.
+        private static func day(_ time: time_t) -> Substring { Duration.seconds(time).timeText.prefix { $0 != " " } }
     }
 
 #endif

@@ -22,47 +22,15 @@ extension RedisEndpoint {
     /// The URL of a plain server with a node name, without credentials and options; nil for a group or a cluster.
     package func url(named name: String) -> String? {
         guard topology == .direct else { return nil }
-        let fragment: String = RedisURLText.encoded(name)
+        let fragment: String = RedisURLText.encoded(name, also: "%@#?,; ")
         switch address {
         case .host: return "redis\(tls == nil ? "" : "s")://\(self)\(database == 0 ? "" : "/\(database)")#\(fragment)"
         case .unixSocket(let path):
-            return "redis+unix://\(RedisURLText.encoded(path))\(database == 0 ? "" : "?db=\(database)")#\(fragment)"
+            return
+                "redis+unix://\(RedisURLText.encoded(path, also: "%@#?,; "))\(database == 0 ? "" : "?db=\(database)")#\(fragment)"
         }
     }
 
-    /// Applies the options after the `?` of a URL.
-    mutating func apply(query: Substring) throws(Problem) {
-        let isSentinel: Bool = if case .sentinel = topology { true } else { false }
-        var sentinelUser: String?
-        for option in query.split(separator: "&", omittingEmptySubsequences: false) {
-            let parts: [Substring] = option.split(separator: "=", maxSplits: 1)
-            guard parts.count == 2, let value = try? RedisURLText.decoded(parts[1], reserved: " ") else {
-                throw Problem("each query option must be NAME=VALUE, with a percent-encoded value")
-            }
-            switch parts[0] {
-            case "addr" where topology != .direct: additionalAddresses.append(try address(in: parts[1]))
-            case "database", "db": database = try Self.database(parts[1])
-            case "password-file": credentialsProvider = .passwordFile(value)
-            case "sentinel-user" where isSentinel: sentinelUser = value
-            case "sentinel-password" where isSentinel: sentinelCredentials = RedisCredentials(password: value)
-            case "tls-ca" where tls != nil: tls?.certificateAuthorityFile = value
-            case "tls-pin" where tls != nil: tls?.pinnedCertificateFile = value
-            case "tls-server-name" where tls != nil: tls?.serverName = value
-            case "allow-data-loss" where Bool(value) != nil: allowsDataLoss = value == "true"
-            default:
-                // The name is not repeated: it may be part of a password with an unescaped character.
-                throw Problem(
-                    "a query option is not valid here; use database, password-file, allow-data-loss=true, "
-                        + "addr (Sentinel and Cluster), sentinel-user, sentinel-password, "
-                        + "or with TLS tls-ca, tls-pin and tls-server-name"
-                )
-            }
-        }
-        guard sentinelUser == nil || sentinelCredentials != nil else {
-            throw Problem("sentinel-user needs sentinel-password")
-        }
-        sentinelCredentials?.username = sentinelUser
-    }
 }
 
 extension RedisEndpoint.Address {

@@ -4,46 +4,41 @@
 public struct RedlockError: Error, Sendable {
     /// The kinds of errors; more may come.
     public struct Code: Hashable, Sendable, CustomStringConvertible {
-        private enum Value: String {
-            case timedOut, quorumUnavailable, lost, notHeld, invalidConfiguration, invalidArgument, clientShutDown
-            case enrolmentRefused, heldByTask, slotCountRefused, notALock, leaseEnds, overloaded
-        }
+        /// The name of the code.
+        public let description: String
 
-        private let value: Value
+        private init(_ name: String) { description = name }
 
         /// Others hold the lock, and the time to wait for it is over; the nodes work.
-        public static let timedOut = Code(value: .timedOut)
+        public static let timedOut = Code("timedOut")
         /// Too few nodes answered for any decision; the lock may be held or free.
-        public static let quorumUnavailable = Code(value: .quorumUnavailable)
+        public static let quorumUnavailable = Code("quorumUnavailable")
         /// The call never reached the nodes: the queue of this client was full, or the wait ended while the call was in it.
-        public static let overloaded: Code = Code(value: .overloaded)
+        public static let overloaded: Code = Code("overloaded")
         /// The lease ended before the work under it did.
-        public static let lost = Code(value: .lost)
+        public static let lost = Code("lost")
         /// What was to be done does not fit into what is left of the lease.
-        public static let leaseEnds = Code(value: .leaseEnds)
+        public static let leaseEnds = Code("leaseEnds")
         /// The task that asks runs under the lock already, so that waiting for it would never end.
-        public static let heldByTask = Code(value: .heldByTask)
+        public static let heldByTask = Code("heldByTask")
         /// There are more or fewer slots than were asked for, and some of them are held.
-        public static let slotCountRefused = Code(value: .slotCountRefused)
+        public static let slotCountRefused = Code("slotCountRefused")
         /// So many nodes have something in place of the lock that is none that no client can be granted it; forced release
         /// deletes that.
-        public static let notALock = Code(value: .notALock)
+        public static let notALock = Code("notALock")
         /// The owner token does not hold the lock.
-        public static let notHeld = Code(value: .notHeld)
+        public static let notHeld = Code("notHeld")
         /// The configuration of the client cannot be used.
-        public static let invalidConfiguration = Code(value: .invalidConfiguration)
+        public static let invalidConfiguration = Code("invalidConfiguration")
         /// An argument of this call cannot be used.
-        public static let invalidArgument = Code(value: .invalidArgument)
+        public static let invalidArgument = Code("invalidArgument")
         /// The nodes cannot be enrolled as they were to be; nothing was changed unless the message says so.
-        public static let enrolmentRefused = Code(value: .enrolmentRefused)
+        public static let enrolmentRefused = Code("enrolmentRefused")
         /// The client was shut down.
-        public static let clientShutDown = Code(value: .clientShutDown)
+        public static let clientShutDown = Code("clientShutDown")
 
         /// Whether the nodes gave no decision, so that a later retry may succeed.
         package var isOutage: Bool { self == .quorumUnavailable || self == .overloaded }
-
-        /// The name of the code.
-        public var description: String { value.rawValue }
     }
 
     /// What one node contributed to the failure.

@@ -17,6 +17,11 @@ package enum LockKind: Hashable, Sendable {
     /// How many slots there can be under one name: scripts look at one after the other.
     package static let maximumSlotCount = 256
 
+    /// The exclusive lock of one name or several, in the given order.
+    package init(unchecked names: [String]) {
+        self = names.count == 1 ? .exclusive(ResourceName(names[0])) : .several(names.map { ResourceName($0) })
+    }
+
     /// How many names can be locked at once.
     static let maximumNameCount = 64
 

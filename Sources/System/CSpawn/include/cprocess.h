@@ -30,9 +30,6 @@ pid_t cprocess_parent(pid_t process);
 /// Whether the program that `process` runs has this name; the system keeps 15 characters of it.
 bool cprocess_is_named(pid_t process, const char *name);
 
-/// Starts so many threads at the same time and ends them again. Returns 0, or the errno for which one could not be started.
-int cprocess_try_threads(int count);
-
 /// Stops glibc's allocator from creating more arenas; does nothing with another C library.
 void cprocess_limit_arenas(void);
 

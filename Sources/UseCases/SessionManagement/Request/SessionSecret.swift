@@ -1,5 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Crypto
+
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
+
 /// What a browser keeps as its cookie: 192 bits of chance, in 32 characters.
 struct SessionSecret: Hashable, Sendable {
     private static let length = 32
@@ -30,13 +38,13 @@ struct SessionSecret: Hashable, Sendable {
     }
 
     private init(hashOf text: String) {
-        self.text = Base64URL.text(of: Array(SHA256.digest(of: text).prefix(24)))
+        self.text = Base64URL.text(of: Array(SHA256.hash(data: Data(text.utf8)).prefix(24)))
     }
 
     /// What stores know the session by: half of its SHA-256, from which the secret cannot be found.
     var digest: SessionDigest {
         let digits = Array("0123456789abcdef".utf8)
-        let bytes = SHA256.digest(of: text).prefix(16)
+        let bytes = Array(SHA256.hash(data: Data(text.utf8)).prefix(16))
         return SessionDigest(
             text: String(decoding: bytes.flatMap { [digits[Int($0 >> 4)], digits[Int($0 & 15)]] }, as: UTF8.self)
         )
@@ -49,12 +57,6 @@ enum Base64URL {
 
     /// The text of bytes whose number can be divided by 3.
     static func text(of bytes: [UInt8]) -> String {
-        var text: [UInt8] = []
-        text.reserveCapacity(bytes.count / 3 * 4)
-        for place in stride(from: 0, to: bytes.count, by: 3) {
-            let bits = Int(bytes[place]) << 16 | Int(bytes[place + 1]) << 8 | Int(bytes[place + 2])
-            for shift in [18, 12, 6, 0] { text.append(digits[bits >> shift & 63]) }
-        }
-        return String(decoding: text, as: UTF8.self)
+        Data(bytes).base64EncodedString().replacing("+", with: "-").replacing("/", with: "_")
     }
 }

@@ -81,7 +81,7 @@ struct BenchCommand: ParsableCommand {
             let text = try await settings.finishing(client) {
                 try await Self.measure(client, settings, duration, concurrency: concurrency, progress)
             }
-            try StandardOutput.writeResult(printsJSON ? text.json.text : text.lines.joined(separator: "\n"))
+            try StandardOutput.write(text, asJSON: printsJSON)
             guard text.handOver.overlapCount == 0 else {
                 throw CommandFailure(
                     exitCode: ExitStatus.internalError,

@@ -5,7 +5,7 @@ import Foundation
 import Redlock
 
 /// What `redlock bench` measured, for people and as JSON.
-struct BenchmarkText {
+struct BenchmarkText: View {
     let nodes: [String]
     let quorum: Int
     /// How long each measurement was to go on.
@@ -51,48 +51,43 @@ struct BenchmarkText {
     }
 
     /// The fields that the help of `redlock bench` names.
-    var json: JSONLine {
-        .object([
-            ("nodes", .array(nodes.map(JSONLine.string))),
-            ("quorum", .integer(Int64(quorum))),
-            ("concurrency", .integer(Int64(throughput.taskCount))),
-            ("durationMilliseconds", .integer(duration.milliseconds)),
-            ("uncontended", Self.json(of: uncontended)),
-            ("throughput", Self.json(of: throughput)),
-            (
-                "handOver",
-                .object([
-                    ("tasks", .integer(Int64(handOver.taskCount))),
-                    ("holdMilliseconds", .integer(hold.milliseconds)),
-                    ("elapsedMilliseconds", .integer(handOver.elapsed.milliseconds)),
-                    ("acquisitions", .integer(Int64(handOver.acquisitionCount))),
-                    ("acquisitionsPerSecond", .integer(Int64(handOver.acquisitionsPerSecond.rounded()))),
-                    ("gapMicroseconds", Self.json(of: handOver.gap)),
-                    ("overlaps", .integer(Int64(handOver.overlapCount))),
-                ])
-            ),
-        ])
+    var json: JSONObject {
+        [
+            "nodes": nodes,
+            "quorum": quorum,
+            "concurrency": throughput.taskCount,
+            "durationMilliseconds": duration.milliseconds,
+            "uncontended": Self.json(of: uncontended),
+            "throughput": Self.json(of: throughput),
+            "handOver": JSONObject([
+                "tasks": handOver.taskCount,
+                "holdMilliseconds": hold.milliseconds,
+                "elapsedMilliseconds": handOver.elapsed.milliseconds,
+                "acquisitions": handOver.acquisitionCount,
+                "acquisitionsPerSecond": handOver.acquisitionsPerSecond.rounded(),
+                "gapMicroseconds": Self.json(of: handOver.gap),
+                "overlaps": handOver.overlapCount,
+            ]),
+        ]
     }
 
-    private static func json(of result: CycleResult) -> JSONLine {
-        .object([
-            ("tasks", .integer(Int64(result.taskCount))),
-            ("elapsedMilliseconds", .integer(result.elapsed.milliseconds)),
-            ("cycles", .integer(Int64(result.release.count))),
-            ("cyclesPerSecond", .integer(Int64(result.cyclesPerSecond.rounded()))),
-            ("acquireMicroseconds", json(of: result.acquire)),
-            ("releaseMicroseconds", json(of: result.release)),
-        ])
+    private static func json(of result: CycleResult) -> JSONObject {
+        [
+            "tasks": result.taskCount,
+            "elapsedMilliseconds": result.elapsed.milliseconds,
+            "cycles": result.release.count,
+            "cyclesPerSecond": result.cyclesPerSecond.rounded(),
+            "acquireMicroseconds": json(of: result.acquire),
+            "releaseMicroseconds": json(of: result.release),
+        ]
     }
 
-    private static func json(of latencies: LatencyHistogram) -> JSONLine {
-        func microseconds(_ duration: Duration) -> JSONLine { .integer(Int64(duration.microseconds.rounded(.up))) }
-        return .object([
-            ("p50", microseconds(latencies.percentile(0.5))),
-            ("p90", microseconds(latencies.percentile(0.9))),
-            ("p99", microseconds(latencies.percentile(0.99))),
-            ("max", microseconds(latencies.longest)),
-        ])
+    private static func json(of latencies: LatencyHistogram) -> JSONObject {
+        func microseconds(_ duration: Duration) -> Int64 { Int64(duration.microseconds.rounded(.up)) }
+        return [
+            "p50": microseconds(latencies.percentile(0.5)), "p90": microseconds(latencies.percentile(0.9)),
+            "p99": microseconds(latencies.percentile(0.99)), "max": microseconds(latencies.longest),
+        ]
     }
 }
 

@@ -207,7 +207,7 @@ struct ElectCommand: ResourceCommand {
         try InterruptibleOperation.runUntilInterrupted {
             for await leadership in elector.observe() {
                 let text = LeadershipText(leadership, of: name, time: Date(), style: .standardOutput)
-                guard try StandardOutput.writeLine(printsJSON ? text.json.text : text.line) else { break }
+                guard try StandardOutput.writeLine(text.text(asJSON: printsJSON)) else { break }
             }
             return ExitStatus.success
         }
@@ -226,7 +226,7 @@ struct ElectCommand: ResourceCommand {
                     terms: try await elector.history()
                 )
             }
-            try StandardOutput.writeResult(printsJSON ? text.json.text : text.lines.joined(separator: "\n"))
+            try StandardOutput.write(text, asJSON: printsJSON)
             return ExitStatus.success
         }
     }

@@ -7,7 +7,7 @@ import Redlock
 /// One change that `redlock watch` saw, for people and as JSON.
 ///
 /// Texts come from others in part, so every line is made printable before it is coloured.
-struct ChangeText {
+struct ChangeText: View {
     private let change: LockChange
     /// When it was seen.
     private let time: Date
@@ -20,6 +20,8 @@ struct ChangeText {
     }
 
     // MARK: For people
+
+    var lines: [String] { [line] }
 
     /// The time, the name, and what happened to it, in one line.
     var line: String {
@@ -123,17 +125,15 @@ struct ChangeText {
     // MARK: JSON
 
     /// The fields that the help of `redlock watch` names.
-    var json: JSONLine {
+    var json: JSONObject {
         let (event, fields) = content
-        return .object(
-            [
-                ("event", .string(event)),
-                ("timeMilliseconds", .integer(Int64(time.timeIntervalSince1970 * 1_000))),
-            ] + fields
-        )
+        return [
+            "event": event,
+            "timeMilliseconds": Int64(time.timeIntervalSince1970 * 1_000),
+        ] + fields
     }
 
-    private var content: (event: String, fields: [(String, JSONLine)]) {
+    private var content: (event: String, fields: JSONObject) {
         switch change {
         case .held(let status): ("held", Self.fields(of: status))
         case .acquired(let status): ("acquired", Self.fields(of: status))
@@ -141,9 +141,9 @@ struct ChangeText {
             (
                 "changedHands",
                 Self.fields(of: status) + [
-                    ("formerOwner", .optional(former.label)),
-                    ("formerHost", .optional(former.host)),
-                    ("formerProcess", .optional(former.process.map { Int($0) })),
+                    "formerOwner": former.label,
+                    "formerHost": former.host,
+                    "formerProcess": former.process,
                 ]
             )
         case .released(let resource, let former): ("released", Self.fields(of: resource, former))
@@ -157,43 +157,43 @@ struct ChangeText {
         case .notALock(let status):
             (
                 "notALock",
-                [("resource", .string(status.title)), ("count", .integer(Int64(status.notALockCount)))]
+                ["resource": status.title, "count": status.notALockCount]
             )
-        case .foreignDataGone(let resource): ("foreignDataGone", [("resource", .string(resource))])
+        case .foreignDataGone(let resource): ("foreignDataGone", ["resource": resource])
         case .nodeUnreachable(let node, let reason):
-            ("nodeUnreachable", [("node", .string(node)), ("reason", .string(reason))])
+            ("nodeUnreachable", ["node": node, "reason": reason])
         case .nodeLostVote(let node, let reason):
-            ("nodeLostVote", [("node", .string(node)), ("reason", .string(reason))])
-        case .nodeRegainedVote(let node): ("nodeRegainedVote", [("node", .string(node))])
-        case .quorumLost(let nodes): ("quorumLost", [("nodes", .array(nodes.map(Reporter.json(of:))))])
-        case .quorumRegained: ("quorumRegained", [])
+            ("nodeLostVote", ["node": node, "reason": reason])
+        case .nodeRegainedVote(let node): ("nodeRegainedVote", ["node": node])
+        case .quorumLost(let nodes): ("quorumLost", ["nodes": nodes.map(Reporter.json(of:))])
+        case .quorumRegained: ("quorumRegained", [:])
         }
     }
 
-    private static func fields(of status: LockStatus) -> [(String, JSONLine)] {
+    private static func fields(of status: LockStatus) -> JSONObject {
         fields(of: status.title, status.holder) + [
-            ("lastFencingToken", .token(status.lastFencingToken)),
-            ("waitingClients", .optional(status.waitingClients)),
+            "lastFencingToken": status.lastFencingToken,
+            "waitingClients": status.waitingClients,
         ]
     }
 
-    private static func fields(of resource: String, _ holder: LockStatus.Holder?) -> [(String, JSONLine)] {
-        [("resource", .string(resource))] + HolderText.fields(of: holder)
+    private static func fields(of resource: String, _ holder: LockStatus.Holder?) -> JSONObject {
+        ["resource": resource] + HolderText.fields(of: holder)
     }
 
-    private static func fields(ofSharers status: LockStatus, count: Int) -> [(String, JSONLine)] {
+    private static func fields(ofSharers status: LockStatus, count: Int) -> JSONObject {
         [
-            ("resource", .string(status.title)),
-            ("count", .integer(Int64(count))),
-            ("sharers", .array(status.sharers.map { .object(HolderText.fields(of: $0)) })),
+            "resource": status.title,
+            "count": count,
+            "sharers": status.sharers.map { HolderText.fields(of: $0) },
         ]
     }
 
-    private static func fields(of status: LockStatus, count: Int) -> [(String, JSONLine)] {
+    private static func fields(of status: LockStatus, count: Int) -> JSONObject {
         [
-            ("resource", .string(status.title)),
-            ("count", .integer(Int64(count))),
-            ("waitingClients", .optional(status.waitingClients)),
+            "resource": status.title,
+            "count": count,
+            "waitingClients": status.waitingClients,
         ]
     }
 }

@@ -49,7 +49,7 @@ struct HistoryCommand: ResourceCommand {
                     status: try await client.inspect(name)
                 )
             }
-            try StandardOutput.writeResult(printsJSON ? text.json.text : text.lines.joined(separator: "\n"))
+            try StandardOutput.write(text, asJSON: printsJSON)
             return ExitStatus.success
         }
     }

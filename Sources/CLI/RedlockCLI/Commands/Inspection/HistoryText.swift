@@ -5,7 +5,7 @@ import Foundation
 import Redlock
 
 /// Who had a lock, for people and as JSON.
-struct HistoryText {
+struct HistoryText: View {
     let name: String
     let grants: [RecordedGrant]
     let status: LockStatus
@@ -43,28 +43,26 @@ struct HistoryText {
     }
 
     /// The fields that the help of `redlock history` names.
-    var json: JSONLine {
-        .object([
-            ("name", .string(name)),
-            ("holder", .optional(status.holder?.label)),
-            ("grants", .array(grants.map(Self.json(of:)))),
-        ])
+    var json: JSONObject {
+        [
+            "name": name,
+            "holder": status.holder?.label,
+            "grants": grants.map(Self.json(of:)),
+        ]
     }
 
-    private static func json(of grant: RecordedGrant) -> JSONLine {
-        .object(
-            [
-                ("fencingToken", .token(grant.fencingToken)),
-                ("owner", .optional(grant.holder.label)),
-                ("note", .optional(grant.holder.note)),
-            ]
-                + GrantRow.fields(
-                    host: grant.holder.host,
-                    process: grant.holder.process,
-                    began: grant.holder.since,
-                    ended: grant.ended,
-                    ending: grant.ending
-                ) + [("heldUntilMilliseconds", .milliseconds(grant.keptUntil))]
-        )
+    private static func json(of grant: RecordedGrant) -> JSONObject {
+        [
+            "fencingToken": grant.fencingToken,
+            "owner": grant.holder.label,
+            "note": grant.holder.note,
+        ]
+            + GrantRow.fields(
+                host: grant.holder.host,
+                process: grant.holder.process,
+                began: grant.holder.since,
+                ended: grant.ended,
+                ending: grant.ending
+            ) + ["heldUntilMilliseconds": grant.keptUntil?.milliseconds]
     }
 }

@@ -43,7 +43,7 @@ struct ListCommand: ParsableCommand {
             let locks = try await settings.calling { try await client.locks(matching: pattern) }
             let text = ListText(locks)
             if printsJSON {
-                try StandardOutput.writeResult(text.json.text)
+                try StandardOutput.writeResult(text.json.jsonText)
             } else if !locks.isEmpty {
                 try StandardOutput.writeResult(text.lines.joined(separator: "\n"))
             }

@@ -71,7 +71,7 @@ struct StatusCommand: ResourceCommand {
                     quorum: votes?.quorum ?? settings.values.votesNeeded(ofNodes: status.nodes.count)
                 )
             }
-            try StandardOutput.writeResult(printsJSON ? text.json.text : text.lines.joined(separator: "\n"))
+            try StandardOutput.write(text, asJSON: printsJSON)
             guard text.verdict != .unknown else {
                 let hint = settings.nodesAreDefault ? CommandFailure.hintToStartServers : ""
                 throw CommandFailure(exitCode: ExitStatus.unavailable, "\(text.lackOfQuorum)\(hint)")

@@ -22,8 +22,9 @@ struct WatchCommand: ParsableCommand {
 
             EVENTS (--json)
               all           event, timeMilliseconds; for locks, resource
-              held, acquired  owner, host, process, sinceMilliseconds, note, keptUntilMilliseconds, \
-            remainingMilliseconds, lastFencingToken, waitingClients
+              held, acquired  owner, host, process, sinceMilliseconds, note,
+                              keptUntilMilliseconds, remainingMilliseconds,
+                              lastFencingToken, waitingClients
               changedHands  the same, and formerOwner, formerHost, formerProcess
               released, expired, lost, forgotten  the holder, as last seen
               sharersJoined, sharersLeft  count, sharers
@@ -72,7 +73,7 @@ struct WatchCommand: ParsableCommand {
             let changes = try await settings.calling { try client.changes(matching: pattern, every: interval) }
             for await change in changes {
                 let text = ChangeText(change, time: Date(), style: .standardOutput)
-                guard try StandardOutput.writeLine(printsJSON ? text.json.text : text.line) else { break }
+                guard try StandardOutput.writeLine(text.text(asJSON: printsJSON)) else { break }
             }
             return ExitStatus.success
         }

@@ -135,13 +135,13 @@ struct AcquireCommand: ResourceCommand {
 
     private static func text(for lease: any HeldLock, asJSON: Bool) -> String {
         guard asJSON else { return OwnerTokenInput.output(of: lease.ownerToken) }
-        return JSONLine.object([
-            ("name", .string(lease.resource)),
-            ("token", .string(lease.ownerToken.secretText)),
-            ("fencingToken", .token(lease.token)),
-            ("validityMilliseconds", .integer(lease.remaining.milliseconds)),
-            ("owner", .string(lease.ownerLabel)),
-        ]).text
+        return JSONObject([
+            "name": lease.resource,
+            "token": lease.ownerToken.secretText,
+            "fencingToken": lease.token,
+            "validityMilliseconds": lease.remaining.milliseconds,
+            "owner": lease.ownerLabel,
+        ]).jsonText
     }
 }
 

@@ -58,10 +58,11 @@ struct ExtendCommand: ResourceCommand {
                 return validity
             }
             if printsJSON {
-                let line = JSONLine.object([
-                    ("name", .string(name)), ("validityMilliseconds", .integer(validity.milliseconds)),
+                let line = JSONObject([
+                    "name": name,
+                    "validityMilliseconds": validity.milliseconds,
                 ])
-                try StandardOutput.writeResult(line.text)
+                try StandardOutput.writeResult(line.jsonText)
             }
             return ExitStatus.success
         }

@@ -50,8 +50,7 @@ struct LockWish: Sendable {
 extension LockWish {
     /// One name or several, for one holder alone.
     init(names: [String]) {
-        let names = names.map { ResourceName($0) }
-        self.init(lock: names.count == 1 ? .exclusive(names[0]) : .several(names))
+        self.init(lock: LockKind(unchecked: names))
     }
 
     /// What the options of a command ask for.

@@ -91,8 +91,8 @@ struct ReleaseCommand: ResourceCommand {
                 }
             }
             if printsJSON {
-                let line = JSONLine.object([("name", .string(name)), ("released", .boolean(wasHeld))])
-                try StandardOutput.writeResult(line.text)
+                let line = JSONObject(["name": name, "released": wasHeld])
+                try StandardOutput.writeResult(line.jsonText)
             }
             guard wasHeld else {
                 let message =

@@ -31,11 +31,12 @@ struct RunCommand: ResourceCommand {
             ENVIRONMENT
               REDLOCK_NAME           the lock names, one per line
               REDLOCK_OWNER          the label
-              REDLOCK_FENCING_TOKEN  increases with each grant; have your store reject lower ones. Unset with \
-            --compatible and --shared
+              REDLOCK_FENCING_TOKEN  increases with each grant; have your store reject
+                                     lower ones. Unset with --compatible and --shared
               REDLOCK_SLOT           with --slots: the slot, from 0
               REDLOCK_DEADLINE_MS    with --max-hold: its end, in Unix milliseconds
-              REDLOCK_HELD           all enclosing locks; requesting one again would deadlock, and exits with 64
+              REDLOCK_HELD           all enclosing locks; requesting one again would
+                                     deadlock, and exits with 64
 
             Passwords are removed from the environment.
 
@@ -45,31 +46,15 @@ struct RunCommand: ResourceCommand {
               redlock run -w 30s -E 99 deploy -- make deploy  # wait 30 s, else exit 99
               redlock run --max-hold 1h --ttl 30s -k 9s backup -- ./backup   # 1 h at most
               redlock run deploy -c 'git pull && make'         # a line for /bin/sh
-              redlock run -w 5s --min-hold 30s hourly -- ./job # started by cron on several hosts: once
-              redlock run -s data -- ./report.sh               # with other readers; writers use -x
+              # started by cron on several hosts: once
+              redlock run -w 5s --min-hold 30s hourly -- ./job
+              # with other readers; writers use -x
+              redlock run -s data -- ./report.sh
               redlock run stock orders -- ./book.sh            # both or none
               redlock run --slots 4 gpu -c 'CUDA_VISIBLE_DEVICES=$REDLOCK_SLOT ./train'
               redlock run export -c './export --fence "$REDLOCK_FENCING_TOKEN"'
             """
     )
-
-    /// What `redlock run --help` shows; `redlock help run` shows everything.
-    static let everydayOptions: [String] = [
-        "--command", "--wait", "--no-wait", "--conflict-exit-code", "--ttl", "--max-hold", "--min-hold",
-        "--wait-quarantine", "--shared", "--slots", "--verbose", "--quiet", "--json",
-    ]
-    static let briefDiscussion: String = """
-        Waits for the lock, runs the command, renews the lock, releases it, and exits with the command's code. If the \
-        lock is lost, the command is stopped and the exit code is 75. The command receives REDLOCK_FENCING_TOKEN.
-
-        EXAMPLES
-          redlock run nightly-report -- ./report.sh --all
-          redlock run -n deploy -- make deploy             # fail at once if held
-          redlock run -w 10m deploy -c 'git pull && make'  # wait up to 10 minutes
-          redlock run -w 5s --min-hold 30s hourly -- ./job # cron on several hosts
-
-        `redlock help run` has all options, signals and variables.
-        """
 
     @OptionGroup(title: ConnectionOptions.title) var connection: ConnectionOptions
     @OptionGroup var profile: ProfileOptions

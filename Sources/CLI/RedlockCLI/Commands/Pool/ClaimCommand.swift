@@ -35,7 +35,8 @@ struct ClaimCommand: ParsableCommand {
 
             EXAMPLES
               redlock claim imx8 -c './flash.sh "$REDLOCK_UNIT_1"'
-              redlock claim -w 30m --name "job-$CI_JOB_ID" 'imx8:2[ram>=4],power-meter' -- ./test.sh
+              redlock claim -w 30m --name "job-$CI_JOB_ID" 'imx8:2[ram>=4],power-meter' \\
+                -- ./test.sh
               redlock claim --pool licences matlab -- matlab -batch report
               redlock claim port -c './server --port "${REDLOCK_UNIT_1_ADDRESS##*:}"'
             """

@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import CommandSupport
+import CrontabDaemon
 import Foundation
 import Logging
 import ProcessSupervision

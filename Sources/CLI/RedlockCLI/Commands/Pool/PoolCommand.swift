@@ -78,9 +78,9 @@ struct PoolDefineCommand: ParsableCommand {
             let change = try await pool.use { try await $0.define(units) }
             let parts = [("added", change.added), ("changed", change.changed), ("removed", change.removed)]
             let texts = parts.filter { !$0.1.isEmpty }.map { "\($0.0) \($0.1.joined(separator: ", "))" }
-            return (
+            return Message(
                 texts.isEmpty ? "the pool \(pool.name) already matches the file" : texts.joined(separator: "; "),
-                .object(parts.map { ($0.0, .array($0.1.map { .string($0) })) })
+                ["added": change.added, "changed": change.changed, "removed": change.removed]
             )
         }
     }
@@ -122,7 +122,7 @@ struct PoolListCommand: ParsableCommand {
             try common.run { pool in
                 var text = try await Self.board(of: pool)
                 text.style = .standardOutput
-                return (text.lines.joined(separator: "\n"), text.json)
+                return text
             }
         }
         let (options, path) = (common.partialSettings, common.connection.config)
@@ -134,7 +134,7 @@ struct PoolListCommand: ParsableCommand {
             while true {
                 var text = try await Self.board(of: pool)
                 text.style = .standardOutput
-                guard try printsJSON ? StandardOutput.writeLine(text.json.text) : screen.show(text.lines) else {
+                guard try printsJSON ? StandardOutput.writeLine(text.json.jsonText) : screen.show(text.lines) else {
                     return ExitStatus.success
                 }
                 try await Task.sleep(for: .seconds(1))
@@ -189,7 +189,7 @@ struct PoolShowCommand: ParsableCommand {
             let waiting = try await pool.use { try await $0.claims() }
                 .filter { $0.units.isEmpty && $0.request.canUse(unit.definition) }.map(\.name)
             let text = PoolUnitText(unit: unit)
-            return (text.lines(waiting: waiting).joined(separator: "\n"), text.json(waiting: waiting))
+            return Message(text.lines(waiting: waiting).joined(separator: "\n"), text.json(waiting: waiting))
         }
     }
 }
@@ -219,7 +219,7 @@ struct PoolHistoryCommand: ParsableCommand {
             let text = PoolHistoryText(uses: try await pool.use { try await $0.history(of: unit, limit: limit) })
             // A name that was mistyped has no history either.
             if text.uses.isEmpty { _ = try await pool.unit(unit) }
-            return (text.lines.joined(separator: "\n"), .object([("unit", .string(unit)), ("uses", text.json)]))
+            return Message(lines: text.lines, json: JSONObject(["unit": unit, "uses": text.json]))
         }
     }
 }
@@ -255,26 +255,21 @@ struct PoolExplainCommand: ParsableCommand {
                 ].map(Reporter.inOneLine)
             }
             let first = Reporter.inOneLine("\(claim) waits for \(wait.request): \(wait.summary ?? "it is the next")")
-            return (
+            return Message(
                 ([first] + obstacles.linesInColumns).joined(separator: "\n"),
-                .object([
-                    ("claim", .string(claim)),
-                    ("request", .string("\(wait.request)")),
-                    ("claimsAhead", .integer(Int64(wait.claimsAhead))),
-                    ("hasUnitsKept", .boolean(wait.hasUnitsKept)),
-                    ("freeCount", .integer(Int64(wait.freeCount))),
-                    (
-                        "obstacles",
-                        .array(
-                            wait.obstacles.map { obstacle in
-                                .object([
-                                    ("unit", .string(obstacle.unit)),
-                                    ("reason", .string(obstacle.state.text(at: now))),
-                                    ("usualUseMilliseconds", .milliseconds(obstacle.usualUse)),
-                                ])
-                            }
-                        )
-                    ),
+                JSONObject([
+                    "claim": claim,
+                    "request": "\(wait.request)",
+                    "claimsAhead": wait.claimsAhead,
+                    "hasUnitsKept": wait.hasUnitsKept,
+                    "freeCount": wait.freeCount,
+                    "obstacles": wait.obstacles.map { obstacle in
+                        JSONObject([
+                            "unit": obstacle.unit,
+                            "reason": obstacle.state.text(at: now),
+                            "usualUseMilliseconds": obstacle.usualUse?.milliseconds,
+                        ])
+                    },
                 ])
             )
         }

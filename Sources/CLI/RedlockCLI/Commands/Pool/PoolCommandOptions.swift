@@ -61,7 +61,7 @@ struct PoolCommandOptions: ParsableArguments {
     ///   - body: answers the same for people and for programs.
     func run(
         isNew: Bool = false,
-        _ body: @escaping @Sendable (OpenPool) async throws -> (text: String, json: JSONLine)
+        _ body: @escaping @Sendable (OpenPool) async throws -> any View
     ) throws -> Never {
         let (options, path, reporter) = (partialSettings, connection.config, output.reporter(resource: nil))
         let printsJSON = output.json
@@ -71,7 +71,7 @@ struct PoolCommandOptions: ParsableArguments {
             let answer = try await settings.finishing(client) {
                 try await body(try await OpenPool(settings, client, isNew: isNew))
             }
-            try StandardOutput.writeResult(printsJSON ? answer.json.text : answer.text)
+            try StandardOutput.write(answer, asJSON: printsJSON)
             return ExitStatus.success
         }
     }
@@ -84,7 +84,7 @@ struct PoolCommandOptions: ParsableArguments {
         try run { pool in
             try await pool.use(change)
             let text = PoolUnitText(unit: try await pool.unit(unit))
-            return (text.line, text.json)
+            return text
         }
     }
 }

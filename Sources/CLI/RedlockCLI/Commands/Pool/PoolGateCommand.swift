@@ -87,8 +87,8 @@ struct PoolGateCommand: ParsableCommand {
         let logger = Logger { reporter.report(.warning($0)) }
         try InterruptibleOperation.runUntilInterrupted { [ports] in
             var gate = UnitGate(of: unit, before: device, at: listen, keepingTokenIn: file, logger: logger) { address in
-                let json = JSONLine.object([("address", .string("\(address)"))])
-                _ = StandardOutput.write(printsJSON ? json.text : "the gate for \(device) listens at \(address)")
+                let json = JSONObject(["address": "\(address)"])
+                _ = StandardOutput.write(printsJSON ? json.jsonText : "the gate for \(device) listens at \(address)")
             }
             gate.ports = ports
             try await gate.run()

@@ -233,7 +233,7 @@ struct PoolUnitsArgument: ParsableArguments {
         try common.run { pool in
             try await pool.use { try await body($0, nil) }
             let text = try await pool.use { PoolOverviewText(pool: $0.name, units: try await $0.units(), claims: []) }
-            return (text.lines.joined(separator: "\n"), text.json)
+            return text
         }
     }
 }

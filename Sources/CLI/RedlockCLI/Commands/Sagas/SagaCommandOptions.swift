@@ -27,10 +27,11 @@ struct SagaCommandOptions: ParsableArguments {
     /// Opens the log for the body, which a signal cancels, and prints what the body found or did.
     ///
     /// - Parameter body: answers the same for people and for programs.
-    func run(_ body: @escaping @Sendable (SagaLog) async throws -> (lines: [String], json: JSONLine)) throws -> Never {
+    func run(_ body: @escaping @Sendable (SagaLog) async throws -> (lines: [String], json: JSONObject)) throws -> Never
+    {
         try command.printAnswer(with: PartialSettings(sagas: store)) { settings in
             let answer = try await body(Self.openLog(settings))
-            return (answer.lines.joined(separator: "\n"), answer.json)
+            return Message(lines: answer.lines, json: answer.json)
         }
     }
 

@@ -68,12 +68,9 @@ struct SagaRetryCommand: ParsableCommand {
                 ids.isEmpty
                     ? ["no saga is stuck"]
                     : retried.map { $0.line(after: "retried") } + skipped.map { "skipped: \($0.reason)" },
-                .object([
-                    ("retried", .array(retried.map(\.json))),
-                    (
-                        "skipped",
-                        .array(skipped.map { .object([("id", .string("\($0.id)")), ("reason", .string($0.reason))]) })
-                    ),
+                JSONObject([
+                    "retried": retried.map(\.json),
+                    "skipped": skipped.map { JSONObject(["id": "\($0.id)", "reason": $0.reason]) },
                 ])
             )
         }

@@ -32,8 +32,8 @@ struct LedgerCommandOptions: ParsableArguments {
         let printsJSON = output.json
         try run(about: task) { ledger in
             let answer = try await decide(ledger)
-            let fields: [(String, JSONLine)] = [("scheduler", .string(ledger.scheduler)), ("task", .string(task))]
-            let text = printsJSON ? JSONLine.object(fields + answer.fields).text : Reporter.inOneLine(answer.text)
+            let fields: JSONObject = ["scheduler": ledger.scheduler, "task": task]
+            let text = printsJSON ? (fields + answer.fields).jsonText : Reporter.inOneLine(answer.text)
             try StandardOutput.writeResult(text)
             return ExitStatus.success
         }
@@ -45,7 +45,7 @@ struct ChangeAnswer: Sendable {
     /// For people.
     let text: String
     /// What JSON has besides the task.
-    let fields: [(String, JSONLine)]
+    let fields: JSONObject
 }
 
 /// Moments as operators write them: a date, a date with a time of day, or how long ago it was.

@@ -41,14 +41,14 @@ struct ScheduleAfterRestoreCommand: ParsableCommand {
                     "\(ledger.url) has no such tasks: check --ledger and --name"
                 )
             }
-            let tasks: [JSONLine] = results.map {
-                .object([("scheduler", .string($0)), ("task", .string($1)), ("skipped", .integer(Int64($2)))])
+            let tasks: [JSONObject] = results.map {
+                JSONObject(["scheduler": $0, "task": $1, "skipped": $2])
             }
             let table: [[String]] =
                 [["SCHEDULER", "TASK", "SKIPPED"]] + results.map { [$0, $1, String($2)].map(Reporter.inOneLine) }
             try StandardOutput.writeResult(
                 printsJSON
-                    ? JSONLine.object([("tasks", .array(tasks))]).text : table.linesInColumns.joined(separator: "\n")
+                    ? JSONObject(["tasks": tasks]).jsonText : table.linesInColumns.joined(separator: "\n")
             )
             return ExitStatus.success
         }

@@ -86,7 +86,7 @@ struct ScheduleBackfillCommand: ResourceCommand {
                     text: count == 0
                         ? "\(task) had no times left to run again"
                         : "\(task) does not run again for \(Self.text(of: count))",
-                    fields: [("count", .integer(Int64(count)))]
+                    fields: ["count": count]
                 )
             }
         }
@@ -105,7 +105,7 @@ struct ScheduleBackfillCommand: ResourceCommand {
             return ChangeAnswer(
                 text: count.map { "\(name) runs again for \(Self.text(of: $0)), \(range)" + absence }
                     ?? "\(name) was already requested with this key, and does not run again",
-                fields: [("count", .optional(count))]
+                fields: ["count": count]
             )
         }
     }

@@ -43,7 +43,7 @@ struct ScheduleCancelCommand: ResourceCommand {
             )
             return ChangeAnswer(
                 text: runs.isEmpty ? "\(task) has no run to cancel" : "cancelling \(task): \(list)",
-                fields: [("cancelled", .array(runs.map { ScheduleRunText($0).json }))]
+                fields: ["cancelled": runs.map { ScheduleRunText($0).json }]
             )
         }
     }

@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import CommandSupport
+import CrontabDaemon
 import Foundation
 import TaskScheduling
 
@@ -38,6 +39,6 @@ struct ScheduleCheckCommand: ParsableCommand {
             let reporter = output.reporter(resource: nil)
             for warning in text.warnings { reporter.report(.warning(warning)) }
         }
-        try StandardOutput.writeResult(output.json ? text.json.text : text.lines.joined(separator: "\n"))
+        try StandardOutput.write(text, asJSON: output.json)
     }
 }

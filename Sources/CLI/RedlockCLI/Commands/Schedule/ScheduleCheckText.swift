@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CommandSupport
+import CrontabDaemon
 import Foundation
 import Redlock
 import TaskScheduling
 
 /// When the tasks of a crontab are due, for people and as JSON.
-struct ScheduleCheckText {
+struct ScheduleCheckText: View {
     private struct Reading {
         let meaning: String
         var surprises: [String] = []
@@ -81,21 +82,21 @@ struct ScheduleCheckText {
     }
 
     /// The fields that the help of `redlock schedule check` names.
-    var json: JSONLine {
+    var json: JSONObject {
         let tasks = tasks.map { command, reading in
-            JSONLine.object([
-                ("name", .string(command.name)),
-                ("expression", .string(command.entry.expression)),
-                ("timeZone", .string(command.entry.timeZone)),
-                ("meaning", .string(reading.meaning)),
-                ("surprises", .array(reading.surprises.map { .string($0) })),
-                ("nextMilliseconds", .time(reading.next)),
-                ("file", .string(command.source.file)),
-                ("line", .integer(Int64(command.entry.line))),
-                ("user", .optional(command.entry.user)),
-                ("command", .string(command.entry.command.line)),
+            JSONObject([
+                "name": command.name,
+                "expression": command.entry.expression,
+                "timeZone": command.entry.timeZone,
+                "meaning": reading.meaning,
+                "surprises": reading.surprises.map { $0 },
+                "nextMilliseconds": reading.next,
+                "file": command.source.file,
+                "line": command.entry.line,
+                "user": command.entry.user,
+                "command": command.entry.command.line,
             ])
         }
-        return .object([("tasks", .array(tasks)), ("warnings", .array(warnings.map { .string($0) }))])
+        return ["tasks": tasks, "warnings": warnings.map { $0 }]
     }
 }

@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import CommandSupport
+import CrontabDaemon
 import Foundation
 import Redlock
 import TaskScheduling
@@ -96,7 +97,7 @@ struct ScheduleExplainCommand: ParsableCommand {
             tell(error)
             throw ExitCode(ExitStatus.usage)
         }
-        try StandardOutput.writeResult(output.json ? text.json.text : text.lines.joined(separator: "\n"))
+        try StandardOutput.write(text, asJSON: output.json)
     }
 
     /// What the command prints if it is run at this moment.
@@ -126,15 +127,6 @@ struct ScheduleExplainCommand: ParsableCommand {
             _ = StandardOutput.write(line + "\n", to: STDERR_FILENO)
         }
     }
-}
-
-/// For `@Option(transform:)`.
-func dialectOption(_ text: String) throws -> CronDialect {
-    guard let dialect = CronDialect(rawValue: text) else {
-        let known = CronDialect.allCases.map(\.rawValue).joined(separator: ", ")
-        throw ValidationError("\"\(text)\" is not a dialect; use one of \(known)")
-    }
-    return dialect
 }
 
 /// For `@Option(transform:)`: how many times are listed.

@@ -5,7 +5,7 @@ import Redlock
 import TaskScheduling
 
 /// What a cron expression means, for people and as JSON.
-struct ScheduleExplanationText {
+struct ScheduleExplanationText: View {
     let explanation: ScheduleExplanation
     let style: TextStyle
 
@@ -118,52 +118,52 @@ struct ScheduleExplanationText {
 
 extension ScheduleExplanationText {
     /// The fields that the help of `redlock schedule explain` names.
-    var json: JSONLine {
-        .object([
-            ("expression", .string(explanation.expression)),
-            ("dialect", .string(explanation.dialect.rawValue)),
-            ("timeZone", .string(explanation.timeZone)),
-            ("meaning", .string(explanation.meaning)),
-            ("surprises", .array(explanation.surprises.map { .string($0) })),
-            ("times", .array(explanation.times.map(Self.json(of:)))),
-            ("isEnd", .boolean(explanation.isEnd)),
-            ("clockChanges", .array(explanation.clockChanges.map(Self.json(of:)))),
-            ("otherReadings", .array(explanation.otherReadings.map(Self.json(of:)))),
-        ])
+    var json: JSONObject {
+        [
+            "expression": explanation.expression,
+            "dialect": explanation.dialect.rawValue,
+            "timeZone": explanation.timeZone,
+            "meaning": explanation.meaning,
+            "surprises": explanation.surprises.map { $0 },
+            "times": explanation.times.map(Self.json(of:)),
+            "isEnd": explanation.isEnd,
+            "clockChanges": explanation.clockChanges.map(Self.json(of:)),
+            "otherReadings": explanation.otherReadings.map(Self.json(of:)),
+        ]
     }
 
-    private static func json(of time: ScheduleExplanation.Time) -> JSONLine {
-        .object([
-            ("timeMilliseconds", .integer(time.time.milliseconds)),
-            ("offsetSeconds", .integer(Int64(time.offset))),
-            ("local", .string(time.local.description)),
-            ("weekday", .string(time.local.weekdayName)),
-            ("scheduled", .string(time.scheduled.description)),
-            ("oddity", .optional(time.oddity?.rawValue)),
-        ])
+    private static func json(of time: ScheduleExplanation.Time) -> JSONObject {
+        [
+            "timeMilliseconds": time.time.milliseconds,
+            "offsetSeconds": time.offset,
+            "local": time.local.description,
+            "weekday": time.local.weekdayName,
+            "scheduled": time.scheduled.description,
+            "oddity": time.oddity?.rawValue,
+        ]
     }
 
-    private static func json(of change: ClockChange) -> JSONLine {
-        .object([
-            ("timeMilliseconds", .integer(change.time.milliseconds)),
-            ("from", .string(change.from.description)),
-            ("to", .string(change.to.description)),
-            ("effect", .string(change.effect.rawValue)),
-            ("affected", .integer(Int64(change.affected.count))),
-            ("text", .string(change.words)),
-        ])
+    private static func json(of change: ClockChange) -> JSONObject {
+        [
+            "timeMilliseconds": change.time.milliseconds,
+            "from": change.from.description,
+            "to": change.to.description,
+            "effect": change.effect.rawValue,
+            "affected": change.affected.count,
+            "text": change.words,
+        ]
     }
 
-    private static func json(of reading: DialectReading) -> JSONLine {
+    private static func json(of reading: DialectReading) -> JSONObject {
         let (meaning, refusal): (String?, String?) =
             switch reading.outcome {
             case .means(let text): (text, nil)
             case .refused(let text): (nil, text)
             }
-        return .object([
-            ("dialect", .string(reading.dialect.rawValue)),
-            ("meaning", .optional(meaning)),
-            ("refusal", .optional(refusal)),
-        ])
+        return [
+            "dialect": reading.dialect.rawValue,
+            "meaning": meaning,
+            "refusal": refusal,
+        ]
     }
 }

@@ -46,7 +46,7 @@ struct ScheduleFailuresCommand: ParsableCommand {
             let failures: [(task: String, run: RunRecord)] = try await ledger.ask {
                 try await $0.failures(of: $1, since: start, limit: last)
             }.reversed()
-            let runs: [JSONLine] = failures.map { ScheduleRunText($0.run).json.adding("task", .string($0.task)) }
+            let runs: [JSONObject] = failures.map { ScheduleRunText($0.run).json + ["task": $0.task] }
             let rows: [[String]] = failures.map { task, run in
                 [
                     ClockText.text(of: run.ended ?? now, seenAt: now), task, run.occurrence.identifier,
@@ -64,10 +64,11 @@ struct ScheduleFailuresCommand: ParsableCommand {
             if !incidents.isEmpty { lines += [""] + ScheduleIncidentText.table(incidents, seenAt: now) }
             try StandardOutput.writeResult(
                 printsJSON
-                    ? JSONLine.object([
-                        ("scheduler", .string(ledger.scheduler)), ("runs", .array(runs)),
-                        ("incidents", .array(incidents.map(\.json))),
-                    ]).text
+                    ? JSONObject([
+                        "scheduler": ledger.scheduler,
+                        "runs": runs,
+                        "incidents": incidents.map(\.json),
+                    ]).jsonText
                     : lines.joined(separator: "\n")
             )
             return ExitStatus.success

@@ -53,7 +53,7 @@ struct ScheduleListCommand: ParsableCommand {
                         + "`redlock schedule run FILE`, or see --name"
                 )
             }
-            try StandardOutput.writeResult(printsJSON ? text.json.text : text.lines.joined(separator: "\n"))
+            try StandardOutput.write(text, asJSON: printsJSON)
             return ExitStatus.success
         }
     }
@@ -112,7 +112,7 @@ struct ScheduleRunsCommand: ResourceCommand {
             let entries = try await ledger.entries(about: task, since: since, limit: last)
             let next = entries.isEmpty ? try await ledger.requireTask(task).next : nil
             let text = ScheduleAccountText(task: task, entries: entries, style: .standardOutput, next: next)
-            try StandardOutput.writeResult(printsJSON ? text.json.text : text.lines.joined(separator: "\n"))
+            try StandardOutput.write(text, asJSON: printsJSON)
             return ExitStatus.success
         }
     }

@@ -49,10 +49,10 @@ struct ScheduleLogsCommand: ResourceCommand {
                 occurrence == nil || $0.occurrence == occurrence
             }.suffix(last)
             if outputs.isEmpty { try await ledger.requireTask(task) }
-            let json: JSONLine = .object([("task", .string(task)), ("outputs", .array(outputs.map(Self.json)))])
+            let json: JSONObject = ["task": task, "outputs": outputs.map(Self.json)]
             let lines: [String] = outputs.isEmpty ? ["no output is stored for \(task)"] : outputs.flatMap(Self.lines)
             try StandardOutput.writeResult(
-                printsJSON ? json.text : lines.map(Reporter.inOneLine).joined(separator: "\n")
+                printsJSON ? json.jsonText : lines.map(Reporter.inOneLine).joined(separator: "\n")
             )
             return ExitStatus.success
         }
@@ -65,11 +65,13 @@ struct ScheduleLogsCommand: ResourceCommand {
         return [title] + lines.dropLast(lines.last == "" ? 1 : 0).map(String.init)
     }
 
-    private static func json(of output: RunOutput) -> JSONLine {
-        .object([
-            ("occurrence", .string(output.occurrence)), ("attempt", .integer(Int64(output.attempt))),
-            ("worker", .string(output.worker)), ("text", .string(output.text)),
-            ("isTruncated", .boolean(output.isTruncated)),
-        ])
+    private static func json(of output: RunOutput) -> JSONObject {
+        [
+            "occurrence": output.occurrence,
+            "attempt": output.attempt,
+            "worker": output.worker,
+            "text": output.text,
+            "isTruncated": output.isTruncated,
+        ]
     }
 }

@@ -40,7 +40,7 @@ struct SchedulePauseCommand: ResourceCommand {
             let absence: String = try await ledger.status(of: task)?.absenceClause ?? ""
             return ChangeAnswer(
                 text: "\(task) is paused until `redlock schedule resume \(task)`" + absence,
-                fields: [("paused", .boolean(true))]
+                fields: ["paused": true]
             )
         }
     }
@@ -82,7 +82,7 @@ struct ScheduleResumeCommand: ResourceCommand {
             let absence: String = status?.absenceClause ?? ""
             return ChangeAnswer(
                 text: (wasPaused ? "\(task) is resumed" : "\(task) was not paused") + absence + next,
-                fields: [("paused", .boolean(false))]
+                fields: ["paused": false]
             )
         }
     }
@@ -116,7 +116,7 @@ struct ScheduleAdoptCommand: ResourceCommand {
             try await ledger.ask { try await $0.adopt(task, in: $1) }
             return ChangeAnswer(
                 text: "\(task) adopts the definition of the workers as soon as they all agree",
-                fields: [("adopting", .boolean(true))]
+                fields: ["adopting": true]
             )
         }
     }
@@ -161,7 +161,7 @@ struct ScheduleForgetCommand: ResourceCommand {
             // Not looked for before: also a task is deleted whose record cannot be read.
             let wasThere = try await ledger.ask { try await $0.forget(task, in: $1) }
             if !wasThere { try await ledger.requireTask(task) }
-            return ChangeAnswer(text: "\(task) is deleted", fields: [("forgotten", .boolean(wasThere))])
+            return ChangeAnswer(text: "\(task) is deleted", fields: ["forgotten": wasThere])
         }
     }
 }

@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import CommandSupport
+import CrontabDaemon
 import Dashboard
 import Foundation
 import ProcessSupervision
@@ -33,15 +34,16 @@ struct ScheduleRunCommand: ParsableCommand {
             TASK OPTIONS
               name=TEXT           the task name, without spaces
               tz=ZONE             the time zone (default: CRON_TZ, then local)
-              catch-up=6h         run the latest missed occurrence up to 6 hours late; 6h,10 runs the last ten; \
-            none disables it (default: 1h)
-              at-least-once=5     up to 5 attempts after failures and crashes; 5,1m sets the first backoff \
-            (default: one attempt)
-              while-running=skip  the overlap policy: skip (default), buffer, buffer,10, allow,4 or cancel
+              catch-up=6h         run the latest missed occurrence up to 6 hours late;
+                                  6h,10 runs the last ten; none disables it (default: 1h)
+              at-least-once=5     up to 5 attempts after failures and crashes; 5,1m sets
+                                  the first backoff (default: one attempt)
+              while-running=skip  the overlap policy: skip (default), buffer, buffer,10,
+                                  allow,4 or cancel
               time-limit=1h       stop and fail the run after this time
               jitter=30s          a deterministic start delay of up to this time
-              revision=3          a higher revision applies immediately; without one, a change applies when all \
-            workers have it
+              revision=3          a higher revision applies immediately; without one, a
+                                  change applies when all workers have it
 
             ENVIRONMENT
               REDLOCK_TASK              the task name
@@ -58,7 +60,8 @@ struct ScheduleRunCommand: ParsableCommand {
               omitted            omission: see `redlock help schedule runs`
               incident           incident: see `redlock help schedule failures`
               overdue            run: it was cancelled but has not exited
-              definitionDiffers  difference (newerRevision, sameRevision, awaitingOthers, unusable), reason
+              definitionDiffers  difference (newerRevision, sameRevision, awaitingOthers,
+                                 unusable), reason
               standingAside      obstacle (clock, ledger, locks), reason
               ending             commands, graceMilliseconds
               reloaded           tasks
@@ -204,7 +207,12 @@ struct ScheduleRunCommand: ParsableCommand {
             + crontabs.rejected.compactMap(\.message).map({ "\($0); none of its tasks runs" })
         { reporter.report(.warning(warning)) }
         let options: WorkerOptions = WorkerOptions(
-            settings: settings,
+            ledger: settings.values.ledger,
+            scheduler: settings.values.scheduler,
+            nodesAreDefault: settings.nodesAreDefault,
+            lockTTL: settings.values.ttl(usually: RunTiming.defaultTTL),
+            signal: settings.values.signal ?? SignalName(number: SIGTERM),
+            killAfter: settings.values.killAfter ?? RunTiming.defaultKillAfter,
             files: files,
             worker: worker ?? RedlockConfiguration().label,
             accountLife: accountLife,

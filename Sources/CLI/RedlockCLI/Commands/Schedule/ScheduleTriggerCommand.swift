@@ -61,7 +61,7 @@ struct ScheduleTriggerCommand: ResourceCommand {
             guard printsJSON || text.occurrence != nil else {
                 throw CommandFailure(exitCode: text.exitCode, code: "runsAlready", text.line)
             }
-            try StandardOutput.writeResult(printsJSON ? text.json.text : text.line)
+            try StandardOutput.write(text, asJSON: printsJSON)
             return text.exitCode
         }
     }

@@ -4,7 +4,7 @@ import CommandSupport
 import TaskScheduling
 
 /// What came of the wish to run a task now, for people and as JSON.
-struct ScheduleTriggerText {
+struct ScheduleTriggerText: View {
     let task: String
     let scheduler: String
     let answer: TriggerAnswer
@@ -19,6 +19,8 @@ struct ScheduleTriggerText {
         case .refused: nil
         }
     }
+
+    var lines: [String] { [line] }
 
     var line: String {
         let text =
@@ -44,19 +46,19 @@ struct ScheduleTriggerText {
     }
 
     /// The fields that the help of `redlock schedule trigger` names.
-    var json: JSONLine {
+    var json: JSONObject {
         let (kind, run): (String, RunRecord?) =
             switch answer {
             case .accepted: ("accepted", ended)
             case .repeated(let run): ("repeated", ended ?? run)
             case .refused(let running): ("refused", running.first)
             }
-        return .object([
-            ("scheduler", .string(scheduler)),
-            ("task", .string(task)),
-            ("answer", .string(kind)),
-            ("occurrence", .optional(occurrence?.identifier)),
-            ("run", run.map { ScheduleRunText($0).json } ?? .null),
-        ])
+        return [
+            "scheduler": scheduler,
+            "task": task,
+            "answer": kind,
+            "occurrence": occurrence?.identifier,
+            "run": run.map { ScheduleRunText($0).json },
+        ]
     }
 }

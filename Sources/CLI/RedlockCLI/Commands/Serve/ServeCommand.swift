@@ -24,14 +24,17 @@ struct ServeCommand: ParsableCommand {
             PATHS
               /              the dashboard
               /json          all alerts
-              /json/PART     servers, locks, elections, schedules, pools, sagas, stock, sessions or stores
+              /json/PART     servers, locks, elections, schedules, pools, sagas, stock,
+                             sessions or stores
               /json/journal  recent events, newest first
               /metrics       Prometheus metrics
-              /health        200, or 503 without a quorum, with an unusable store or an unreadable part
+              /health        200, or 503 without a quorum, with an unusable store or an
+                             unreadable part
 
             EXAMPLES
               redlock serve
-              redlock serve --store postgresql://db.example/shop --store redis://sessions.example
+              redlock serve --store postgresql://db.example/shop --store \\
+                redis://sessions.example
               REDLOCK_ACTION_TOKEN=$(cat token) redlock serve --allow-actions >>actions.log
             """
     )
@@ -84,8 +87,8 @@ struct ServeCommand: ParsableCommand {
                 let overview = Overview(of: sources, every: interval)
                 async let _ = overview.follow()
                 try await PageServer(overview: overview, site: site, token: token).run { address in
-                    let json = JSONLine.object([("event", .string("listening")), ("address", .string(address))])
-                    _ = StandardOutput.write(printsJSON ? json.text : "the dashboard is at \(address)")
+                    let json = JSONObject(["event": "listening", "address": address])
+                    _ = StandardOutput.write(printsJSON ? json.jsonText : "the dashboard is at \(address)")
                 }
                 return ExitStatus.success
             }

@@ -60,7 +60,7 @@ struct DoctorCommand: ParsableCommand {
             let client = try settings.makeStandardClient(for: "doctor", reporter)
             let diagnosis = try await settings.calling { try await client.diagnose() }
             let text = DiagnosisText(diagnosis: diagnosis, style: .standardOutput, isVerbose: isVerbose)
-            try StandardOutput.writeResult(printsJSON ? text.json.text : text.lines.joined(separator: "\n"))
+            try StandardOutput.write(text, asJSON: printsJSON)
             if diagnosis.nodes.contains(where: \.isReadOnly) {
                 reporter.report(
                     .warning("this Redis user is read-only and cannot take locks; the votes count for users that can")
@@ -87,7 +87,7 @@ struct DoctorCommand: ParsableCommand {
         let texts = diagnoses.map(StoreDiagnosisText.init)
         try StandardOutput.writeResult(
             printsJSON
-                ? JSONLine.object([("stores", .array(texts.map(\.json)))]).text
+                ? JSONObject(["stores": texts.map(\.json)]).jsonText
                 : texts.map { $0.lines(.standardOutput).joined(separator: "\n") }.joined(separator: "\n\n")
         )
         let unfit = diagnoses.filter { !$0.failures.isEmpty }.map(\.store)

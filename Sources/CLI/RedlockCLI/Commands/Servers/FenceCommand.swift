@@ -47,8 +47,8 @@ struct FenceCommand: ResourceCommand {
             let raised = try await settings.finishing(client) {
                 try await client.raiseFence(of: name, toAtLeast: token)
             }
-            let json = JSONLine.object([("name", .string(name)), ("fencingToken", .token(raised))])
-            try StandardOutput.writeResult(printsJSON ? json.text : raised.description)
+            let json = JSONObject(["name": name, "fencingToken": raised])
+            try StandardOutput.writeResult(printsJSON ? json.jsonText : raised.description)
             return ExitStatus.success
         }
     }

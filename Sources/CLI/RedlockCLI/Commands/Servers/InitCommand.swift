@@ -86,7 +86,7 @@ struct InitCommand: ParsableCommand {
         guard !ifNeeded || modeCount == 0 else {
             throw ValidationError("--if-needed cannot be combined with --update, --prepare or --online")
         }
-        guard !noAcknowledgedVotes || update && !connection.acknowledgedVotes else {
+        guard !noAcknowledgedVotes || update && !connection.client.acknowledgedVotes else {
             throw ValidationError("--no-acknowledged-votes requires --update, and excludes --acknowledged-votes")
         }
         guard online || remove.isEmpty else { throw ValidationError("--remove requires --online") }
@@ -113,7 +113,7 @@ struct InitCommand: ParsableCommand {
                 }
                 return notes
             }
-            try StandardOutput.writeResult(output.json ? enrolment.json.text : enrolment.text)
+            try StandardOutput.write(enrolment, asJSON: output.json)
             return ExitStatus.success
         }
     }
@@ -229,21 +229,21 @@ struct InitCommand: ParsableCommand {
         )
     }
 
-    private struct Enrolment {
+    private struct Enrolment: View {
         let nodeCount: Int
         var quarantine: Duration = .zero
         let summary: String
         var isChanged: Bool = true
         var notes: [String] = []
 
-        var text: String { ([summary] + notes).joined(separator: "\n") }
+        var lines: [String] { [summary] + notes }
 
-        var json: JSONLine {
-            .object([
-                ("nodeCount", .integer(Int64(nodeCount))),
-                ("quarantineMilliseconds", .integer(quarantine.milliseconds)),
-                ("changed", .boolean(isChanged)),
-            ])
+        var json: JSONObject {
+            [
+                "nodeCount": nodeCount,
+                "quarantineMilliseconds": quarantine.milliseconds,
+                "changed": isChanged,
+            ]
         }
     }
 }

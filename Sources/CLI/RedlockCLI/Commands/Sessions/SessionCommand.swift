@@ -53,7 +53,7 @@ struct SessionListCommand: ParsableCommand {
             let sessions = try await store.ask { try await $0.sessions(of: user) }
             let text = SessionListText(sessions)
             let lines = sessions.isEmpty ? [Reporter.inOneLine("\(user) is not signed in")] : text.lines
-            return (lines.joined(separator: "\n"), .object([("user", .string(user)), ("sessions", text.json)]))
+            return Message(lines.joined(separator: "\n"), JSONObject(["user": user, "sessions": text.json]))
         }
     }
 }
@@ -78,7 +78,7 @@ struct SessionShowCommand: ParsableCommand {
         let id = id
         try common.run { store in
             let session = try await store.session(beginningWith: id)
-            return (SessionListText([session]).details.joined(separator: "\n"), SessionListText.json(session))
+            return Message(SessionListText([session]).details.joined(separator: "\n"), SessionListText.json(session))
         }
     }
 }
@@ -106,7 +106,7 @@ struct SessionEndCommand: ParsableCommand {
             let isEnded = try await store.ask { try await $0.end(session.id) }
             let whose = session.user.map { "the session of \($0)" } ?? "the session"
             let text = Reporter.inOneLine(isEnded ? "\(whose) has ended" : "\(whose) had already ended")
-            return (text, .object([("id", .string(session.id)), ("ended", .boolean(isEnded))]))
+            return Message(text, JSONObject(["id": session.id, "ended": isEnded]))
         }
     }
 }
@@ -132,7 +132,7 @@ struct SessionEndUserCommand: ParsableCommand {
         try common.run { store in
             try await store.ask { try await $0.signOutEverywhere(user) }
             let text = Reporter.inOneLine("\(user) is signed out on all devices")
-            return (text, .object([("user", .string(user)), ("ended", .boolean(true))]))
+            return Message(text, JSONObject(["user": user, "ended": true]))
         }
     }
 }
@@ -156,7 +156,7 @@ struct SessionStatisticsCommand: ParsableCommand {
         try common.run { store in
             let sessions = try await store.ask { try await $0.sessions(withPrefix: "") }
             let text = SessionStatisticsText(sessions.filter { $0.endReason == nil })
-            return (text.lines.joined(separator: "\n"), text.json)
+            return text
         }
     }
 }

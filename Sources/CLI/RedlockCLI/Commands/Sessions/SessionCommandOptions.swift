@@ -30,7 +30,7 @@ struct SessionCommandOptions: ParsableArguments {
     ///
     /// - Parameter body: answers the same for people and for programs.
     func run(
-        _ body: @escaping @Sendable (OpenSessionStore) async throws -> (text: String, json: JSONLine)
+        _ body: @escaping @Sendable (OpenSessionStore) async throws -> any View
     ) throws -> Never {
         try command.printAnswer(with: PartialSettings(sessions: store)) {
             try await body(try await OpenSessionStore($0))

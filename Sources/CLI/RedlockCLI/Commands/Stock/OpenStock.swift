@@ -81,7 +81,7 @@ struct OpenStock: Sendable {
         by quantity: Int,
         key: String,
         _ body: () async throws -> (isRepeat: Bool, complete: [Hold], ended: [Hold])
-    ) async throws -> (text: String, json: JSONLine) {
+    ) async throws -> any View {
         let isNew = try await use { try await $0.levels(of: sku) }.allSatisfy {
             !$0.location.hasSameBytes(as: location)
         }
@@ -97,6 +97,6 @@ struct OpenStock: Sendable {
             complete: result.complete.map(\.key),
             ended: result.ended.map(\.key)
         )
-        return (text.line, text.json)
+        return text
     }
 }

@@ -46,7 +46,7 @@ struct StockAuditCommand: ParsableCommand {
         guard !watch else { return try runUntilInterrupted(options) }
         try common.command.run(with: options) { settings in
             let text = try await OpenStock(settings).audit(isRepairing: isRepairing)
-            try StandardOutput.writeResult(printsJSON ? text.json.text : text.lines.joined(separator: "\n"))
+            try StandardOutput.write(text, asJSON: printsJSON)
             guard let advice = text.advice else { return ExitStatus.success }
             throw CommandFailure(exitCode: ExitStatus.conflict, code: "differences", advice)
         }
@@ -69,7 +69,7 @@ struct StockAuditCommand: ParsableCommand {
                         told = text.remaining
                         let lines = [ClockText.dated(text.time)] + text.lines
                         let isRead = try StandardOutput.writeLine(
-                            printsJSON ? text.json.text : lines.joined(separator: "\n")
+                            printsJSON ? text.json.jsonText : lines.joined(separator: "\n")
                         )
                         guard isRead else { return ExitStatus.success }
                     }

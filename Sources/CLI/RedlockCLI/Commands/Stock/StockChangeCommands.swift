@@ -19,7 +19,8 @@ struct StockReceiveCommand: ParsableCommand {
             repeat; complete lists the backorders that are now filled.
 
             EXAMPLES
-              redlock stock receive mug 40 --at berlin --key delivery-1174 --created 2026-12-18
+              redlock stock receive mug 40 --at berlin --key delivery-1174 --created \\
+                2026-12-18
             """
     )
 
@@ -195,20 +196,26 @@ struct StockCountCommand: ParsableCommand {
                 return try await stock.advisingAboutHolds(whenHeld) { inventory in
                     try await inventory.withCount(of: sku, at: location) { count in
                         try count.require(expected)
-                        return (count.level.onHand, try await count.set(onHand: counted, whenHeld: whenHeld).map(\.key))
+                        return (
+                            count.level.onHand,
+                            try await count.set(onHand: counted, whenHeld: whenHeld).map(\.key)
+                        )
                     }
                 }
             }
             let change = former == counted ? ", as before" : "; it had \(former)"
-            let json = JSONLine.object([
-                ("sku", .string(sku)), ("location", .string(location)), ("onHand", .integer(Int64(counted))),
-                ("formerOnHand", .integer(Int64(former))), ("ended", .array(ended.map(JSONLine.string))),
+            let json = JSONObject([
+                "sku": sku,
+                "location": location,
+                "onHand": counted,
+                "formerOnHand": former,
+                "ended": ended,
             ])
             let text = Reporter.inOneLine(
                 "\(location) has \(counted) \(sku) now\(change)"
                     + (ended.isEmpty ? "" : "; ended the holds \(ended.joined(separator: ", "))")
             )
-            try StandardOutput.writeResult(printsJSON ? json.text : text)
+            try StandardOutput.writeResult(printsJSON ? json.jsonText : text)
             return ExitStatus.success
         }
     }

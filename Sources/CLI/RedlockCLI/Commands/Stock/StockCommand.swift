@@ -15,15 +15,19 @@ struct StockCommand: ParsableCommand {
 
             EXAMPLES
               export REDLOCK_STOCK=postgresql://db.example/shop
-              redlock stock levels mug       # how many are there, and how many can be sold?
-              redlock stock holds            # which buyers keep units from others, and until when?
+              # how many are there, and how many can be sold?
+              redlock stock levels mug
+              # which buyers keep units from others, and until when?
+              redlock stock holds
               redlock stock history mug      # what came and went, and why?
               redlock stock receive mug 40 --at berlin --key delivery-1174
               redlock stock adjust mug -2 --at berlin --key damage-88 --note 'fell down'
               redlock stock count mug 37 --at berlin --expected 38
-              redlock stock audit            # do the numbers agree with the holds and the history?
+              # do the numbers agree with the holds and the history?
+              redlock stock audit
               redlock stock reserve mug 2 --for 15m --key order-42
-              redlock stock commit order-42  # the buyer has paid; release gives the units back
+              # the buyer has paid; release gives the units back
+              redlock stock commit order-42
             """,
         subcommands: [
             StockInitCommand.self, StockLevelsCommand.self, StockHoldsCommand.self, StockHistoryCommand.self,
@@ -51,7 +55,7 @@ struct StockInitCommand: ParsableCommand {
     @OptionGroup var common: StockCommandOptions
 
     func run() throws {
-        try common.run(isNew: true) { _ in ("the stock is ready", .object([("ready", .boolean(true))])) }
+        try common.run(isNew: true) { _ in Message("the stock is ready", ["ready": true]) }
     }
 }
 
@@ -80,7 +84,7 @@ struct StockLevelsCommand: ParsableCommand {
             let levels: [StockLevel] =
                 if let sku { try await stock.levels(of: sku) } else { try await stock.use { try await $0.levels() } }
             let text = StockLevelsText(levels: levels)
-            return (text.lines.joined(separator: "\n"), .object([("levels", text.json)]))
+            return Message(lines: text.lines, json: JSONObject(["levels": text.json]))
         }
     }
 }
@@ -123,8 +127,9 @@ struct StockHoldsCommand: ParsableCommand {
             let next: String? = holds.count > limit ? holds[limit - 1].key : nil
             let text = StockHoldsText(holds: Array(holds.prefix(limit)))
             let more: [String] = next.map { ["more: --after \(Reporter.inOneLine($0))"] } ?? []
-            return (
-                (text.lines + more).joined(separator: "\n"), .object([("holds", text.json), ("next", .optional(next))])
+            return Message(
+                (text.lines + more).joined(separator: "\n"),
+                JSONObject(["holds": text.json, "next": next])
             )
         }
     }
@@ -156,7 +161,7 @@ struct StockHistoryCommand: ParsableCommand {
             let text = StockHistoryText(movements: try await stock.use { try await $0.history(of: sku, limit: limit) })
             // An article that was mistyped has no movements either.
             if text.movements.isEmpty { _ = try await stock.levels(of: sku) }
-            return (text.lines.joined(separator: "\n"), .object([("sku", .string(sku)), ("movements", text.json)]))
+            return Message(lines: text.lines, json: JSONObject(["sku": sku, "movements": text.json]))
         }
     }
 }

@@ -41,7 +41,7 @@ struct StockCommandOptions: ParsableArguments {
     ///   - body: answers the same for people and for programs.
     func run(
         isNew: Bool = false,
-        _ body: @escaping @Sendable (OpenStock) async throws -> (text: String, json: JSONLine)
+        _ body: @escaping @Sendable (OpenStock) async throws -> any View
     ) throws -> Never {
         try command.printAnswer(with: stock.partialSettings) { try await body(try await OpenStock($0, isNew: isNew)) }
     }

@@ -20,7 +20,8 @@ struct StockImportCommand: ParsableCommand {
             EXAMPLES
               redlock stock import stock.csv --dry-run
               redlock stock import wc-product-export.csv --at berlin --key launch
-              redlock stock import count.csv --quantity-column Counted --location-column Warehouse --duplicates sum
+              redlock stock import count.csv --quantity-column Counted --location-column \\
+                Warehouse --duplicates sum
             """
     )
 
@@ -122,16 +123,15 @@ struct StockImportCommand: ParsableCommand {
             let warnings: [String] = locationWarnings + table.warnings + summary.warnings
             for warning in warnings.prefix(20) { reporter.report(.warning(warning)) }
             if warnings.count > 20 { reporter.report(.warning("\(warnings.count - 20) more; --json lists all")) }
-            let counts: [(String, Int)] = [
-                ("created", summary.createdCount), ("changed", summary.changedCount),
-                ("unchanged", summary.unchangedCount),
-            ]
-            let json: JSONLine = .object(counts.map { ($0, .integer(Int64($1))) })
-            return (
-                (dryRun ? "dry run: " : "") + counts.map { "\($1) \($0)" }.joined(separator: ", ") + "\n"
+            return Message(
+                (dryRun ? "dry run: " : "")
+                    + "\(summary.createdCount) created, \(summary.changedCount) changed, \(summary.unchangedCount) unchanged\n"
                     + table.columnSummary,
-                json.adding("dryRun", .boolean(dryRun)).adding("warnings", .array(warnings.map(JSONLine.string)))
-                    .adding("columns", .string(table.columnSummary))
+                [
+                    "created": summary.createdCount, "changed": summary.changedCount,
+                    "unchanged": summary.unchangedCount,
+                    "dryRun": dryRun, "warnings": warnings, "columns": table.columnSummary,
+                ]
             )
         }
     }

@@ -133,7 +133,7 @@ extension StockCommandOptions {
     func change(_ body: @escaping @Sendable (Inventory) async throws -> Hold) throws -> Never {
         try run { stock in
             let text = StockHoldText(hold: try await stock.use(body))
-            return (text.line, text.json)
+            return text
         }
     }
 }

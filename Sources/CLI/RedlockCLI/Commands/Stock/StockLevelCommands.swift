@@ -103,7 +103,7 @@ extension StockCommandOptions {
             var levels: [StockLevel] = []
             for sku in Set(skus).sorted() { levels += try await stock.levels(of: sku) }
             let text: StockLevelsText = StockLevelsText(levels: levels)
-            return (text.lines.joined(separator: "\n"), .object([("levels", text.json)]))
+            return Message(lines: text.lines, json: JSONObject(["levels": text.json]))
         }
     }
 }

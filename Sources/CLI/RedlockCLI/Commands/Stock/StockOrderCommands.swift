@@ -105,7 +105,7 @@ struct StockRefundCommand: ParsableCommand {
             let returned: [String] = sale.lines.filter { $0.returned > 0 }.map {
                 "\($0.returned) of \($0.quantity) \($0.sku) at \($0.location)"
             }
-            return (
+            return Message(
                 Reporter.inOneLine("\(hold) has returned \(returned.joined(separator: ", "))"),
                 StockHoldText(hold: sale).json
             )

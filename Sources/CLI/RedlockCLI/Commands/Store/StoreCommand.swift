@@ -69,7 +69,7 @@ struct StoreCommand: ParsableCommand {
                 if !printsSQL, !check { for index in migrations.indices { try await migrations[index].apply() } }
                 try StandardOutput.writeResult(
                     printsJSON
-                        ? JSONLine.object([("stores", .array(migrations.map(\.json)))]).text
+                        ? JSONObject(["stores": migrations.map(\.json)]).jsonText
                         : migrations.map { printsSQL ? $0.script ?? "-- \($0.summary)" : $0.summary }.joined(
                             separator: "\n"
                         )

@@ -55,7 +55,9 @@ final class Releaser {
         self.nodes = nodes
     }
 
-    /// Releases an owner token on nodes. A node that does not confirm it is asked again in the background.
+    /// Releases an owner token on nodes.
+    ///
+    /// A node that does not confirm it is asked again in the background.
     func release(_ order: ReleaseOrder, from asked: NodeSet, completion: Completion?) {
         let round = ReleaseRound(quorum: context.quorum, asked: asked)
         if let decision = round.decision {

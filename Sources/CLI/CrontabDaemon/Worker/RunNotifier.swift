@@ -3,9 +3,10 @@
 import CommandSupport
 import Foundation
 import ProcessSupervision
+import Redlock
 
 /// Runs sendmail and the failure hook, a few at a time and outside the locks of the tasks.
-struct RunNotifier: Sendable {
+package struct RunNotifier: Sendable {
     private struct Delivery: Sendable {
         let name: String
         let perform: @Sendable () async throws -> Void
@@ -17,6 +18,12 @@ struct RunNotifier: Sendable {
     let hook: String?
     let mailbox: Mailbox<CommandFleet.Event>
     let reporter: Reporter
+
+    package init(hook: String?, mailbox: Mailbox<CommandFleet.Event>, reporter: Reporter) {
+        self.hook = hook
+        self.mailbox = mailbox
+        self.reporter = reporter
+    }
     private let queue: (stream: AsyncStream<Delivery>, continuation: AsyncStream<Delivery>.Continuation) =
         AsyncStream.makeStream(bufferingPolicy: .bufferingOldest(2_000))
 
@@ -51,7 +58,7 @@ struct RunNotifier: Sendable {
     /// Lets ``run()`` return when the queue is empty.
     func finish() { queue.continuation.finish() }
 
-    func run() async {
+    package func run() async {
         await withTaskGroup(of: Void.self) { group in
             var started: Int = 0
             for await delivery in queue.stream {
@@ -81,7 +88,7 @@ struct RunNotifier: Sendable {
         let isOtherUser: Bool = user?.isCurrent == false
         let end: ContinuousClock.Instant = .now + Self.timeLimit * 2
         let plan: Supervisor.Plan = Supervisor.Plan(
-            lock: LockWish(names: ["notification"]).lock,
+            lock: LockKind(unchecked: ["notification"]),
             arguments: arguments.map { Array($0.utf8) },
             deadlines: LossDeadlines(ttl: Self.timeLimit, killAfter: .seconds(1)),
             signal: SignalName(number: SIGTERM),

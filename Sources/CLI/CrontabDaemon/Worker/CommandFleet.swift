@@ -12,9 +12,9 @@ import TaskScheduling
 /// As a single supervisor, it lives on the main thread, which does nothing else. No command has the terminal, and signals to this
 /// process reach none of them: they ask it to end, and how it does stands in the help of `redlock schedule run`. If this process
 /// is stopped, the commands are killed before their locks end.
-final class CommandFleet {
+package final class CommandFleet {
     /// What it hears about.
-    enum Event: Sendable {
+    package enum Event: Sendable {
         case signal(Int32)
         case begin(CommandRun)
         /// The command is to end.
@@ -54,7 +54,7 @@ final class CommandFleet {
     ///   - reload: has the files read again.
     ///   - drain: has the scheduler begin nothing any more.
     ///   - cancel: has it stop what runs.
-    init(
+    package init(
         _ mailbox: Mailbox<Event>,
         _ reporter: Reporter,
         grace: Duration,
@@ -76,7 +76,7 @@ final class CommandFleet {
     /// Watches the signals that it cares for, from now on.
     ///
     /// - Throws: `CommandFailure` if this process cannot supervise anything.
-    static func startWatchingSignals() throws -> Mailbox<Event> {
+    package static func startWatchingSignals() throws -> Mailbox<Event> {
         try InheritedState.ofThisProcess.requireComplete()
         let mailbox = try Mailbox<Event>()
         let others: [Int32] = [SIGCHLD, SIGUSR1, SIGUSR2, SIGTSTP, SIGTTIN, SIGTTOU]
@@ -87,7 +87,7 @@ final class CommandFleet {
     /// Runs what it is told to, until the scheduler has ended.
     ///
     /// - Returns: with what this process ends.
-    func run() -> any Error {
+    package func run() -> any Error {
         while true {
             let event: Event? = mailbox.next(within: timeUntilNextCheck())
             pipeline.poll()

@@ -6,7 +6,7 @@ import Redlock
 import TaskScheduling
 
 /// The crontabs that `schedule run` and `schedule check` read.
-struct CrontabFiles: ParsableArguments {
+package struct CrontabFiles: ParsableArguments {
     @Option(
         name: .long,
         parsing: .unconditional,
@@ -23,9 +23,11 @@ struct CrontabFiles: ParsableArguments {
     var system: Bool?
 
     @Argument(help: ArgumentHelp("Crontabs, or directories of them.", valueName: "file"), completion: .file())
-    var paths: [String]
+    package var paths: [String]
 
-    func load(for purpose: CrontabSet.Purpose) -> CrontabSet {
+    package init() {}
+
+    package func load(for purpose: CrontabSet.Purpose) -> CrontabSet {
         let known: [String] = Set(purpose.previous?.lines.map(\.path) ?? []).sorted()
         var (locations, warnings): ([CrontabPath], [String]) = list(known: known)
         let surroundings: Crontab.Surroundings = .ofThisMachine
@@ -44,7 +46,7 @@ struct CrontabFiles: ParsableArguments {
     }
 
     /// Changes whenever a file is edited, replaced, added or removed.
-    var fingerprint: [String] { list().files.map(\.fingerprint) }
+    package var fingerprint: [String] { list().files.map(\.fingerprint) }
 
     /// Debian's rule, which skips backups and copies; files without a user column may also have an extension.
     static func isCrontab(named name: String, hasUserColumn: Bool) -> Bool {
@@ -90,4 +92,13 @@ struct CrontabFiles: ParsableArguments {
         defer { free(real) }
         return String(cString: real)
     }
+}
+
+/// For `@Option(transform:)`.
+package func dialectOption(_ text: String) throws -> CronDialect {
+    guard let dialect = CronDialect(rawValue: text) else {
+        let known = CronDialect.allCases.map(\.rawValue).joined(separator: ", ")
+        throw ValidationError("\"\(text)\" is not a dialect; use one of \(known)")
+    }
+    return dialect
 }

@@ -3,13 +3,13 @@
 import TaskScheduling
 
 /// A task line that a worker uses.
-struct CrontabLine: Sendable {
+package struct CrontabLine: Sendable {
     let entry: Crontab.Entry
     let text: Substring
     /// The path of the valid file from which it was read.
     let origin: String
     /// The path that has the line now; a directory if it may be in any of its rejected files.
-    var path: String
+    package var path: String
     /// Its latest text in a rejected file.
     var editedText: Substring?
     /// Whether a valid file has gained a copy of it while its own file was rejected.

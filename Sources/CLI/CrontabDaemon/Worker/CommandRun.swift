@@ -7,7 +7,7 @@ import Synchronization
 import TaskScheduling
 
 /// One run of the command of a task, as the scheduler asks for it and the main thread does it.
-final class CommandRun: Sendable {
+package final class CommandRun: Sendable {
     /// What came of it.
     enum Outcome: Sendable {
         case ended(ChildEnd)
@@ -17,7 +17,7 @@ final class CommandRun: Sendable {
         case notStarted(CommandFailure)
     }
 
-    let name: String
+    package let name: String
     let plan: Supervisor.Plan
     let grant: Grant
     let input: String
@@ -29,7 +29,7 @@ final class CommandRun: Sendable {
     private let isConcluded = Gate()
 
     /// - Parameter validUntil: when the command must have ended.
-    init(
+    package init(
         _ name: String,
         _ plan: Supervisor.Plan,
         input: String,
@@ -51,14 +51,14 @@ final class CommandRun: Sendable {
         )
     }
 
-    init(_ name: String, _ plan: Supervisor.Plan, under grant: Grant, _ reporter: Reporter) {
+    package init(_ name: String, _ plan: Supervisor.Plan, under grant: Grant, _ reporter: Reporter) {
         (self.name, self.plan, self.grant, self.reporter, input, output) = (name, plan, grant, reporter, "", nil)
     }
 
     /// Has the main thread run the command, and returns when it has ended, whatever it takes to end it.
     ///
     /// - Throws: `RunFailure` if the command failed; `CancellationError` or `CommandStopped` if it was stopped.
-    func perform(_ mailbox: Mailbox<CommandFleet.Event>) async throws {
+    package func perform(_ mailbox: Mailbox<CommandFleet.Event>) async throws {
         mailbox.post(.begin(self))
         await withTaskCancellationHandler {
             await grant.commandEnded.wait()

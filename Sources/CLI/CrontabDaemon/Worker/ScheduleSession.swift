@@ -10,7 +10,7 @@ import Synchronization
 import TaskScheduling
 
 /// Runs the scheduler of `redlock schedule run`, and tells what happens to it.
-final class ScheduleSession: Sendable {
+package final class ScheduleSession: Sendable {
     private struct State {
         var scheduler: TaskScheduler?
         var isDraining = false
@@ -32,17 +32,17 @@ final class ScheduleSession: Sendable {
 
     private var reporter: Reporter { notifier.reporter }
 
-    init(_ client: RedlockClient, _ options: WorkerOptions, _ notifier: RunNotifier) {
+    package init(_ client: RedlockClient, _ options: WorkerOptions, _ notifier: RunNotifier) {
         (self.client, self.options, self.notifier) = (client, options, notifier)
-        monitor = WorkerMonitor(scheduler: options.settings.values.scheduler ?? OpenLedger.defaultScheduler)
+        monitor = WorkerMonitor(scheduler: options.scheduler ?? OpenLedger.defaultScheduler)
     }
 
-    func reload() { reloads.continuation.yield() }
+    package func reload() { reloads.continuation.yield() }
 
     /// Runs tasks until it is drained, or the task that it runs in is cancelled.
     ///
     /// - Returns: what ended it, if it was not to end.
-    func run(_ crontabs: CrontabSet, fingerprint: [String]) async -> CommandFailure? {
+    package func run(_ crontabs: CrontabSet, fingerprint: [String]) async -> CommandFailure? {
         let notifying: Task<Void, Never> = Task { await notifier.run() }
         defer { state.withLock { $0.scheduler = nil } }
         var failure: CommandFailure?
@@ -50,7 +50,7 @@ final class ScheduleSession: Sendable {
             try await schedule(crontabs, fingerprint: fingerprint)
         } catch {
             let isWanted = state.withLock { $0.isDraining } || Task.isCancelled
-            failure = isWanted ? nil : CommandFailure(error, nodesAreDefault: options.settings.nodesAreDefault)
+            failure = isWanted ? nil : CommandFailure(error, nodesAreDefault: options.nodesAreDefault)
         }
         if let runs = state.withLock({ $0.scheduler })?.unrecordedRuns, !runs.isEmpty {
             failure = failure ?? CommandFailure(unrecordedRuns: runs)
@@ -70,7 +70,7 @@ final class ScheduleSession: Sendable {
     /// Has no task start any more.
     ///
     /// - Returns: whether there was a scheduler that does so.
-    func drain() -> Bool {
+    package func drain() -> Bool {
         let scheduler = state.withLock { state in
             state.isDraining = true
             return state.scheduler
@@ -81,7 +81,7 @@ final class ScheduleSession: Sendable {
     }
 
     private func schedule(_ crontabs: CrontabSet, fingerprint: [String]) async throws {
-        let ledger = try await OpenLedger(options.settings, isNew: true)
+        let ledger = try await OpenLedger(url: options.ledger, scheduler: options.scheduler, isNew: true)
         let scheduler = try ledger.makeScheduler(client, worker: options.worker, options.configuration)
         let runner: CommandRunner = CommandRunner(options, ledger, notifier)
         // Finds out now, and not when the first task is due, if no lock can be had.

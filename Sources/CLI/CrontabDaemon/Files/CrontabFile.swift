@@ -5,9 +5,9 @@ import Redlock
 import TaskScheduling
 
 /// The tasks of one file, or why a worker cannot use it.
-struct CrontabFile: Sendable {
-    struct Rejection: Sendable {
-        enum Kind {
+package struct CrontabFile: Sendable {
+    package struct Rejection: Sendable {
+        package enum Kind {
             case invalid
             /// This machine lacks something; `check` only warns, as it may be on another one.
             case unrunnable
@@ -15,7 +15,7 @@ struct CrontabFile: Sendable {
             case untrusted
         }
 
-        let kind: Kind
+        package let kind: Kind
         /// Quotes no command, so that it can be stored and mailed.
         let reason: String
         /// For the log, if it differs from the path and the reason.
@@ -23,13 +23,13 @@ struct CrontabFile: Sendable {
         var syntax: ScheduleProblemText?
     }
 
-    let path: String
+    package let path: String
     /// Whether its contents came from a pipe or terminal, and cannot be read again.
     private(set) var isConsumed: Bool = false
     private(set) var text: String = ""
     private(set) var entries: [Crontab.Entry] = []
     private(set) var warnings: [String] = []
-    var rejection: Rejection?
+    package var rejection: Rejection?
 
     init(
         _ location: CrontabPath,
@@ -76,7 +76,7 @@ struct CrontabFile: Sendable {
     }
 
     /// The rejection with all its details, in one line.
-    var message: String? { rejection.map { $0.syntax?.message ?? $0.message ?? "\(path): \($0.reason)" } }
+    package var message: String? { rejection.map { $0.syntax?.message ?? $0.message ?? "\(path): \($0.reason)" } }
 
     var lines: [CrontabLine] {
         let texts: [Substring] = Crontab.lines(of: text)

@@ -65,7 +65,7 @@ final class CommandRunner: Sendable {
         var plan: Supervisor.Plan = command.plan(
             for: run,
             deadlines: options.deadlines(timeLimit: command.entry.options.timeLimit),
-            signal: options.settings.values.signal ?? SignalName(number: SIGTERM)
+            signal: options.signal
         )
         plan.endsGroup = options.killsBackground
         try await CommandRun(

@@ -6,7 +6,7 @@ import ProcessSupervision
 import Synchronization
 
 /// Forwards the output of a command, and keeps its end.
-final class CommandOutput: Sendable {
+package final class CommandOutput: Sendable {
     private static let longestLine: Int = 65_536
 
     /// What precedes each line; nil to forward the bytes unchanged.
@@ -45,7 +45,7 @@ final class CommandOutput: Sendable {
     }
 
     /// Takes what the command left in its pipes; gives up if the reader of our own output is stuck.
-    func drain() async {
+    package func drain() async {
         // Without a reader, no pipe was opened.
         guard let reader = try? OutputReader.shared() else { return }
         let done: Gate = Gate()

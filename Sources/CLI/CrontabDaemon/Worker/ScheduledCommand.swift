@@ -7,15 +7,15 @@ import Redlock
 import TaskScheduling
 
 /// What is run for a task, and where.
-final class ScheduledCommand: Sendable {
-    let entry: Crontab.Entry
+package final class ScheduledCommand: Sendable {
+    package let entry: Crontab.Entry
     private let file: String
     /// The account of the user column, once it has been looked up.
     let user: UserAccount?
 
-    var name: String { entry.name }
+    package var name: String { entry.name }
     var shell: String { entry.value(of: "SHELL") ?? "/bin/sh" }
-    var source: TaskSource { TaskSource(entry, in: file) }
+    package var source: TaskSource { TaskSource(entry, in: file) }
     var hasRecipients: Bool { entry.value(of: "MAILTO")?.isEmpty == false }
     var canMail: Bool {
         hasRecipients
@@ -101,7 +101,7 @@ final class ScheduledCommand: Sendable {
 
     func plan(for run: Run, deadlines: LossDeadlines, signal: SignalName) -> Supervisor.Plan {
         Supervisor.Plan(
-            lock: LockWish(names: run.fencedResources.map(\.name)).lock,
+            lock: LockKind(unchecked: run.fencedResources.map(\.name)),
             arguments: [shell, "-c", entry.command.line].map { Array($0.utf8) },
             deadlines: deadlines,
             signal: signal,

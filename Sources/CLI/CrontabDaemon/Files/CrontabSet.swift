@@ -7,8 +7,8 @@ import Redlock
 import TaskScheduling
 
 /// The tasks of all files; a rejected file affects no other.
-struct CrontabSet: Sendable {
-    enum Purpose {
+package struct CrontabSet: Sendable {
+    package enum Purpose {
         case check
         /// A rejected file keeps the tasks that it had in the previous set.
         case run(previous: CrontabSet?)
@@ -18,9 +18,9 @@ struct CrontabSet: Sendable {
         var isReload: Bool { previous != nil }
     }
 
-    private(set) var commands: [ScheduledCommand] = []
-    private(set) var rejected: [CrontabFile] = []
-    let warnings: [String]
+    package private(set) var commands: [ScheduledCommand] = []
+    package private(set) var rejected: [CrontabFile] = []
+    package let warnings: [String]
     private(set) var lines: [CrontabLine] = []
     private var usedFiles: Set<String> = []
     /// The files that cannot be read again, including rejected ones.
@@ -115,7 +115,7 @@ struct CrontabSet: Sendable {
     }
 
     /// Throws if there are such files; prints their syntax errors, unless those are to be part of the message.
-    static func refuse(_ files: [CrontabFile], printsErrors: Bool) throws {
+    package static func refuse(_ files: [CrontabFile], printsErrors: Bool) throws {
         guard !files.isEmpty else { return }
         for line in files.flatMap({ $0.rejection?.syntax?.lines ?? [] }) where printsErrors {
             Reporter.write(line + "\n", to: STDERR_FILENO)

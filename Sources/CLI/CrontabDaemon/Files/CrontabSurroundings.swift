@@ -27,7 +27,7 @@ extension Crontab.Surroundings {
     /// The region whose time the clock of this machine shows: that of `TZ`, or else of the system.
     ///
     /// - Returns: nil if there is a time zone, and nothing tells its name.
-    static func nameOfTimeZone(
+    package static func nameOfTimeZone(
         variable: String? = ProcessInfo.processInfo.environment["TZ"],
         link: String = "/etc/localtime",
         file: String = "/etc/timezone"

@@ -5,7 +5,7 @@ import ProcessSupervision
 import Redlock
 
 /// Reads a crontab, together with the facts that decide whether it can be trusted.
-struct CrontabPath: Sendable {
+package struct CrontabPath: Sendable {
     let path: String
     let isNamed: Bool
     let hasUserColumn: Bool

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import CommandSupport
+import Dashboard
+import ProcessSupervision
+import TaskScheduling
+
+/// The resolved options of `redlock schedule run`.
+package struct WorkerOptions: Sendable {
+    let ledger: String?
+    let scheduler: String?
+    let nodesAreDefault: Bool
+    let lockTTL: Duration
+    let signal: SignalName
+    /// The time between the signal and KILL.
+    package let killAfter: Duration
+    let files: CrontabFiles
+    let worker: String
+    let accountLife: Duration?
+    let maximumConcurrentRuns: Int
+    let prefixesLines: Bool
+    let storesOutput: Bool
+    let watchesFiles: Bool
+    let killsBackground: Bool
+    let site: Site?
+
+    package init(
+        ledger: String?,
+        scheduler: String?,
+        nodesAreDefault: Bool,
+        lockTTL: Duration,
+        signal: SignalName,
+        killAfter: Duration,
+        files: CrontabFiles,
+        worker: String,
+        accountLife: Duration?,
+        maximumConcurrentRuns: Int,
+        prefixesLines: Bool,
+        storesOutput: Bool,
+        watchesFiles: Bool,
+        killsBackground: Bool,
+        site: Site?
+    ) {
+        self.ledger = ledger
+        self.scheduler = scheduler
+        self.nodesAreDefault = nodesAreDefault
+        self.lockTTL = lockTTL
+        self.signal = signal
+        self.killAfter = killAfter
+        self.files = files
+        self.worker = worker
+        self.accountLife = accountLife
+        self.maximumConcurrentRuns = maximumConcurrentRuns
+        self.prefixesLines = prefixesLines
+        self.storesOutput = storesOutput
+        self.watchesFiles = watchesFiles
+        self.killsBackground = killsBackground
+        self.site = site
+    }
+
+    package func deadlines(timeLimit: Duration? = nil) -> LossDeadlines {
+        LossDeadlines(ttl: lockTTL, killAfter: killAfter, maximumHold: timeLimit)
+    }
+
+    var configuration: SchedulerConfiguration {
+        var configuration: SchedulerConfiguration = SchedulerConfiguration()
+        configuration.lockTTL = lockTTL
+        configuration.cancellationMargin = deadlines().margin
+        configuration.maximumConcurrentRuns = maximumConcurrentRuns
+        if let accountLife { configuration.accountLife = accountLife }
+        return configuration
+    }
+}

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import CommandSupport
+import Redlock
+
+/// One setting of the command: its key in the configuration file, its environment variable, and its syntax.
+struct Setting: Sendable {
+    typealias Place<Value> = any WritableKeyPath<PartialSettings, Value?> & Sendable
+
+    static let all: [Setting] = [
+        Setting("redis", \.redis, variable: "REDLOCK_REDIS") { try $0.serverList() },
+        text("password", \.password, variable: "REDLOCK_REDIS_PASSWORD"),
+        text("password-file", \.passwordFile, variable: "REDLOCK_REDIS_PASSWORD_FILE"),
+        text("tls-ca", \.authorityFile),
+        text("tls-certificate", \.certificateFile),
+        text("tls-key", \.keyFile),
+        text("tls-key-passphrase", \.keyPassphrase, variable: "REDLOCK_TLS_KEY_PASSPHRASE"),
+        text("tls-server-name", \.tlsServerName),
+        text("tls-pin", \.pinnedCertificateFile),
+        text("prefix", \.keyPrefix),
+        text("label", \.label),
+        text("note", \.note),
+        text("ledger", \.ledger, variable: "REDLOCK_LEDGER"),
+        text("scheduler", \.scheduler, variable: "REDLOCK_SCHEDULER"),
+        text("sessions", \.sessions, variable: "REDLOCK_SESSIONS"),
+        text("stock", \.stock, variable: "REDLOCK_STOCK"),
+        text("pool-store", \.poolStore, variable: "REDLOCK_POOL_STORE"),
+        text("pool", \.pool, variable: "REDLOCK_POOL"),
+        text("sagas", \.sagas, variable: "REDLOCK_SAGAS"),
+        duration("node-timeout", \.nodeTimeout),
+        duration("connect-timeout", \.connectTimeout),
+        duration("outage-tolerance", \.outageTolerance),
+        duration("max-ttl", \.maximumTTL),
+        duration("failover-bound", \.failoverBound),
+        duration("ttl", \.ttl),
+        duration("wait", \.wait),
+        duration("kill-after", \.killAfter),
+        duration("max-hold", \.maximumHold),
+        duration("min-hold", \.minimumHold),
+        Setting("compatible", \.isCompatible) { try $0.flag() },
+        Setting("trust-uptime", \.trustsUptime) { try $0.flag() },
+        Setting("assume-no-eviction", \.assumesNoEviction) { try $0.flag() },
+        // False would make every update switch them off.
+        Setting("acknowledged-votes", \.acknowledgesVotes) { try $0.flag() ? true : nil },
+        Setting("quorum", \.quorum) { try quorumOption($0.scalar()) },
+        Setting("drift", \.drift) { try DriftArgument.parse($0.scalar()) },
+        Setting("conflict-exit-code", \.conflictExitCode) { try exitCodeOption($0.scalar()) },
+        Setting("record", \.recordedGrants) { try recordOption($0.scalar()) },
+        Setting("signal", \.signal) { try SignalName(parsing: $0.scalar()) },
+    ]
+
+    let key: String
+    let variable: String?
+    /// Parses a value, and stores it.
+    let assign: @Sendable (SettingValue, inout PartialSettings) throws -> Void
+    /// Copies the value of the first settings, unless the second have one.
+    let inherit: @Sendable (PartialSettings, inout PartialSettings) -> Void
+
+    private init<Value>(
+        _ key: String,
+        _ place: Place<Value>,
+        variable: String? = nil,
+        parse: @escaping @Sendable (SettingValue) throws -> Value?
+    ) {
+        (self.key, self.variable) = (key, variable)
+        assign = { $1[keyPath: place] = try parse($0) }
+        inherit = { $1[keyPath: place] = $1[keyPath: place] ?? $0[keyPath: place] }
+    }
+
+    private static func text(_ key: String, _ place: Place<String>, variable: String? = nil) -> Setting {
+        Setting(key, place, variable: variable) { try $0.text() }
+    }
+
+    private static func duration(_ key: String, _ place: Place<Duration>) -> Setting {
+        Setting(key, place) { try DurationArgument.parse($0.scalar()) }
+    }
+}
