@@ -24,8 +24,9 @@ extension RedisEndpoint {
                 parts.percentEncodedPassword == nil || parts.password != nil
             else {
                 throw Problem(
-                    "it is not one valid URL; in a password, path or name, write # as %23, % as %25, / as %2F, ? as %3F, "
-                        + "@ as %40, [ as %5B, ] as %5D and a space as %20, and percent-encode other bytes as UTF-8"
+                    "it is not one valid URL; check the port, and in a password, path or name, write # as %23, % as %25, "
+                        + "/ as %2F, ? as %3F, @ as %40, [ as %5B, ] as %5D and a space as %20; "
+                        + "percent-encode other bytes as UTF-8"
                 )
             }
             // Another server would otherwise become a part of the path, an option or the name.

@@ -116,7 +116,7 @@ struct Settings: Sendable {
             values.authorityFile != nil || values.certificateFile != nil || values.keyFile != nil
             || values.tlsServerName != nil || values.pinnedCertificateFile != nil
         var endpoints: [RedisEndpoint] = []
-        for url in urls {
+        for (index, url) in urls.enumerated() {
             var endpoint: RedisEndpoint
             do {
                 endpoint = try RedisEndpoint(
@@ -127,7 +127,7 @@ struct Settings: Sendable {
                     endpoint.credentialsProvider = .passwordFile(file)
                 }
             } catch {
-                throw UsageError(origin + error.description)
+                throw UsageError(origin + (urls.count > 1 ? "server \(index + 1): " : "") + error.description)
             }
             if var tls = endpoint.tls {
                 tls.certificateAuthorityFile = tls.certificateAuthorityFile ?? values.authorityFile

@@ -13,8 +13,10 @@ package enum TextDecoder {
     /// Invalid UTF-16 is returned unchanged, and so is invalid UTF-8 to its reader.
     package static func utf8(_ bytes: [UInt8]) -> [UInt8] {
         let isUTF16: Bool = bytes.starts(with: [0xFF, 0xFE]) || bytes.starts(with: [0xFE, 0xFF])
-        var text: ArraySlice<UInt8> =
-            (isUTF16 ? String(bytes: bytes, encoding: .utf16).map { Array($0.utf8) } ?? bytes : bytes)[...]
+        let decoded: String? = isUTF16 ? String(bytes: bytes, encoding: .utf16) : nil
+        // The decoder ignores an incomplete last character, so a truncated file would pass as a shorter one.
+        var text: ArraySlice<UInt8> = bytes[...]
+        if let decoded, 2 + 2 * decoded.utf16.count == bytes.count { text = ArraySlice(decoded.utf8) }
         while text.starts(with: "\u{FEFF}".utf8) { text = text.dropFirst(3) }
         return Array(text)
     }
