@@ -96,6 +96,7 @@
                 let (empty, text) = (folder.appending(path: "empty"), folder.appending(path: "text"))
                 try Data().write(to: empty)
                 try Data("This is no database, though it is long enough for its header.".utf8).write(to: text)
+                chmod(empty.path, 0o600)
                 // The folder of the tests may be in memory.
                 #expect(
                     try await problems(of: "sqlite:\(empty.path)").allSatisfy {

@@ -21,6 +21,7 @@ extension StoreDiagnosis {
         findings = Self.findings(
             fileSystem: Self.fileSystem(of: path.map { String(cString: $0) } ?? file, in: mounts ?? "")
         )
+        if let path { findings.append(Self.privacy(of: String(cString: path))) }
         var volume = statvfs()
         // Some file systems report no size.
         if statvfs(file, &volume) == 0, volume.f_blocks > 0,
@@ -28,6 +29,19 @@ extension StoreDiagnosis {
         {
             findings.append(.fail(.primary, "its disk is full: less than 1 MiB is available", "free some space"))
         }
+    }
+
+    /// Every user can read a file if its mode, and that of each folder above it, allow that.
+    private static func privacy(of path: String) -> Finding {
+        func allowsOthers(_ path: some StringProtocol, _ permission: mode_t) -> Bool {
+            var information: stat = stat()
+            return stat(String(path), &information) == 0 && information.st_mode & permission != 0
+        }
+        let folders: [Substring] = path.indices.filter { path[$0] == "/" }.map { path[...$0] }
+        guard ["", "-wal"].contains(where: { allowsOthers(path + $0, S_IROTH) }),
+            folders.allSatisfy({ allowsOthers($0, S_IXOTH) })
+        else { return .pass(.privacy, "only its owner and group can read it") }
+        return .fail(.privacy, "every user of this machine can read it", "run `chmod o= \(path)*`")
     }
 
     /// The type of the file system that has a path, by a text as `/proc/self/mounts` has it.

@@ -20,6 +20,7 @@ package struct StoreDiagnosis: Sendable {
         case failover
         case separation
         case localDisk
+        case privacy
         case schemas
         case clock
         case connections
@@ -33,6 +34,7 @@ package struct StoreDiagnosis: Sendable {
             case .failover: "no replica lags"
             case .separation: "grants no locks"
             case .localDisk: "on a local disk"
+            case .privacy: "private to its users"
             case .schemas: "schema versions"
             case .clock: "clock"
             case .connections: "connections"

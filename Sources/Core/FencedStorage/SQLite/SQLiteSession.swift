@@ -31,6 +31,7 @@
         init(path: String?, busyTimeout: Duration, keepsJournalMode: Bool = false, clock: SQLiteClock? = nil)
             throws(StorageError)
         {
+            if let path { PrivateFile.createIfMissing(at: path) }
             database = try Self.open(path ?? ":memory:", clock)
             self.clock = clock
             self.busyTimeout = busyTimeout.bounded
