@@ -165,9 +165,11 @@ struct BadServerTests {
     func replyInPiecesHasOneDeadline() async throws {
         try await withScriptedServer(.lockNode()) { server in
             try await withFaultProxy(target: .init(port: server.port)) { proxy in
+                var configuration = RedlockConfiguration()
+                configuration.awaitsNeededReplies = false
                 let client = try CompatibleRedlockClient(
                     nodes: ["redis://127.0.0.1:\(proxy.port)"],
-                    configuration: RedlockConfiguration(nodeTimeout: .milliseconds(100)),
+                    configuration: configuration,
                     logger: .tracing
                 )
                 await (try await client.acquire("a")).release()

@@ -24,19 +24,15 @@ struct OutageTests {
         }
     }
 
-    @Test(arguments: [([], 0), (["--node-timeout", "100ms"], 69)] as [([String], Int32)])
-    func aSlowReplyIsAwaitedUnlessTheTimeoutIsSet(options: [String], exitCode: Int32) async throws {
+    @Test(arguments: [[], ["--node-timeout", "100ms"]])
+    func aSlowReplyIsAwaited(options: [String]) async throws {
         try await withEnrolledRedis(nodes: 1) { redis in
             try await redis[0].send("CLIENT", "PAUSE", "60000", "WRITE")
             let run = try Executable.Running(["run", "-n", "a", "-c", "true"] + options, redis: redis.urls)
-            if exitCode == 0 {
-                try await eventually {
-                    try await redis[0].send("INFO", "clients")?.contains("blocked_clients:1") == true
-                }
-                try await Task.sleep(for: .milliseconds(500))
-                try await redis[0].send("CLIENT", "UNPAUSE")
-            }
-            #expect(try await run.result().exitCode == exitCode, "\(run.errors)")
+            try await eventually { try await redis[0].send("INFO", "clients")?.contains("blocked_clients:1") == true }
+            try await Task.sleep(for: .milliseconds(500))
+            try await redis[0].send("CLIENT", "UNPAUSE")
+            #expect(try await run.result().exitCode == 0, "\(run.errors)")
         }
     }
 

@@ -22,11 +22,9 @@ struct LivenessTests {
 
     @Test
     func exactLimitsFailTheSameWorlds() {
-        #expect(
-            violations(with: RedlockConfiguration(nodeTimeout: .milliseconds(100))).contains {
-                $0.rule != .earlyTimeout
-            }
-        )
+        var impatient = RedlockConfiguration()
+        impatient.awaitsNeededReplies = false
+        #expect(violations(with: impatient).contains { $0.rule != .earlyTimeout })
         #expect(
             violations(with: RedlockConfiguration(outageTolerance: .seconds(5))).contains { $0.rule == .earlyTimeout }
         )

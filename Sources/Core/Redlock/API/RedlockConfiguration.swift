@@ -36,16 +36,15 @@ public struct RedlockConfiguration: Sendable {
     /// How long each reply of a node may take; 100 ms by default, plus an allowance for distant nodes.
     ///
     /// The allowance is twice the measured round trip, from a round trip of 20 ms, and at most 1 s. A reply that the
-    /// quorum needs is awaited while the lease can still be useful, for up to 5 s. A value that you set is exact.
+    /// quorum needs is awaited while the lease can still be useful, for up to 5 s. Both also apply to a value that you set.
     ///
     /// Raising it tolerates slower nodes and networks, and makes every operation that meets a dead node that much
     /// slower. No TTL may be shorter than ten times this.
-    public var nodeTimeout: Duration = .milliseconds(100) {
-        didSet { (adaptsToLatency, awaitsNeededReplies) = (false, false) }
-    }
+    public var nodeTimeout: Duration = defaultNodeTimeout
 
-    private(set) var adaptsToLatency: Bool = true
-    /// Whether a reply that the quorum needs may exceed the node timeout.
+    static let defaultNodeTimeout: Duration = .milliseconds(100)
+
+    /// Whether a reply that the quorum needs may exceed the node timeout; only the simulator and tests disable it.
     package var awaitsNeededReplies: Bool = true
 
     /// What error messages call the options; the command has its own names.
@@ -185,8 +184,6 @@ public struct RedlockConfiguration: Sendable {
         if let keyPrefix { self.keyPrefix = keyPrefix }
         if let label { self.label = label }
         if let maximumQueuedAcquires { self.maximumQueuedAcquires = maximumQueuedAcquires }
-        adaptsToLatency = nodeTimeout == nil
-        awaitsNeededReplies = nodeTimeout == nil
         hasExplicitOutageTolerance = outageTolerance != nil
     }
 

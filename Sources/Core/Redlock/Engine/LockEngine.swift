@@ -120,7 +120,9 @@ extension LockEngine: ReplyTimeoutDelegate {
                 for: sender.pendingRounds(at: node),
                 responsive: responsive,
                 quorum: context.quorum,
-                nodeTimeout: context.nodeTimeoutNanoseconds,
+                // The reserve for a retry grows with this, so a longer node timeout would shorten the wait.
+                nodeTimeout: min(context.configuration.nodeTimeout, RedlockConfiguration.defaultNodeTimeout).nanoseconds
+                    + context.latencyAllowanceNanoseconds,
                 idleTimeout: context.configuration.connectTimeout.nanoseconds
             )
     }

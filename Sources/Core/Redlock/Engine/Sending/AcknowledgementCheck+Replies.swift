@@ -8,9 +8,9 @@ extension AcknowledgementCheck {
     static let replicasChanged: NodeFailure = NodeFailure(.notServing, "its primary or its replicas changed")
 
     func commands(in context: EngineContext) -> [NodeCommand] {
-        // A fixed node timeout would close the connection before a longer wait ends.
-        let timeout: Int64 =
-            context.configuration.awaitsNeededReplies ? 1_000 : max(1, context.nodeTimeoutNanoseconds * 3 / 4_000_000)
+        // The wait must end before the connection times out.
+        let floor: Int64 = context.configuration.awaitsNeededReplies ? 1_000 : 1
+        let timeout: Int64 = max(floor, context.nodeTimeoutNanoseconds * 3 / 4_000_000)
         return commands(key: context.profile.acknowledgementKey, timeoutMilliseconds: timeout).map { .plain($0) }
     }
 

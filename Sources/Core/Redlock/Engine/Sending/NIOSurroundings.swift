@@ -45,7 +45,7 @@ final class NIOSurroundings: Surroundings {
             connectionName: "redlock",
             handshakeCommands: profile.handshakeCommands
         )
-        linkConfiguration.adaptsToLatency = configuration.adaptsToLatency
+        linkConfiguration.adaptsToLatency = configuration.awaitsNeededReplies
         linkConfiguration.confirmsPrimary = profile.isStandard
         linkConfiguration.hashSlot = HashSlot.of(profile.recordKey)
         linkConfiguration.replyTimeoutHint = " (\(configuration.optionNames.nodeTimeout))"
@@ -168,8 +168,7 @@ final class NIOSurroundings: Surroundings {
             channels: [channel],
             connectTimeout: linkConfiguration.connectTimeout,
             // No call waits for a ping, so its timeout need only cover the most distant node.
-            replyTimeout: linkConfiguration.adaptsToLatency
-                ? linkConfiguration.connectTimeout : linkConfiguration.replyTimeout,
+            replyTimeout: max(linkConfiguration.connectTimeout, linkConfiguration.replyTimeout),
             connectionName: linkConfiguration.connectionName
         )
         configuration.hashSlot = linkConfiguration.hashSlot
