@@ -180,8 +180,7 @@ let command: [Target] = [
     library(
         "Sources/CLI/ProcessSupervision",
         [
-            "CSpawn", "CommandSupport", "FencedStorage", "LeaderElection", "RedisTransport", "Redlock", dequeModule,
-            heapModule,
+            "CSpawn", "CommandSupport", "FencedStorage", "RedisTransport", "Redlock", dequeModule, heapModule,
         ],
         base
     ),

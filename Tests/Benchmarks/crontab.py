@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Measures large crontabs and bursts on Linux: crontab.py REDLOCK [scale|burst]."""
+"""Measures large crontabs and bursts on Linux: crontab.py REDLOCK [scale|burst|jobs]."""
 
 import contextlib
 import os
@@ -86,11 +86,32 @@ def burst():
             sys.exit(redlock("schedule", "failures"))
 
 
+def supervision_kilobytes(process):
+    """Sums the proportional memory of a worker's children: its guardians."""
+    tasks = Path(f"/proc/{process.pid}/task").glob("*/children")
+    children = [child for task in tasks for child in task.read_text().split()]
+    rollups = (Path(f"/proc/{child}/smaps_rollup").read_text() for child in children)
+    return sum(int(rollup.split("Pss:")[1].split()[0]) for rollup in rollups)
+
+
+def jobs(count=1000):
+    due = time.time() + 12
+    fields = time.strftime("CRON_TZ=UTC %S %M %H * * *", time.gmtime(due))
+    write_crontab([f"{fields} echo $REDLOCK_TASK >>jobs; exec sleep 300"] * count)
+    options = ("--dialect", "robfig", "--grace", "0")
+    with contextlib.ExitStack() as stack:
+        workers = [stack.enter_context(worker("jobs", *options))[0] for _ in range(3)]
+        wait_for(lambda: len(lines("jobs")) >= count)
+        seconds = time.time() - int(due)
+        each = sum(map(supervision_kilobytes, workers)) / count
+        print(f"{count} jobs on three workers: {seconds:.1f} s, {each:.0f} kB each")
+
+
 with tempfile.TemporaryDirectory() as folder, contextlib.chdir(folder):
     nodes = redlock("local", "up", "--nodes", "3", "--directory", f"{folder}/nodes")
     os.environ.update(REDLOCK_REDIS=nodes.split("=", 1)[1].strip("'\n"), HOME=folder)
     try:
-        for part in (scale, burst):
+        for part in (scale, burst, jobs):
             if part.__name__ in sys.argv[2:] or len(sys.argv) == 2:
                 part()
     finally:

@@ -35,7 +35,7 @@ struct UsingLocksExamples {
     func stopsItsOwnWorkAtALoss() async throws {
         try await LockExamples.withClient { redlock in
             @Sendable func sendInvoice() async throws {
-                _ = try await redlock.releaseByForce(redlock.inspect("invoices/42"))
+                _ = try await redlock.releaseByForce(redlock.inspect("invoices/42"), immediately: true)
                 try await Task.sleep(for: .seconds(120))
             }
             await #expect(throws: CancellationError.self) {
@@ -145,7 +145,10 @@ struct UsingLocksExamples {
     @Test
     func takesALockAway() async throws {
         try await LockExamples.withClient { redlock in
-            let lease = try await redlock.acquire("invoices/42", options: LockOptions(label: "worker-7"))
+            let lease = try await redlock.acquire(
+                "invoices/42",
+                options: LockOptions(ttl: .seconds(2), label: "worker-7")
+            )
             let status = try await redlock.inspect("invoices/42")
             print(status)
             if status.holder?.label == "worker-7" {

@@ -57,7 +57,7 @@ struct ClientConformanceTests {
                         two: clients[1],
                         three: clients[2],
                         pass: { try await Task.sleep(for: $0) },
-                        revoke: { _ = try await clients[2].releaseByForce(clients[2].inspect($0)) },
+                        revoke: { _ = try await clients[2].releaseByForce(clients[2].inspect($0), immediately: true) },
                         dropQuorum: { await redis[0].kill() }
                     )
                 )

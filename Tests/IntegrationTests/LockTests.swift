@@ -41,13 +41,28 @@ struct LockTests {
             #expect(try await client.inspect("report").isHeld)
             let waiting = Task { try await client.acquire("report") }
             try await Task.sleep(for: .milliseconds(50))
-            #expect(try await client.releaseByForce(client.inspect("report")))
+            #expect(try await client.releaseByForce(client.inspect("report"), immediately: true))
             let third = try await waiting.value
             #expect(third.fencingToken.rawValue >= second.fencingToken.rawValue + 16)
             await second.release()
             #expect(try await client.inspect("report").isHeld)
             await third.release()
             try await expectGone("report".lockKey, from: redis)
+        }
+    }
+
+    @Test
+    func forceWaitsUntilTheHolderHasStopped() async throws {
+        try await Layout.three.withClient { client, _ in
+            let lease = try await client.acquire("report", options: LockOptions(ttl: .seconds(6)), renewal: .automatic)
+            let force = Task { try await client.releaseByForce(client.inspect("report"), by: "ann") }
+            #expect(await lease.ended())
+            let error = #expect(throws: RedlockError.self) { try lease.requireValid() }
+            #expect(error?.description.contains("ann") == true, "\(String(describing: error))")
+            #expect(try await client.inspect("report").isHeld)
+            await lease.release()
+            #expect(try await force.value)
+            #expect(try await client.inspect("report").isHeld == false)
         }
     }
 

@@ -121,7 +121,7 @@ struct MinimumHoldTests {
                 try await client.withLock("failed", options: options) { _ in throw Failure() }
             }
             #expect(try await other.tryAcquire("failed") == nil)
-            #expect(try await other.releaseByForce(try await other.inspect("failed")))
+            #expect(try await other.releaseByForce(try await other.inspect("failed"), immediately: true))
             #expect(try await other.tryAcquire("failed") != nil)
             let waived = try await client.withLock("waived", options: options) { lease in
                 lease.waiveMinimumHold()

@@ -53,13 +53,10 @@ struct RecordedGrantsTests {
             let options = LockOptions(ttl: .seconds(1), recordedGrants: 8)
             let lease = try await client.acquire("job", options: options, renewal: .automatic)
             let other = try RedlockClient(nodes: redis.urls)
-            #expect(try await other.releaseByForce(try await other.inspect("job")))
+            #expect(try await other.releaseByForce(try await other.inspect("job"), by: "ann", immediately: true))
             #expect(await lease.ended())
             try await eventually {
-                try await other.recordedGrants(of: "job").last?.ending?.hasPrefix(
-                    "lost: a quorum of nodes no longer has it"
-                )
-                    == true
+                try await other.recordedGrants(of: "job").last?.ending?.contains(/^lost: .*ann/) == true
             }
             let forgotten = try await client.acquire("job", options: options)
             await forgotten.detach()

@@ -19,7 +19,7 @@ struct ReleaseOutcomeTests {
             try await client.waitUntilAllNodesAnswer()
             try await redis[0].send("DEL", "a".lockKey)
             try await redis[1].pause()
-            async let wasHeld = client.releaseThroughOutage("a", isShared: false, ownerToken: token)
+            async let wasHeld = client.releaseThroughOutage(.exclusive(.init("a")), ownerToken: token)
             try await Task.sleep(for: .milliseconds(600))
             try await redis[1].resume()
             #expect(try await wasHeld)

@@ -112,7 +112,7 @@ struct RepairTests {
             let lease = try await acquireWithSpareToken(mode, by: client, on: redis)
             let status = try await client.inspect("spare")
             #expect(status.isHeld && status.sharers.count == (mode is SharedMode ? 1 : 0), "\(status)")
-            #expect(try await client.releaseByForce(status))
+            #expect(try await client.releaseByForce(status, immediately: true))
             #expect(try await client.inspect("spare").nodes.dropFirst().allSatisfy { $0.state == .free })
             await lease.release()
         }

@@ -113,23 +113,24 @@ struct BadInputTests {
 
     @Test(arguments: wrongUsages)
     func wrongUsageIsRefused(_ usage: Usage) async throws {
-        let result = try await Executable.run(usage.arguments)
+        let result = try await Executable.run(usage.arguments, redis: Executable.absentServer)
         #expect(result.exitCode == 64, "\(result.errors)")
         #expect(result.output.isEmpty)
         #expect(result.errorLines.count == 1, "\(result.errors)")
         #expect(result.errors.hasPrefix("redlock: ") && result.errors.contains(usage.message), "\(result.errors)")
         #expect(!result.errors.contains("hunter2"))
-        let json = try await Executable.run([usage.arguments[0], "--json"] + usage.arguments.dropFirst())
+        let json = try await Executable.run(
+            [usage.arguments[0], "--json"] + usage.arguments.dropFirst(),
+            redis: Executable.absentServer
+        )
         #expect(json.exitCode == 64)
         #expect(json.event("error")?["exitCode"] as? Int == 64, "\(json.errors)")
     }
 
     @Test
     func withoutServersAHintSaysHowToGetSome() async throws {
-        // On most machines no server listens on the default port; if one does, there is nothing to check.
         let result = try await Executable.run(["run", "-n", "x", "--", "true"])
-        guard result.exitCode != 0 else { return }
-        #expect(result.exitCode == 69)
+        #expect(result.exitCode == 64)
         #expect(result.errors.contains("redlock local up"), "\(result.errors)")
     }
 

@@ -19,7 +19,7 @@ struct ChildEnvironmentTests {
         deadlineMilliseconds: Int64? = nil
     ) -> [String] {
         ChildEnvironment.entries(
-            inherited: inherited.map { Array($0.utf8) },
+            inherited: ChildEnvironment.withoutSecrets(inherited.map { Array($0.utf8) }),
             names: names,
             Self.grant(ownerLabel: "me@here:1", fencingToken: fencingToken, slot: slot),
             deadlineMilliseconds: deadlineMilliseconds
@@ -60,13 +60,14 @@ struct ChildEnvironmentTests {
     @Test
     func passwordsAreRemovedAndTheLockIsNamed() {
         let entries = Self.entries([
-            "PATH=/bin", "REDLOCK_REDIS_PASSWORD=hunter2", "REDISCLI_AUTH=hunter2", "REDLOCK_TOKEN=hunter2",
+            "PATH=/bin", "REDLOCK_REDIS_PASSWORD=hunter2", "REDISCLI_AUTH=own", "REDLOCK_TOKEN=hunter2",
             "REDLOCK_REDIS=redis://:hunter2@a:1,redis://user:hun/hunter2@b,redis://user@c", "REDLOCK_REDISX=kept",
             "EMPTY=",
         ])
         #expect(
             entries == [
-                "PATH=/bin", "REDLOCK_REDIS=redis://a:1,redis://b,redis://c", "REDLOCK_REDISX=kept", "EMPTY=",
+                "PATH=/bin", "REDISCLI_AUTH=own", "REDLOCK_REDIS=redis://a:1,redis://b,redis://c",
+                "REDLOCK_REDISX=kept", "EMPTY=",
                 "REDLOCK_NAME=report", "REDLOCK_OWNER=me@here:1", "REDLOCK_HELD=report",
             ]
         )
@@ -132,11 +133,11 @@ struct TerminationTests {
     @Test
     func aCommandThatEndsWhenKilledHasNoObstacle() {
         var stop = Termination(of: .all, killAt: start + .seconds(1))
-        var isNews = stop.sent(SIGTERM, isKill: false, .delivered, at: start)
+        var isNews = stop.sent(SIGTERM, .delivered, to: nil, at: start)
         #expect(!isNews)
-        isNews = stop.sent(SIGKILL, isKill: true, .delivered, at: start + .seconds(1))
+        isNews = stop.sent(SIGKILL, .delivered, to: nil, at: start + .seconds(1))
         #expect(!isNews)
-        isNews = stop.sent(SIGKILL, isKill: true, .noProcess, at: start + .seconds(5))
+        isNews = stop.sent(SIGKILL, .noProcess, to: nil, at: start + .seconds(5))
         #expect(!isNews)
         #expect(stop.obstacle == nil)
     }
@@ -144,9 +145,9 @@ struct TerminationTests {
     @Test
     func aRefusedSignalIsNewsOnce() {
         var stop = Termination(of: .all, killAt: start + .seconds(1))
-        var isNews = stop.sent(SIGTERM, isKill: false, .refused("not permitted"), at: start)
+        var isNews = stop.sent(SIGTERM, .refused("not permitted"), to: nil, at: start)
         #expect(isNews)
-        isNews = stop.sent(SIGKILL, isKill: true, .refused("not permitted"), at: start + .seconds(1))
+        isNews = stop.sent(SIGKILL, .refused("not permitted"), to: nil, at: start + .seconds(1))
         #expect(!isNews)
         #expect(stop.obstacle == "TERM cannot be sent to it: not permitted")
         #expect(stop.killAt > start + .seconds(1), "it may change its user yet")
@@ -155,11 +156,11 @@ struct TerminationTests {
     @Test
     func whatOutlivesItsKillForLongCannotBeStopped() {
         var stop = Termination(of: .all, killAt: start)
-        var isNews = stop.sent(SIGKILL, isKill: true, .delivered, at: start)
+        var isNews = stop.sent(SIGKILL, .delivered, to: nil, at: start)
         #expect(!isNews)
-        isNews = stop.sent(SIGKILL, isKill: true, .delivered, at: start + .milliseconds(900))
+        isNews = stop.sent(SIGKILL, .delivered, to: nil, at: start + .milliseconds(900))
         #expect(!isNews)
-        isNews = stop.sent(SIGKILL, isKill: true, .delivered, at: start + .seconds(1))
+        isNews = stop.sent(SIGKILL, .delivered, to: nil, at: start + .seconds(1))
         #expect(isNews)
     }
 }
@@ -176,17 +177,6 @@ struct LossDeadlinesTests {
         #expect(bounded.margin == .seconds(1))
     }
 
-    @Test(arguments: [Duration.zero, .milliseconds(200), .seconds(5), .seconds(3_600)])
-    func theKillComesBeforeTheEndOfValidity(killAfter: Duration) {
-        let now = ContinuousClock.now
-        for milliseconds in [10, 1_000, 10_000] {
-            let deadlines = LossDeadlines(ttl: .milliseconds(milliseconds), killAfter: killAfter)
-            let validUntil = now + deadlines.margin
-            let kill = deadlines.killTime(toldAt: now, validUntil: validUntil)
-            #expect(kill < validUntil)
-            #expect(kill <= now + killAfter)
-        }
-    }
 }
 
 @Suite

@@ -140,22 +140,28 @@
                 try await eventually("the end of the job") { kill(ids[1], 0) != 0 }
                 running.send(SIGCONT)
                 let result = try await running.result()
-                #expect(result.errors.contains("remaining processes were killed") == hasDaemon, "\(result)")
+                #expect(result.errors.contains("stopped with KILL") == hasDaemon, "\(result)")
             }
         }
 
         /// Also the control: the same processes survive unless they are stopped.
         @Test(arguments: [false, true])
-        func aNormalExitLeavesDaemonsAndNamesOrKillsTheRest(killsBackground: Bool) async throws {
+        func aNormalExitLeavesDaemonsAndAwaitsOrKillsTheRest(killsBackground: Bool) async throws {
             try await withEnrolledRedis(nodes: 1) { redis in
                 let script = "\(closeDescriptors) head -1 <(setsid \(Self.step)); head -1 <(timeout 1h \(Self.step))"
                 let running = try Executable.Running(
                     ["run"] + (killsBackground ? ["--kill-background"] : []) + ["a", "--", "bash", "-c", script],
                     redis: redis.urls
                 )
-                let (ids, result) = (try await processes(2, of: running), try await running.result())
+                let ids = try await processes(2, of: running)
                 defer { for id in ids where isRunning(id) { kill(id, SIGKILL) } }
-                #expect(result.exitCode == 0 && ids.map(isRunning) == [true, !killsBackground], "\(result)")
+                if !killsBackground {
+                    try await running.waitFor("keeping the lock until")
+                    #expect(try await Executable.run(["status", "a"], redis: redis.urls).exitCode == 0)
+                    kill(ids[1], SIGKILL)
+                }
+                let result = try await running.result()
+                #expect(result.exitCode == 0 && ids.map(isRunning) == [true, false], "\(result)")
                 #expect(ids.map { result.errors.contains("[\($0)]") } == [false, !killsBackground], "\(result)")
             }
         }

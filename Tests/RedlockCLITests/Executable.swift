@@ -32,6 +32,9 @@ struct Executable {
 
     static let path = BuiltProgram.path("redlock")
 
+    /// For commands that need a server to be configured, but must not reach one.
+    static let absentServer = ["redis+unix:///nonexistent/redis.sock"]
+
     /// An environment without anything of `redlock` in it.
     static func environment(_ redis: [String] = [], _ more: [String: String] = [:]) -> [String: String] {
         var environment = ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("REDLOCK") }

@@ -53,7 +53,7 @@ struct FirstDayTests {
 
     @Test(arguments: [
         #""tll": 1"#, #""ttl": "1h30""#, #""ttl" 1"#, #""redis": "http://a""#, #""redis": "rediss://a,b:1""#,
-        #""node-timeout": "2m""#, #""quorum": 4"#, #""redis": []"#,
+        #""node-timeout": "2m", "redis": "redis://a""#, #""quorum": 4, "redis": "redis://a""#, #""redis": []"#,
     ])
     func aBadFileIsNamed(entry: String) async throws {
         let result = try await Executable.run(
@@ -111,14 +111,10 @@ struct FirstDayTests {
                         let result = try await Executable.run(command + trust, redis: urls)
                         #expect(result.exitCode == 0, "\(result.errors)")
                     }
-                    for option in ["--node-timeout", "--connect-timeout"] {
-                        let result = try await Executable.run(
-                            ["run", "-n", option, "50ms", "b", "-c", "true"] + trust,
-                            redis: urls
-                        )
-                        #expect(result.exitCode == 69)
-                        #expect(result.errors.contains("50 ms (\(option))"), "\(result.errors)")
-                    }
+                    let command = ["run", "-n", "b", "-c", "true"] + trust
+                    #expect(try await Executable.run(command + ["--node-timeout", "50ms"], redis: urls).exitCode == 0)
+                    let result = try await Executable.run(command + ["--connect-timeout", "50ms"], redis: urls)
+                    #expect(result.exitCode == 69 && result.errors.contains("50 ms (--connect-timeout)"), "\(result)")
                 }
             }
         }
@@ -137,18 +133,6 @@ struct FirstDayTests {
             }
             let result = try await Executable.run(["run", "-w1h", "free", "--", "echo", "-w1h"], redis: redis.urls)
             #expect(result.output == "-w1h\n", "\(result.errors)")
-        }
-    }
-
-    @Test
-    func shellAsALockNameIsReported() async throws {
-        try await withEnrolledRedis(nodes: 1) { redis in
-            let arguments = ["run", "-w", "1s", "-E", "0", "backup", "bash", "-c", "echo ran"]
-            let first = try await Executable.run(arguments, redis: redis.urls)
-            #expect(first.output == "ran\n")
-            #expect(first.errors.contains("\"bash\" is taken as a second lock"))
-            try await redis[0].send("SET", "redlock:lock:bash", "other", "PX", "300000")
-            #expect(try await Executable.run(arguments, redis: redis.urls).exitCode == 64)
         }
     }
 

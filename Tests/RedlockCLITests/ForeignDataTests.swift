@@ -167,7 +167,10 @@ struct ForeignDataTests {
             try await watch.waitFor(#""resource":"wt""#)
             try await watch.waitFor(#""event":"held""#)
             #expect(watch.output.contains(#""event":"notALock""#), "\(watch.output)")
-            _ = try await Executable.run(["release", "--force", "real"] + Self.awaitingAllNodes, redis: redis.urls)
+            _ = try await Executable.run(
+                ["release", "--force", "--now", "real"] + Self.awaitingAllNodes,
+                redis: redis.urls
+            )
             try await watch.waitFor(#""event":"released""#)
             #expect(!watch.output.contains("quorumLost"))
             // It was told once, though it was seen at every look.

@@ -57,7 +57,7 @@ struct KindsOfLockTests {
                 #expect(result.exitCode == code, "\(arguments): \(result.errors)")
             }
             _ = try await Executable.run(["acquire", "-s", "data"], redis: redis.urls)
-            #expect(try await Executable.run(["release", "--force", "data"], redis: redis.urls).exitCode == 0)
+            #expect(try await Executable.run(["release", "--force", "--now", "data"], redis: redis.urls).exitCode == 0)
             #expect(try await Executable.run(["status", "data"], redis: redis.urls).exitCode == 1)
         }
     }

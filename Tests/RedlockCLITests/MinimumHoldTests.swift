@@ -43,7 +43,7 @@ struct MinimumHoldTests {
             #expect(run.errors.contains("stays locked for the rest of its minimum hold"), "\(run.errors)")
             let held = try await Executable.run(["status", "--json", "quick"], redis: redis.urls).object()
             #expect(held["held"] as? Bool == true && held["owner"] as? String == "me", "\(held)")
-            let forced = try await Executable.run(["release", "--force", "quick"], redis: redis.urls)
+            let forced = try await Executable.run(["release", "--force", "--now", "quick"], redis: redis.urls)
             #expect(forced.exitCode == 0, "\(forced.errors)")
             let start = ContinuousClock.now
             _ = try await Executable.run(["run", "--min-hold", "2s", "quick", "--", "true"], redis: redis.urls)

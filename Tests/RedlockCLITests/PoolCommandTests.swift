@@ -84,7 +84,7 @@ struct PoolCommandTests {
         }
     }
 
-    @Test(arguments: [["claim", "d"], ["run", "--kill-background", "d"]])
+    @Test(arguments: [["claim", "--kill-background", "d"], ["run", "--kill-background", "d"]])
     func backgroundProcessesEndBeforeTheRelease(_ command: [String]) async throws {
         try await withLab("[device] process-group\nd") { lab in
             let job = "exec 9>\(lab.folder.path)/device; flock -n 9 || exit 9; sleep 60 >/dev/null 2>&1 &"
@@ -125,11 +125,9 @@ struct PoolCommandTests {
     func backgroundProcessesEnd() async throws {
         try await withLab { lab in
             let ticks = lab.folder.appending(path: "ticks")
-            let loop = "while :; do echo tick >>'\(ticks.path)'; sleep 0.01; done"
-            #expect(try await lab.claim("licence", "-c", "(\(loop)) & sleep 0.1").exitCode == 0)
-            let count = try Data(contentsOf: ticks).count
-            try await Task.sleep(for: .milliseconds(200))
-            #expect(try Data(contentsOf: ticks).count == count && count > 0)
+            let result = try await lab.claim("licence", "-c", "(sleep 1; echo tick >'\(ticks.path)') >/dev/null 2>&1 &")
+            #expect(result.exitCode == 0)
+            #expect(try Data(contentsOf: ticks) == Data("tick\n".utf8))
         }
     }
 

@@ -49,7 +49,7 @@ struct RunTests {
             let variables = try await Executable.run(
                 ["run", "--label", "me", "--max-hold", "1h", "a", "-c", "unset PWD OLDPWD; env"],
                 redis: redis.urls,
-                environment: ["REDISCLI_AUTH": "hunter2", "REDLOCK_TOKEN": "hunter2"]
+                environment: ["REDLOCK_TOKEN": "hunter2"]
             )
             let lines = variables.output.split(separator: "\n")
             #expect(lines.contains("REDLOCK_NAME=a"))

@@ -48,7 +48,7 @@ struct ScriptCommandTests {
                 redis: redis.urls
             )
             let object = try result.object()
-            #expect(Set(object.keys) == ["name", "token", "fencingToken", "validityMilliseconds", "owner"])
+            #expect(Set(object.keys) == ["name", "token", "fencingToken", "validityMilliseconds", "owner", "slot"])
             #expect(object["name"] as? String == "a" && object["owner"] as? String == "me")
             #expect((1...1_000).contains(try #require(object["validityMilliseconds"] as? Int)))
             #expect(try await Executable.run(["run", "-w", "5", "a", "--", "true"], redis: redis.urls).exitCode == 0)
@@ -112,7 +112,7 @@ struct ScriptCommandTests {
                 redis: redis.urls
             )
             try await eventually("it waits") { try await redis.hasWaiter(for: "a") }
-            let forced = try await Executable.run(["release", "--force", "--json", "a"], redis: redis.urls)
+            let forced = try await Executable.run(["release", "--force", "--now", "--json", "a"], redis: redis.urls)
             #expect(forced.exitCode == 0 && forced.output.contains("\"released\":true"), "\(forced.errors)")
             let next = try await waiter.result()
             #expect(next.exitCode == 0)

@@ -361,7 +361,7 @@
             #expect(try await site.get("/", host: "[::1]:7180").headers("Content-Security-Policy").count == 1)
             #expect(try await site.get("/json/nothing").status == 404)
             try await site.waitFor("No lock is granted", at: "/")
-            let second = try await Executable.run(["serve", "--port", "\(site.port)"])
+            let second = try await Executable.run(["serve", "--port", "\(site.port)"], redis: Executable.absentServer)
             #expect(second.exitCode == 71 && second.errors.contains("already in use"))
         }
 
@@ -377,7 +377,12 @@
                     """
                 )
                 #expect(answer.output.contains("200 OK"))
-                #expect(try await Executable.run(["serve"] + options + [files.path("ca.crt")]).exitCode == 64)
+                #expect(
+                    try await Executable.run(
+                        ["serve"] + options + [files.path("ca.crt")],
+                        redis: Executable.absentServer
+                    ).exitCode == 64
+                )
             }
         }
 
@@ -387,7 +392,10 @@
             ("--store mysql://db", "an unsupported URL scheme"), ("--store redis://:Wc903z@db", "can see a password"),
         ])
         func wrongUsageIsTold(_ options: String, _ message: String) async throws {
-            let result = try await Executable.run(["serve"] + options.split(separator: " ").map(String.init))
+            let result = try await Executable.run(
+                ["serve"] + options.split(separator: " ").map(String.init),
+                redis: Executable.absentServer
+            )
             #expect(result.exitCode == 64 && result.errors.contains(message), "\(result.errors)")
         }
     }

@@ -13,36 +13,39 @@ struct SettingsTests {
     private static func resolve(
         options: PartialSettings = PartialSettings(),
         environment: [String: String] = [:],
-        file: PartialSettings = PartialSettings()
+        file: PartialSettings = PartialSettings(),
+        isFileNamed: Bool = false
     ) throws -> Settings {
         try Settings.resolve(
             options: options,
             environment: PartialSettings(environment: environment),
-            file: file
+            file: file,
+            isFileNamed: isFileNamed
         )
     }
 
     @Test
-    func optionsWinOverEnvironmentAndEnvironmentOverFile() throws {
+    func optionsWinOverANamedFileAndThatOverTheEnvironment() throws {
         let file = PartialSettings(redis: ["redis://file"], ttl: .seconds(1), label: "file")
         let fromFile = try Self.resolve(file: file)
         #expect(fromFile.endpoints.map(\.description) == ["file:6379"])
         let environment = ["REDLOCK_REDIS": " redis://one , redis://two:1,"]
-        let fromEnvironment = try Self.resolve(environment: environment, file: file)
-        #expect(fromEnvironment.endpoints.map(\.description) == ["one:6379", "two:1"])
-        #expect(fromEnvironment.values.label == "file")
+        #expect(try Self.resolve(environment: environment).endpoints.map(\.description) == ["one:6379", "two:1"])
+        let named = try Self.resolve(environment: environment, file: file, isFileNamed: true)
+        #expect(named.endpoints.map(\.description) == ["file:6379"])
+        #expect(throws: UsageError.self) { try Self.resolve(environment: environment, file: file) }
+        let same = try Self.resolve(environment: ["REDLOCK_REDIS": "redis://:secret@file"], file: file)
+        #expect(same.endpoints.map(\.password) == ["secret"] && same.values.label == "file")
         let options = PartialSettings(redis: ["redis://option"], ttl: .seconds(2))
         let fromOptions = try Self.resolve(options: options, environment: environment, file: file)
         #expect(fromOptions.endpoints.map(\.description) == ["option:6379"])
         #expect(fromOptions.values.ttl == .seconds(2))
     }
 
-    @Test
-    func withoutAnythingThereIsTheLocalServer() throws {
-        let settings = try Self.resolve(environment: ["REDLOCK_REDIS_PASSWORD": ""])
-        #expect(settings.nodesAreDefault)
-        #expect(settings.endpoints.map(\.description) == ["127.0.0.1:6379"])
-        #expect(settings.endpoints.first?.password == nil)
+    @Test(arguments: ["run a -- true", "init", "doctor", "status a", "acquire a", "elect a -- true"])
+    func thereIsNoDefaultServer(_ line: String) async throws {
+        let result = try await Executable.run(line.split(separator: " ").map(String.init))
+        #expect(result.exitCode == 64 && result.errors.contains("no server is configured"), "\(result)")
     }
 
     @Test(arguments: ["", " , ,"])
@@ -132,7 +135,7 @@ struct SettingsTests {
     @Test
     func tlsFilesNeedATLSURL() throws {
         let files = PartialSettings(authorityFile: "ca.pem")
-        #expect(throws: UsageError.self) { try Self.resolve(options: files) }
+        #expect(throws: UsageError.self) { try Self.resolve(options: files.or(PartialSettings(redis: ["redis://a"]))) }
         let settings = try Self.resolve(options: files.or(PartialSettings(redis: ["redis://a", "rediss://b"])))
         #expect(settings.endpoints[0].tls == nil)
         #expect(settings.endpoints[1].tls?.certificateAuthorityFile == "ca.pem")

@@ -78,16 +78,13 @@ struct SupervisionTests {
     }
 
     @Test
-    func whatTheCommandLeavesBehindWhenItEndsGoesOn() async throws {
-        try await withEnrolledRedis(nodes: 3) { redis in
-            // It inherits the descriptor by which the process of the tests hears of the end.
-            let line = "\(closeDescriptors) sleep 300 > /dev/null 2>&1 & echo $!"
-            let result = try await Executable.run(["run", "a", "--", "bash", "-c", line], redis: redis.urls)
-            let left = try #require(Self.processIDs(in: result.output).first)
-            #expect(result.exitCode == 0)
-            try await Task.sleep(for: .milliseconds(300))
-            #expect(isRunning(left))
-            kill(left, SIGKILL)
+    func aSignalStopsTheBackgroundProcessesThatKeepTheLock() async throws {
+        try await withEnrolledRedis(nodes: 1) { redis in
+            let running = try Executable.Running(["run", "a", "-c", "sleep 300 & echo $!"], redis: redis.urls)
+            try await running.waitFor("keeping the lock until")
+            running.send(SIGTERM)
+            let result = try await running.result()
+            #expect(result.exitCode == 128 + SIGTERM && Self.processIDs(in: result.output).map(isRunning) == [false])
         }
     }
 
@@ -185,15 +182,16 @@ struct SupervisionTests {
     @Test(
         .tags(.deadline),
         arguments: [
-            ("run", false, 0), ("elect --kill-background", false, 0), ("run", true, 75),
-            ("run --min-hold 20s", false, 75),
+            ("run", false, 0), ("elect", false, 0), ("run", true, 75), ("run --min-hold 20s", false, 75),
         ]
     )
     func aJobThatEndedInTimeSurvivesALateResume(command: String, isTakenAway: Bool, code: Int) async throws {
         try await withEnrolledRedis(nodes: 1) { redis in
             let script = "trap 'exit 0' USR1; sleep 8 >/dev/null 2>&1 & echo $$ ready; while :; do sleep 0.05; done"
             let running = try Executable.Running(
-                command.split(separator: " ").map(String.init) + ["--ttl", "6s", "a", "-c", script],
+                command.split(separator: " ").map(String.init) + [
+                    "--kill-background", "--ttl", "6s", "a", "-c", script,
+                ],
                 redis: redis.urls
             )
             try await running.waitFor("ready")

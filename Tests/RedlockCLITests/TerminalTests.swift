@@ -102,7 +102,9 @@ struct TerminalTests {
 
     @Test
     func forceAsksFirst() async throws {
-        let (command, question) = ("\(Executable.path) release --force b; echo code $?\n", "Force the release. .y/N. ")
+        let (command, question) = (
+            "\(Executable.path) release --force --now b; echo code $?\n", "Force the release. .y/N. "
+        )
         try await Self.play([
             ["\(Executable.path) acquire b >/dev/null; echo code $?\n", "code 0"],
             [command, question], ["\n", "not confirmed[^$]*code 1"],

@@ -306,7 +306,7 @@
         func whatANewerVersionHasWrittenSaysSo(_ command: String, _ fixture: String) async throws {
             try await withStore(.sqlite, fixture) { url, _ in
                 try await SQLiteDatabase(path: String(url.dropFirst(7))).run("UPDATE schema_versions SET version = 99")
-                let result = try await run("\(command) \(url) --json")
+                let result = try await run("\(command) \(url) --json", ["REDLOCK_REDIS": Executable.absentServer[0]])
                 #expect(
                     result.exitCode == 69 && result.event("error")?["code"] as? String == "newerSchema",
                     "\(result.errors)"

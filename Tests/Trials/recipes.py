@@ -74,7 +74,7 @@ class RecipeTests(unittest.TestCase):
             redlock elect e -- true
             redlock elect --history e
             redlock fence a --at-least 4000000000000000
-            redlock acquire held && redlock release --force held && redlock acquire held
+            redlock acquire held && redlock release --force --now held && redlock acquire held
             echo '[unit] rest=1s\nunit-1' | redlock pool define - && redlock claim unit -- true
             """
         )

@@ -15,10 +15,27 @@ package enum ChildEnvironment {
 
     /// Variables that hold a password, or the secret of a lock.
     private static let removed: Set<String> = [
-        "REDLOCK_REDIS_PASSWORD", "REDISCLI_AUTH", "REDLOCK_TOKEN", "REDLOCK_TLS_KEY_PASSPHRASE",
+        "REDLOCK_REDIS_PASSWORD", "REDLOCK_TOKEN", "REDLOCK_TLS_KEY_PASSPHRASE",
         "REDLOCK_ACTION_TOKEN",
     ]
 
+    /// The environment of this process, without its own secrets.
+    package static let inherited: [[UInt8]] = withoutSecrets(InheritedState.ofThisProcess.environment)
+
+    package static func withoutSecrets(_ environment: [[UInt8]]) -> [[UInt8]] {
+        environment.compactMap { entry in
+            switch name(of: entry) {
+            case let name where removed.contains(name): nil
+            case "REDLOCK_REDIS": withoutUserInformation(entry)
+            case "REDLOCK_LEDGER", "REDLOCK_SESSIONS", "REDLOCK_STOCK", "REDLOCK_POOL_STORE", "REDLOCK_SAGAS":
+                StoreAddress.hasPassword(value(of: entry)) ? nil : entry
+            default: entry
+            }
+        }
+    }
+
+    /// Adds the variables that describe a lock.
+    ///
     /// - Parameters:
     ///   - names: what is locked; several are separated by line feeds, which no name has.
     ///   - deadlineMilliseconds: Unix time by which the hold ends, if it is bounded.
@@ -35,21 +52,15 @@ package enum ChildEnvironment {
         if let deadlineMilliseconds { added.append(("REDLOCK_DEADLINE_MS", String(deadlineMilliseconds))) }
         added += grant.environment.map { ($0.name, $0.value) }
         // An inherited token or deadline is that of an outer lock: it would be taken for this one's.
-        let replaced = removed.union([
+        let replaced: Set<String> = Set([
             "REDLOCK_NAME", "REDLOCK_OWNER", "REDLOCK_FENCING_TOKEN", "REDLOCK_SLOT", "REDLOCK_DEADLINE_MS",
             heldVariable,
         ]).union(added.map(\.0))
         // The units of an outer claim would be taken for those of this one.
         let hasUnits = grant.environment.contains { $0.name == unitsVariable }
-        let kept = inherited.compactMap { entry -> [UInt8]? in
-            let name = name(of: entry)
-            guard !replaced.contains(name), !hasUnits || !name.hasPrefix(unitPrefix) else { return nil }
-            switch name {
-            case "REDLOCK_REDIS": return withoutUserInformation(entry)
-            case "REDLOCK_LEDGER", "REDLOCK_SESSIONS", "REDLOCK_STOCK", "REDLOCK_POOL_STORE", "REDLOCK_SAGAS":
-                return StoreAddress.hasPassword(value(of: entry)) ? nil : entry
-            default: return entry
-            }
+        let kept: [[UInt8]] = inherited.filter { entry in
+            let name: String = name(of: entry)
+            return !replaced.contains(name) && !(hasUnits && name.hasPrefix(unitPrefix))
         }
         return kept + added.map { Array("\($0.0)=\($0.1)".utf8) }
     }

@@ -12,7 +12,7 @@ enum ChildProcess {
     /// False for the first process of a container, or a process that inherited children through exec.
     ///
     /// First read before any command starts.
-    private static let hasOnlyOwnChildren: Bool = {
+    static let hasOnlyOwnChildren: Bool = {
         var information = siginfo_t()
         return getpid() != 1 && waitid(P_ALL, 0, &information, WEXITED | WNOHANG | WNOWAIT) != 0
     }()
@@ -55,6 +55,8 @@ enum ChildProcess {
                         request.process_group = Int32(place.hasTerminal ? CSPAWN_GROUP_OWN : CSPAWN_SESSION_OWN)
                         request.terminal = terminal ?? -1
                         request.parent_death_signal = SIGKILL
+                        // The spawner has only the descriptors that this process was started with.
+                        if descriptors.isEmpty { request.spawner = GuardianSpawner.current() }
                         return withUnsafeMutablePointer(to: &guardian) { guardian in
                             request.guardian = guardian
                             request.guardian_deadline = Job.guardianTime(of: deadline)
@@ -80,13 +82,15 @@ enum ChildProcess {
         )
     }
 
-    /// A child of this process that has ended and was not waited for, whichever started it; nil if there is none.
-    static func firstEnded() -> pid_t? { firstChanged(WEXITED | WNOWAIT) }
-
-    /// Resumes the guardians that were suspended, which can neither report a job's end nor enforce its deadline.
-    static func resumeGuardians() {
+    /// Resumes suspended guardians, which cannot enforce their deadlines, and passes each dead guardian to its job.
+    ///
+    /// Reaps the others: orphans, if this is the first process of a container, and those of a shell that became this process.
+    static func reapChildren(jobOfGuardian: (pid_t) -> Job?) {
         while let stopped = firstChanged(WSTOPPED) {
             if guardians.contains(stopped) { kill(stopped, SIGCONT) }
+        }
+        while let ended = firstChanged(WEXITED | WNOWAIT) {
+            if let job = jobOfGuardian(ended) { job.receiveReports() } else { reap(ended) }
         }
     }
 
@@ -97,8 +101,9 @@ enum ChildProcess {
         return process > 0 ? process : nil
     }
 
-    static func reap(_ process: pid_t) {
+    private static func reap(_ process: pid_t) {
         waitpid(process, nil, WNOHANG)
+        GuardianSpawner.forget(process)
         guardians.remove(process)
     }
 

@@ -18,6 +18,8 @@ package struct Grant: Sendable {
     package let releaseOutcome: @Sendable () -> ReleaseOutcome?
     /// Whether the lease was given up shortly before its expiry, but its release proved that there was no other holder.
     package var wasIntactAfterLoss: @Sendable () -> Bool = { false }
+    /// Whether a forced release is waiting for this holder, so that the lock stays until the lease ends.
+    package var isAskedToStop: @Sendable () -> Bool = { false }
     /// Has the lock released at once when the command has ended, as none was started.
     package var waiveMinimumHold: @Sendable () -> Void
     /// Says why the lock is released, for `redlock history`.

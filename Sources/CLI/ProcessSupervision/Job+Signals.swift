@@ -26,11 +26,15 @@ extension Job {
     }
 
     @discardableResult
-    func signal(_ number: Int32, to scope: Scope) -> Delivery {
+    func signal(_ number: Int32, to scope: Scope) -> Delivery { send(number, to: scope).delivery }
+
+    /// Sends a signal, and names the processes that it addressed.
+    func send(_ number: Int32, to scope: Scope) -> (delivery: Delivery, processes: String?) {
         receiveReports()
-        guard guardian != nil || wasGuardianKilled else { return .noProcess }
+        guard guardian != nil || wasGuardianKilled else { return (.noProcess, nil) }
         if number == SIGKILL, [.session, .all].contains(scope) { killGroups(onlyInSession: scope == .session) }
         var members: [cprocess]? = scope == .group && !hasCommandEnded ? command : processes(in: scope)
+        let names: String? = Self.describe(members ?? [])
         var results: [Int32] = []
         // A signal to a group cannot miss a fork, but the group's id is ours only while it has a member.
         if [.group, .session, .all].contains(scope),
@@ -47,8 +51,8 @@ extension Job {
             if number == SIGKILL, member.is_zombie { ctree_kill_group_of(member.id, processID) }
             results.append(ctree_signal(&member, number))
         }
-        if results.contains(0) { return .delivered }
-        return results.first { $0 != ESRCH }.map { .refused(SystemError.text(of: $0)) } ?? .noProcess
+        if results.contains(0) { return (.delivered, names) }
+        return (results.first { $0 != ESRCH }.map { .refused(SystemError.text(of: $0)) } ?? .noProcess, names)
     }
 
     /// Sends CONT; without the lock, only to the processes that can be killed.
@@ -74,13 +78,15 @@ extension Job {
         guard guardian != nil || wasGuardianKilled else { return false }
         if scope == .all ? guardian != nil : awaitsEmptySession { return true }
         // A scan misses the child of a process that exits during it, and a cached scan misses new processes.
-        // The group is therefore trusted over the scans, unless it was killed and a zombie keeps it in existence.
-        if kill(-processID, 0) == 0 || errno != ESRCH, !(wasGroupKilled && hasLingeringZombie) { return true }
+        // The group is therefore trusted over the scans, unless only a zombie can be keeping it in existence.
+        if kill(-processID, 0) == 0 || errno != ESRCH, !((wasGroupKilled || isSessionEmpty) && hasLingeringZombie) {
+            return true
+        }
         return confirmedProcesses(in: scope)?.isEmpty == false
     }
 
     /// Whether the command's group contains a zombie whose parent has left the group, and may never reap it.
-    var hasLingeringZombie: Bool {
+    private var hasLingeringZombie: Bool {
         descendants()?.contains { member, branch in
             member.is_zombie && member.group == processID && member.id != branch
                 && ![processID, -1].contains(getpgid(member.parent))
@@ -88,8 +94,10 @@ extension Job {
     }
 
     /// Names the first few processes, as in "rsync[4711], ssh[4712]"; nil if none is visible.
-    func describeProcesses(in scope: Scope) -> String? {
-        guard let members = confirmedProcesses(in: scope), !members.isEmpty else { return nil }
+    func describeProcesses(in scope: Scope) -> String? { Self.describe(confirmedProcesses(in: scope) ?? []) }
+
+    private static func describe(_ members: [cprocess]) -> String? {
+        guard !members.isEmpty else { return nil }
         let names: [String] = members.prefix(8).map { member in
             let name: String = withUnsafeBytes(of: member.name) {
                 String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self)

@@ -32,16 +32,17 @@ final class Job {
     /// Whether the guardian began to kill the job before it had seen the command end.
     private(set) var wasUnreapedAtKill: Bool = false
     private(set) var wasGuardianKilled: Bool = false
-    /// When the guardian last killed a process, by its clock; 0 if never.
-    private var lastKill: Int64 = 0
+    private var isGuardianDeathNews: Bool = false
+    /// When the guardian last killed a process.
+    private(set) var lastKill: ContinuousClock.Instant?
     /// Whether KILL was sent to the command's group, after which no member can fork.
     var wasGroupKilled: Bool = false
     /// Whether the lock still protects the job.
     var isProtected: () -> Bool = { true }
-    /// Whether the guardian kills the groups in the command's session, and has yet to report that none is left.
-    var awaitsEmptySession: Bool { isSessionKilled && !isSessionEmpty && guardian != nil }
-    private var isSessionKilled: Bool = false
-    private var isSessionEmpty: Bool = false
+    /// Whether the guardian has yet to report that no process is left in the command's session.
+    var awaitsEmptySession: Bool { isSessionWatched && !isSessionEmpty && guardian != nil }
+    private var isSessionWatched: Bool = false
+    private(set) var isSessionEmpty: Bool = false
     private var pendingChange: Change?
 
     init(command: pid_t, session: pid_t, guardian: cguardian, deadline: ContinuousClock.Instant, ownsOrphans: Bool) {
@@ -68,12 +69,12 @@ final class Job {
                     wasUnreapedAtKill = report.was_unreaped_at_kill
                 }
                 if report.is_session_empty != 0 { isSessionEmpty = true }
-                lastKill = report.last_kill
+                if report.last_kill != 0 { lastKill = .now - .nanoseconds(cguardian_now() - report.last_kill) }
                 if report.is_empty != 0 { endGuardian() }
             default:
-                wasGuardianKilled = true
+                (wasGuardianKilled, isGuardianDeathNews) = (true, true)
                 // The command may have run until now.
-                if !hasCommandEnded { lastKill = cguardian_now() }
+                if !hasCommandEnded { lastKill = .now }
                 endGuardian()
                 // The command receives the parent-death signal.
                 if !hasCommandEnded { record(.ended(.killed(by: SIGKILL))) }
@@ -89,12 +90,13 @@ final class Job {
         }
     }
 
-    /// Whether the guardian reached its deadline while the job still had processes.
-    var wasKilledAtDeadline: Bool { lastKill != 0 && !wasGuardianKilled }
+    /// Returns true once, after the guardian was killed.
+    func takeNewsOfGuardianDeath() -> Bool { exchange(&isGuardianDeathNews, with: false) }
 
-    /// Whether the guardian still had a process to kill after the instant, which this process may have been unable to see.
-    func wasKilled(after instant: ContinuousClock.Instant) -> Bool {
-        lastKill != 0 && lastKill > Self.guardianTime(of: instant)
+    /// Has the guardian report when only daemons are left.
+    func watchSession() {
+        guard var guardian, !exchange(&isSessionWatched, with: true) else { return }
+        cguardian_watch_session(&guardian)
     }
 
     /// Moves the time at which the guardian kills the job.
@@ -107,7 +109,7 @@ final class Job {
     /// Has the guardian kill the processes that fork and exit too fast for a scan.
     func killGroups(onlyInSession: Bool) {
         guard var guardian else { return }
-        if onlyInSession { isSessionKilled = true }
+        if onlyInSession { watchSession() }
         cguardian_kill_groups(&guardian, onlyInSession)
     }
 

@@ -2,382 +2,259 @@
 
 import CommandSupport
 import Foundation
-import LeaderElection
 import Redlock
 
-/// Runs one command while a lock is held: starts it, hands signals and the terminal on, stops it when the lock is lost.
+/// Runs one job under a lock: turns signals and process changes into events for `Supervision`, and performs its actions.
 ///
-/// Lives on the main thread, which does nothing else: a busy concurrency pool cannot delay the kill.
+/// It lives on the main thread, which does nothing else: a busy concurrency pool cannot delay a kill.
 package final class Supervisor {
-    package struct Plan {
-        package var lock: LockKind
-        var arguments: [[UInt8]]
-        package var deadlines: LossDeadlines
-        package var signal: SignalName
-        package var maximumHold: Duration?
-        package var conflictExitCode: Int32
-        package var nodesAreDefault: Bool
-        /// Whether a signal that ends the waiting is the usual end, as of a service.
-        var isService: Bool
-        /// What is told of a command that was stopped.
-        var lossText: String
-        /// Whether background processes, other than daemons, are killed when the command exits normally.
-        package var endsGroup: Bool
-        /// What the command finds besides what it is told of its lock.
-        package var environment: [[UInt8]]
-        package var place: ChildPlace
-
-        package init(
-            lock: LockKind,
-            arguments: [[UInt8]],
-            deadlines: LossDeadlines,
-            signal: SignalName,
-            maximumHold: Duration? = nil,
-            conflictExitCode: Int32,
-            nodesAreDefault: Bool,
-            isService: Bool = false,
-            lossText: String = "the lock was lost",
-            endsGroup: Bool = false,
-            environment: [[UInt8]] = InheritedState.ofThisProcess.environment,
-            place: ChildPlace = ChildPlace()
-        ) {
-            self.lock = lock
-            self.arguments = arguments
-            self.deadlines = deadlines
-            self.signal = signal
-            self.maximumHold = maximumHold
-            self.conflictExitCode = conflictExitCode
-            self.nodesAreDefault = nodesAreDefault
-            self.isService = isService
-            self.lossText = lossText
-            self.endsGroup = endsGroup
-            self.environment = environment
-            self.place = place
-        }
-    }
-
-    package let plan: Plan
-    package let reporter: Reporter
+    private let reporter: Reporter
+    private let warn: (String) -> Void
     private let cancelWaiting: () -> Void
-    let jobControl: JobControl
+    private let jobControl: JobControl
+    private var supervision: Supervision
+    private var grant: Grant?
+    /// Nil before the job has started, and after it has ended.
+    private(set) var job: Job?
 
-    package private(set) var grant: Grant?
-    private(set) var acquiredAt = ContinuousClock.now
-    private(set) var child: Job?
-    package private(set) var childEnd: ChildEnd?
-    package private(set) var startFailure: CommandFailure?
-    private var interruption: (signal: Int32, giveUpAt: ContinuousClock.Instant)?
-    /// The first signal that asked for the end of the command.
-    private var endingSignal: Int32?
-    /// The latest of those signals; HUP, which may mean a reload, only if there was no other.
-    private(set) var lastEndingSignal: GroupSignal?
-    /// Why the hold ended before the job did; nil as long as it has not.
-    package internal(set) var stopReason: LossReason?
-    /// Set while the job is being stopped, or what its command has left behind.
-    var termination: Termination?
-    /// Whether the lease expired while the job continued.
-    var isOverrun: Bool = false
-
+    /// - Parameter warn: receives the warnings about the job's processes, in place of the reporter.
     package init(
-        plan: Plan,
+        plan: JobPlan,
         reporter: Reporter,
-        cancelWaiting: @escaping () -> Void
+        warn: ((String) -> Void)? = nil,
+        cancelWaiting: @escaping () -> Void = {}
     ) {
-        self.plan = plan
-        self.reporter = reporter
-        self.cancelWaiting = cancelWaiting
+        (self.reporter, self.cancelWaiting) = (reporter, cancelWaiting)
+        self.warn = warn ?? { reporter.report(.warning($0)) }
         jobControl = JobControl(plan.place, reporter: reporter)
+        supervision = Supervision(plan)
     }
 
-    /// Watches all signals that a supervisor cares for, from now on.
-    ///
-    /// - Returns: the mailbox into which they come.
-    /// - Throws: `CommandFailure` if this process cannot supervise anything.
+    /// Starts to watch the signals that a supervisor handles, and returns the mailbox that receives them.
     package static func startWatchingSignals() throws -> Mailbox<RunEvent> {
         try InheritedState.ofThisProcess.requireComplete()
-        let mailbox = try Mailbox<RunEvent>()
+        let mailbox: Mailbox<RunEvent> = try Mailbox()
         let others: [Int32] = [SIGUSR1, SIGUSR2, SIGTSTP, SIGTTIN, SIGTTOU, SIGCONT, SIGCHLD]
         try SignalWatcher.start(SignalWatcher.ending + others) { mailbox.post(.signal($0)) }
         return mailbox
     }
 
-    /// What came of it, once the command has ended and the lock is released, or was never obtained.
-    package enum Outcome {
-        /// The exit code of `redlock`; everything is told.
-        case ended(Int32)
-        /// The lock was lost and the command was stopped, which is not reported yet; with the first signal that asked
-        /// for the end of the command, if any did.
-        case stoppedForLoss(CommandFailure, signal: Int32?)
+    package var record: JobRecord { supervision.record }
+
+    /// The first signal that asked the job to end.
+    package var endingSignal: Int32? { record.endingSignal }
+
+    /// The signal of the terminal by which this process must end, because it ended the command or the wait.
+    package var deathBySignal: DeathBySignal? {
+        guard record.stopReason == nil else { return nil }
+        // A signal that came to this process was sent to it, or to its group.
+        let isUnheard: Bool = jobControl.terminalIsGiven && record.start != nil && record.endingSignal == nil
+        let signal: Int32? = record.start == nil ? record.interruption : record.end?.signal
+        return signal.flatMap { DeathBySignal($0, isUnheardByOwnGroup: isUnheard) }
     }
 
-    /// Runs the command once.
-    package func run(_ mailbox: Mailbox<RunEvent>) -> Outcome {
+    /// Runs the job once, and returns when the lock is released or was not acquired; the caller reports a failure.
+    package func run(_ mailbox: Mailbox<RunEvent>) -> JobResult {
         while true {
-            let timeout: Duration? = [timeUntilNextCheck(), jobControl.pollInterval].compactMap(\.self).min()
-            let outcome: Outcome? = take(mailbox.next(within: timeout))
+            let timeout: Duration? = [nextCheck.map { $0 - .now }, jobControl.pollInterval].compactMap(\.self).min()
+            let event: RunEvent? = mailbox.next(within: timeout)
+            take(event)
             jobControl.pollPipeline()
-            if let outcome { return outcome }
+            if case .finished(let error) = event { return conclude(error) }
+            if case .interrupted(let giveUpAt) = supervision.phase, .now >= giveUpAt { return conclude(nil) }
         }
     }
 
-    /// Takes what has happened, if anything, and does what is due.
-    ///
-    /// - Returns: what came of it all, once it is over.
-    package func take(_ event: RunEvent?) -> Outcome? {
+    /// When `take` must be called without an event.
+    var nextCheck: ContinuousClock.Instant? {
+        // Sending a signal may have consumed the guardian's report.
+        runningJob?.hasCommandEnded == true ? .now : supervision.nextTick(after: moment)
+    }
+
+    func take(_ event: RunEvent?) {
         switch event {
         case .signal(let number):
-            handle(signal: number)
+            receive(signal: number)
         case .waiting(let obstacle):
             if grant == nil { reporter.reportWaiting(for: obstacle) }
         case .acquired(let grant):
-            start(grant)
+            self.grant = grant
+            send(.acquired)
         case .endangered:
-            stopCommand(because: .lost)
+            // A job that has already ended needs no stop.
+            observeJob()
+            send(.stopRequested)
         case .warning(let text):
             reporter.report(.warning(text))
-        case .finished(let error):
-            return conclude(error)
-        case nil:
+        case .finished, nil:
             break
         }
-        childChanged()
-        attendToStop()
-        guardCommand()
-        if child == nil, let interruption, .now >= interruption.giveUpAt { return conclude(nil) }
-        return nil
+        observeJob()
+        if let runningJob, jobControl.shouldResume(runningJob) { resume() }
+        send(.tick)
+        job?.setDeadline(supervision.deadline(at: moment))
     }
 
-    /// Whether a signal has asked this process, or the command, to end.
-    package var wasAskedToEnd: Bool { interruption != nil || endingSignal != nil }
-
-    /// Whether this process is to end by the signal of the terminal that ended the command, or the waiting for the lock.
-    package var deathBySignal: DeathBySignal? {
-        guard let childEnd else { return child == nil ? interruption.flatMap { DeathBySignal($0.signal) } : nil }
-        // A signal that came to this process was sent to it, or to its group.
-        let isUnheard = jobControl.terminalIsGiven && endingSignal == nil
-        return childEnd.signal.flatMap { DeathBySignal($0, isUnheardByOwnGroup: isUnheard) }
+    private func conclude(_ error: (any Error)?) -> JobResult {
+        let release: JobResult.Release = JobResult.Release(
+            outcome: grant?.releaseOutcome(),
+            wasAcquired: grant != nil,
+            held: record.start.map { .now - $0 } ?? .zero,
+            wasIntactAfterLoss: grant?.wasIntactAfterLoss() == true,
+            error: error,
+            lateError: grant?.lateError()
+        )
+        let result: JobResult = JobResult(record, release, supervision.plan)
+        for report in result.reports { reporter.report(report) }
+        return result
     }
 
-    /// The command, while it runs.
-    var runningChild: Job? { childEnd == nil ? child : nil }
+    // MARK: Events
 
-    /// The job, while the command runs or any process that is to be stopped with it.
-    var awaitedChild: Job? { isCommandOver ? nil : child }
-    private var isCommandOver = false
-    /// What outlived the command, for callers whose reporter omits warnings.
-    package internal(set) var survivorWarning: String?
+    private var runningJob: Job? { record.commandEnd == nil ? job : nil }
 
-    /// The command, and what is to be stopped with it, has ended: the lock may go.
-    func commandIsOver() {
-        isCommandOver = true
-        child?.dismissGuardian()
-        jobControl.jobEnded()
-        if let childEnd { grant?.tellEnd(childEnd) }
-        grant?.commandEnded.open()
+    private var moment: Supervision.Moment {
+        let isHeld: Bool = grant?.isHeld() == true
+        return Supervision.Moment(
+            now: .now,
+            validUntil: grant?.validUntil() ?? .now,
+            isHeld: isHeld,
+            isExclusive: isHeld || grant?.isAskedToStop() == true
+        )
     }
 
-    // MARK: - Start and end of the command
+    private func send(_ event: Supervision.Event) {
+        for action in supervision.handle(event, at: moment) { perform(action) }
+    }
 
-    private func start(_ grant: Grant) {
-        self.grant = grant
-        acquiredAt = .now
-        // Interrupted in the moment of success: the lock goes back unused.
-        guard interruption == nil else {
-            grant.waiveMinimumHold()
-            return grant.commandEnded.open()
+    private func receive(signal number: Int32) {
+        switch number {
+        case SIGCHLD: ChildProcess.reapChildren { $0 == job?.guardian?.process ? job : nil }
+        case SIGCONT:
+            observeJob()
+            resume()
+        case SIGTSTP: jobControl.stopRequested(job, isLockHeld: grant?.isHeld() == true)
+        case SIGTTIN, SIGTTOU: jobControl.pipelineStopped(beside: runningJob)
+        default: send(.signal(number))
         }
+    }
+
+    private func observeJob() {
+        while let job = runningJob, let change = job.nextChange() { observe(change, of: job) }
+        guard let job else { return }
+        // Daemons do not count, and only the guardian can tell exactly when all other processes have ended.
+        if supervision.awaitedScope == .session { job.watchSession() }
+        job.receiveReports()
+        if job.takeNewsOfGuardianDeath() { send(.guardianDied(ownsOrphans: job.ownsOrphans)) }
+        if let scope = supervision.awaitedScope, !job.hasProcesses(in: scope) {
+            send(.jobEnded(lastKill: job.lastKill))
+        }
+    }
+
+    private func observe(_ change: Job.Change, of job: Job) {
+        switch change {
+        case .stopped(let signal):
+            // This report can precede the CONT that ended a suspension of this process.
+            send(.tick)
+            if !job.hasCommandEnded { jobControl.childStopped(job, by: signal, isEnding: record.stopReason != nil) }
+        case .failedToStart(let error, let isDirectoryError):
+            jobControl.childEnded(job, killed: false)
+            let plan: JobPlan = supervision.plan
+            let cause: StartFailure = StartFailure(error, program: plan.arguments[0], environment: plan.environment)
+            send(.startFailed(isDirectoryError ? cause.failure(entering: plan.place.folder) : cause.failure))
+        case .ended(let status):
+            jobControl.childEnded(job, killed: status.signal != nil)
+            if job.takeNewsOfGuardianDeath() { send(.guardianDied(ownsOrphans: job.ownsOrphans)) }
+            // A wrapper of another user survives the kill, and may then exit with any code.
+            let isKilled: Bool = job.wasUnreapedAtKill || status.signal == SIGKILL && .now >= job.deadline
+            let end: Supervision.CommandEnd = Supervision.CommandEnd(
+                status: status,
+                hadTerminal: jobControl.terminalIsGiven,
+                killedAtDeadline: isKilled ? job.deadline : nil,
+                isTimeUnknown: job.wasUnreapedAtKill
+            )
+            send(.commandEnded(end))
+            reporter.report(.exited(code: status.exitCode, signal: status.signal.map(SignalName.init(number:))))
+        }
+    }
+
+    private func resume() {
+        // A suspended process cannot renew, and without the lock the job must not run even for a moment.
+        send(.tick)
+        // Ctrl-Z also suspended the steps that have outlived the command.
+        if let runningJob { jobControl.resume(runningJob) } else { job?.resume(.group) }
+    }
+
+    // MARK: Actions
+
+    private func perform(_ action: Supervision.Action) {
+        switch action {
+        case .cancelWaiting: cancelWaiting()
+        case .start: if let grant { start(under: grant) }
+        case .forward(let number, let scope): forward(number, to: scope)
+        case .stop(let number, let scope):
+            guard let (delivery, processes) = job?.send(number, to: scope) else { return }
+            if number != SIGKILL { job?.resume(scope == .session ? .session : .all) }
+            send(.signalled(number, delivery, processes: processes))
+        case .announceStop(let reason, let signal, let killAfter):
+            reporter.report(.lost(reason: reason, signal: signal, killAfter: killAfter))
+        case .announceBackgroundProcesses:
+            let names: String = job?.describeProcesses(in: .session).map { " (\($0))" } ?? ""
+            warn("keeping the lock until the command's background processes end\(names); --kill-background stops them")
+        case .announceObstacle(let reason, let keepsLock, let lockEndsAfter):
+            reporter.report(.unstoppable(reason: reason, keepsLock: keepsLock, lockEndsAfter: lockEndsAfter))
+        case .announceOverrun: reporter.report(.overrun)
+        case .warn(let text): warn(text)
+        case .release: release()
+        case .hurryRelease: grant?.hurryRelease()
+        }
+    }
+
+    private func start(under grant: Grant) {
+        let plan: JobPlan = supervision.plan
         reporter.report(
             .acquired(
                 owner: grant.ownerLabel,
                 fencingToken: grant.fencingToken,
                 slot: grant.slot,
                 waited: grant.waited,
-                validity: grant.validUntil() - acquiredAt
+                validity: grant.validUntil() - .now
             )
         )
-        let deadline = plan.maximumHold.map { Int64(Date().timeIntervalSince1970 * 1_000) + $0.milliseconds }
+        let deadline: Int64? = plan.maximumHold.map { Int64(Date().timeIntervalSince1970 * 1_000) + $0.milliseconds }
         do {
-            child = try jobControl.start(
+            job = try jobControl.start(
                 arguments: plan.arguments,
                 environment: ChildEnvironment.entries(
                     inherited: plan.environment,
-                    names: grant.names ?? plan.lock.names.map(\.text),
+                    names: grant.names ?? plan.names,
                     grant,
                     deadlineMilliseconds: deadline
                 ),
                 passingOn: grant.descriptors,
-                guardedUntil: endOfHold(grant) - plan.deadlines.safety
+                guardedUntil: supervision.deadline(at: moment)
             )
-            child?.isProtected = { [weak self] in self?.stopReason != .lost && grant.isHeld() }
+            job?.isProtected = { [weak self] in self?.record.stopReason != .lost && grant.isHeld() }
         } catch {
-            failStart(with: CommandFailure(error))
+            send(.startFailed(CommandFailure(error)))
         }
     }
 
-    private func failStart(with failure: CommandFailure) {
-        startFailure = failure
-        grant?.waiveMinimumHold()
-        commandIsOver()
-        child = nil
-    }
-
-    func childChanged() {
-        guard let child = runningChild else { return }
-        while let change = child.nextChange() {
-            switch change {
-            case .stopped(let signal):
-                // This report can precede the CONT that ended a suspension of this process.
-                stopCommandIfExpired()
-                guard runningChild != nil else { return }
-                jobControl.childStopped(child, by: signal, isEnding: stopReason != nil)
-            case .failedToStart(let error, let isDirectoryError):
-                jobControl.childEnded(child, killed: false)
-                let cause = StartFailure(error, program: plan.arguments[0], environment: plan.environment)
-                return failStart(with: isDirectoryError ? cause.failure(entering: plan.place.folder) : cause.failure)
-            case .ended(let end):
-                noticeKillByGuardian(end)
-                childEnd = end
-                jobControl.childEnded(child, killed: end.signal != nil)
-                reporter.report(.exited(code: end.exitCode, signal: end.signal.map(SignalName.init(number:))))
-                return handleRemainingProcesses(of: child, after: end)
-            }
-        }
-        if jobControl.shouldResume(child) { resume() }
-    }
-
-    private func resume() {
-        guard let child = awaitedChild else { return }
-        // Ctrl-Z also suspended the steps that have outlived the command, and the lock is kept until they end.
-        guard childEnd == nil else { return child.resume(.group) }
-        stopCommandIfExpired()
-        if runningChild != nil { jobControl.resume(child) }
-    }
-
-    /// A suspended process cannot renew, and without the lock the command must not run even for a moment.
-    private func stopCommandIfExpired() {
-        if let grant, .now >= grant.validUntil() - plan.deadlines.safety { stopCommand(because: .lost) }
-    }
-
-    // MARK: - Signals
-
-    private func handle(signal number: Int32) {
-        switch number {
-        case SIGCHLD:
-            Self.reapChildren { $0 == child?.guardian?.process ? child : nil }
-        case SIGCONT:
-            resume()
-        case SIGTSTP:
-            jobControl.stopRequested(awaitedChild, isLockHeld: grant?.isHeld() == true)
-        case SIGTTIN, SIGTTOU:
-            jobControl.pipelineStopped(beside: runningChild)
-        default:
-            if child != nil, SignalWatcher.ending.contains(number) {
-                endingSignal = endingSignal ?? number
-                if number != SIGHUP || [nil, SIGHUP].contains(lastEndingSignal?.number) {
-                    lastEndingSignal = GroupSignal(number)
-                }
-            }
-            if let child = awaitedChild {
-                handOn(number, to: child)
-            } else if SignalWatcher.ending.contains(number) {
-                if child == nil { interrupt(by: number) } else { grant?.hurryRelease() }
-            }
-        }
-    }
-
-    private func handOn(_ number: Int32, to child: Job) {
-        switch child.signal(number, to: childEnd == nil ? .group : termination?.scope ?? .group) {
+    private func forward(_ number: Int32, to scope: Job.Scope) {
+        guard let job else { return }
+        switch job.signal(number, to: scope) {
         case .delivered: reporter.report(.signal(SignalName(number: number)))
         case .refused(let error): reporter.report(.notForwarded(number, error))
         case .noProcess: break
         }
-        jobControl.signalForwarded(to: child)
+        jobControl.signalForwarded(to: job)
     }
 
-    /// Resumes suspended guardians, and passes each guardian that has died to its job.
-    ///
-    /// Reaps the others: orphans, if this is the first process of a container, and those of a shell that became this process.
-    static func reapChildren(jobOfGuardian: (pid_t) -> Job?) {
-        ChildProcess.resumeGuardians()
-        while let ended = ChildProcess.firstEnded() {
-            if let job = jobOfGuardian(ended) { job.receiveReports() } else { ChildProcess.reap(ended) }
-        }
-    }
-
-    private func interrupt(by number: Int32) {
-        // The first asks for an orderly end, which takes a round trip; a second signal asks to end at once.
-        let patience: Duration = interruption == nil ? .seconds(2) : .zero
-        interruption = (interruption?.signal ?? number, .now + patience)
-        cancelWaiting()
-    }
-
-    /// How long to wait for the next event; nil for as long as it takes.
-    package func timeUntilNextCheck() -> Duration? {
-        let now = ContinuousClock.now
-        if let interruption, child == nil { return interruption.giveUpAt - now }
-        guard awaitedChild != nil, let grant else { return nil }
-        // Sending a signal may have consumed the report.
-        if runningChild?.hasCommandEnded == true { return .zero }
-        if let termination { return timeUntilNextStep(of: termination, grant, now) }
-        let untilLate = min(grant.validUntil() - plan.deadlines.margin / 2 - now, plan.deadlines.checkInterval)
-        guard let maximumHold = plan.maximumHold else { return untilLate }
-        return min(untilLate, acquiredAt + maximumHold - plan.deadlines.margin - now)
-    }
-
-    // MARK: - Result
-
-    private func conclude(_ error: (any Error)?) -> Outcome {
-        reporter.reportUnlessConfirmed(grant?.releaseOutcome())
-        if let interruption, child == nil {
-            if plan.isService { return .ended(ExitStatus.success) }
-            let signal = SignalName(number: interruption.signal)
-            if let grant, grant.releaseOutcome() == nil {
-                reporter.report(.warning("the lock may not have been released: the nodes did not respond yet"))
-            }
-            return fail(
-                CommandFailure(
-                    exitCode: ExitStatus.killed(by: interruption.signal),
-                    "interrupted by \(signal) while waiting for \"\(plan.lock.resource)\""
-                )
-            )
-        }
-        if let startFailure { return fail(startFailure) }
-        if let stopReason { return .stoppedForLoss(failure(of: stopReason, error), signal: endingSignal) }
-        // A command that ended on its own needed no renewal, if the release still found the lock.
-        let error: (any Error)? = grant?.wasIntactAfterLoss() == true ? nil : error
-        if let childEnd, grant?.releaseOutcome() == .lost || (error as? RedlockError)?.code == .lost {
-            let reason: String = (error as? RedlockError)?.lossDescription.map { ": \($0)" } ?? ""
-            return fail(
-                CommandFailure(
-                    exitCode: ExitStatus.lost,
-                    "\"\(plan.lock.resource)\": the command exited with \(childEnd.exitCode), but the lock was lost before "
-                        + "its release, so another holder may have run at the same time\(reason)"
-                )
-            )
-        }
-        if let childEnd {
-            if let failure = grant?.lateError().map({ CommandFailure($0) }) {
-                guard childEnd.exitCode != 0 else { return fail(failure) }
-                reporter.report(.warning(failure.description))
-            } else if let error, !(error is ElectionError) {
-                reporter.report(.warning("the lock may not have been released: \(CommandFailure(error).description)"))
-            } else if let report = Report(releasedAs: grant?.releaseOutcome(), held: .now - acquiredAt) {
-                reporter.report(report)
-            }
-            return .ended(childEnd.exitCode)
-        }
-        guard let error else { return .ended(ExitStatus.success) }
-        return fail(
-            CommandFailure(
-                error,
-                conflictExitCode: plan.conflictExitCode,
-                nodesAreDefault: plan.nodesAreDefault
-            )
-        )
-    }
-
-    private func fail(_ failure: CommandFailure) -> Outcome {
-        reporter.report(.error(failure))
-        return .ended(failure.exitCode)
+    private func release() {
+        job.take()?.dismissGuardian()
+        jobControl.jobEnded()
+        if record.stopReason == .maximumHold { grant?.planRelease("stopped at the end of --max-hold") }
+        if let end = record.end { grant?.tellEnd(end) } else { grant?.waiveMinimumHold() }
+        grant?.commandEnded.open()
     }
 }

@@ -29,15 +29,15 @@ package struct SupervisorGroup {
     package var nextCheck: ContinuousClock.Instant? { timers.min?.time }
 
     package mutating func start(_ supervisor: Supervisor, under grant: Grant, as id: ObjectIdentifier) {
-        _ = supervisor.take(.acquired(grant))
+        supervisor.take(.acquired(grant))
         members[id] = Member(supervisor: supervisor)
         send(nil, to: id)
     }
 
     package mutating func send(_ event: RunEvent?, to id: ObjectIdentifier) {
         guard let supervisor = members[id]?.supervisor else { return }
-        _ = supervisor.take(event)
-        let time: ContinuousClock.Instant? = supervisor.timeUntilNextCheck().map { .now + max($0, .milliseconds(1)) }
+        supervisor.take(event)
+        let time: ContinuousClock.Instant? = supervisor.nextCheck.map { max($0, .now + .milliseconds(1)) }
         members[id]?.nextCheck = time
         if let time { timers.insert(Timer(time: time, id: id)) }
     }
@@ -48,13 +48,13 @@ package struct SupervisorGroup {
 
     package mutating func reapChildren() {
         let jobs: [(id: ObjectIdentifier, job: Job)] = members.compactMap { id, member in
-            member.supervisor.awaitedChild.map { (id, $0) }
+            member.supervisor.job.map { (id, $0) }
         }
         var channels: [pollfd] = jobs.map {
             pollfd(fd: $0.job.guardian?.channel ?? -1, events: Int16(POLLIN), revents: 0)
         }
         while poll(&channels, nfds_t(channels.count), 0) < 0, errno == EINTR {}
-        Supervisor.reapChildren { process in jobs.first { $0.job.guardian?.process == process }?.job }
+        ChildProcess.reapChildren { process in jobs.first { $0.job.guardian?.process == process }?.job }
         for ((id, job), channel) in zip(jobs, channels) where channel.revents != 0 || job.wasGuardianKilled {
             send(nil, to: id)
         }
@@ -62,7 +62,7 @@ package struct SupervisorGroup {
 
     /// Whether a job would outlive its lock if this process were suspended.
     package var hasUnkillableProcess: Bool {
-        members.values.contains { $0.supervisor.awaitedChild?.hasUnkillableProcess(in: .all) == true }
+        members.values.contains { $0.supervisor.job?.hasUnkillableProcess(in: .all) == true }
     }
 
     package mutating func fireTimers() {

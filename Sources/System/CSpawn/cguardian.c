@@ -27,6 +27,8 @@
 /// Sent instead of a deadline by `cguardian_kill_groups`.
 #define KILL_ALL_GROUPS (INT64_MIN + 1)
 #define KILL_SESSION_GROUPS (INT64_MIN + 2)
+/// Sent instead of a deadline by `cguardian_watch_session`.
+#define WATCH_SESSION (INT64_MIN + 3)
 
 int64_t cguardian_now(void) {
     struct timespec now;
@@ -51,7 +53,7 @@ bool cguardian_adopt_orphans(bool adopts) {
 
 static struct cguardian_job job;
 static bool is_command_reaped, is_empty, is_session_empty, is_supervisor_dead;
-static bool kills_all_groups, kills_session_groups;
+static bool kills_all_groups, kills_session_groups, watches_session;
 static bool was_command_unreaped_at_kill, has_survivor;
 static int64_t last_kill;
 
@@ -91,8 +93,14 @@ static pid_t reap_child(int *status) {
 
 /// Exact, unlike the supervisor's scan: no child is reaped meanwhile, so each stays visible.
 static bool has_child_in_session(void) {
+    // The child that the last scan found saves the next one.
+    static pid_t child;
+    siginfo_t information;
+    bool is_unreaped = child != 0 && waitid(P_PID, (id_t)child, &information, WEXITED | WNOHANG | WNOWAIT) == 0;
+    if (is_unreaped && getsid(child) == job.session) return true;
     struct cprocess process;
-    return ctree_scan(job.session) && ctree_next(getpid(), &(size_t){0}, &process) != 0;
+    child = ctree_scan(job.session) ? ctree_next(getpid(), &(size_t){0}, &process) : 0;
+    return child != 0;
 }
 
 static void reap_and_report(void) {
@@ -107,7 +115,7 @@ static void reap_and_report(void) {
         is_command_reaped = !WIFSTOPPED(status);
     }
     report.is_empty = is_empty = child < 0 && (job.adopts_orphans || (kill(-job.command, 0) != 0 && errno == ESRCH));
-    report.is_session_empty = kills_session_groups && !is_session_empty && !has_child_in_session();
+    report.is_session_empty = watches_session && !is_session_empty && !has_child_in_session();
     is_session_empty |= report.is_session_empty;
     if (report.status == -1 && !is_empty && !report.is_session_empty) return;
     report.last_kill = has_survivor ? cguardian_now() : last_kill;
@@ -138,6 +146,7 @@ static void receive_messages(void) {
         else if (message == RETIRED) reap_until_empty();
         else if (message == KILL_ALL_GROUPS) kills_all_groups = true;
         else if (message == KILL_SESSION_GROUPS) kills_session_groups = true;
+        else if (message == WATCH_SESSION) watches_session = true;
         else job.deadline = message;
     }
     job.deadline = 0;
@@ -211,6 +220,8 @@ void cguardian_set_deadline(const struct cguardian *guardian, int64_t nanosecond
 void cguardian_kill_groups(const struct cguardian *guardian, bool only_session) {
     send_message(guardian, only_session ? KILL_SESSION_GROUPS : KILL_ALL_GROUPS);
 }
+
+void cguardian_watch_session(const struct cguardian *guardian) { send_message(guardian, WATCH_SESSION); }
 
 int cguardian_receive(const struct cguardian *guardian, struct cguardian_report *report) {
     ssize_t count = recv(guardian->channel, report, sizeof *report, MSG_DONTWAIT);

@@ -37,7 +37,6 @@ struct prepared {
     char **shell_arguments; // room for {"/bin/sh", file, arguments[1]..., NULL}
     char **environment;    // with room for `listener` in place of the entry that names this process
     char *listener;        // LISTEN_PID=, and room for the number of the child; NULL if none was named
-    int descriptor_limit;  // for systems without close_range
     pid_t parent;
     int report;            // write end of the error channel, close-on-exec
     struct cguardian_start_error *start_error; // memory that the child shares with its guardian; NULL without one
@@ -72,14 +71,11 @@ static int prepare_environment(struct prepared *prepared) {
     return 0;
 }
 
-static int prepare(struct prepared *prepared, const struct cspawn_request *request) {
+static int prepare(struct prepared *prepared, const struct cspawn_request *request, pid_t parent) {
     memset(prepared, 0, sizeof *prepared);
     prepared->request = request;
-    prepared->parent = getpid();
+    prepared->parent = parent;
     prepared->path = path_of(request->environment);
-    long limit = sysconf(_SC_OPEN_MAX);
-    // An unlimited or huge limit must not make the loop take seconds.
-    prepared->descriptor_limit = limit < 0 || limit > 1 << 20 ? 1 << 20 : (int)limit;
     size_t count = 0;
     while (request->arguments[count] != NULL) count++;
     prepared->shell_arguments = calloc(count + 3, sizeof(char *));
@@ -95,8 +91,7 @@ static void dispose(struct prepared *prepared) {
     free(prepared->listener);
 }
 
-/// A close-on-exec socket pair, its descriptors above 2 so that the child's standard descriptors cannot overwrite them.
-static int open_channel(int ends[2]) {
+int cspawn_open_channel(int ends[2]) {
     int raw[2];
 #if defined(__linux__)
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, raw) != 0) return errno;
@@ -162,33 +157,34 @@ static int place_standard_descriptors(const struct cspawn_request *request) {
 }
 
 /// Closes the descriptors from `first` to `last`, both included.
-static void close_range_of(int first, int last, const struct prepared *prepared) {
+static void close_range_of(int first, int last) {
     if (first > last) return;
 #if defined(__linux__) && defined(SYS_close_range)
     if (syscall(SYS_close_range, (unsigned)first, (unsigned)last, 0u) == 0) return;
 #endif
-    if (last >= prepared->descriptor_limit) last = prepared->descriptor_limit - 1;
+    // An unlimited or huge limit must not make the loop take seconds.
+    struct rlimit limit;
+    int count = getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < 1 << 20 ? (int)limit.rlim_cur : 1 << 20;
+    if (last >= count) last = count - 1;
     for (int descriptor = first; descriptor <= last; descriptor++) close(descriptor);
 }
 
-/// Closes all but the standard ones, those that were inherited, and the end of the channel by which a failure is reported.
-static void close_other_descriptors(const struct prepared *prepared) {
-    const struct cinheritance *inheritance = prepared->request->inheritance;
-    size_t count = inheritance == NULL || prepared->request->groups != NULL ? 0 : inheritance->descriptor_count;
+void cspawn_close_descriptors(const struct cinheritance *inheritance, int kept) {
+    size_t count = inheritance == NULL ? 0 : inheritance->descriptor_count;
     int first = 3;
-    bool has_passed_report = false;
-    for (size_t place = 0; place < count || !has_passed_report;) {
-        int kept = place < count ? inheritance->descriptors[place] : INT_MAX;
-        if (!has_passed_report && prepared->report <= kept) {
-            has_passed_report = true;
-            kept = prepared->report;
+    bool has_passed_kept = false;
+    for (size_t place = 0; place < count || !has_passed_kept;) {
+        int next = place < count ? inheritance->descriptors[place] : INT_MAX;
+        if (!has_passed_kept && kept <= next) {
+            has_passed_kept = true;
+            next = kept;
         } else {
             place++;
         }
-        close_range_of(first, kept - 1, prepared);
-        if (first <= kept) first = kept + 1;
+        close_range_of(first, next - 1);
+        if (first <= next) first = next + 1;
     }
-    close_range_of(first, INT_MAX, prepared);
+    close_range_of(first, INT_MAX);
 }
 
 static void set_signals(const struct cinheritance *inheritance) {
@@ -266,7 +262,7 @@ static void run_child(const struct prepared *prepared) {
     }
     bool is_reported = error == 0 && prepared->start_error != NULL;
     if (error == 0) {
-        close_other_descriptors(prepared);
+        cspawn_close_descriptors(request->groups == NULL ? request->inheritance : NULL, prepared->report);
         // The supervisor waits no longer, because the next steps can block on a file system. Negative, to differ from an errno.
         if (is_reported) write_number(prepared->report, -getpid());
         if (request->working_directory != NULL && chdir(request->working_directory) != 0) error = errno;
@@ -284,7 +280,7 @@ static void run_child(const struct prepared *prepared) {
 }
 
 /// Forks the command, sends its id to the supervisor, and guards it.
-static void run_guardian(struct prepared *prepared, int channel) {
+static _Noreturn void run_guardian(struct prepared *prepared, int channel) {
     struct cguardian_job job = {.supervisor = prepared->parent, .deadline = prepared->request->guardian_deadline};
     // Out of reach of signals to the supervisor's group. Job control needs the command's parent in the command's session.
     bool has_own_session = prepared->request->process_group == CSPAWN_SESSION_OWN;
@@ -306,13 +302,20 @@ static void run_guardian(struct prepared *prepared, int channel) {
     write_number(channel, job.command);
     job.session = has_own_session ? job.command : getsid(0);
     dup2(channel, STDIN_FILENO);
-    close_range_of(1, INT_MAX, prepared);
+    close_range_of(1, INT_MAX);
     cguardian_run(job);
 }
 
-/// Waits for a number; 0 if the channel closes without one.
-/// Resumes the child, and the command if its id is known: if either was suspended, it would block the caller indefinitely.
-static int read_number(int descriptor, pid_t child, pid_t command) {
+void cspawn_become_guardian(const struct cspawn_request *request, int channel, int report) {
+    struct prepared prepared;
+    int error = prepare(&prepared, request, getppid());
+    prepared.report = report;
+    if (error == 0) run_guardian(&prepared, channel);
+    write_number(report, error);
+    _exit(127);
+}
+
+int cspawn_read_number(int descriptor, pid_t child, pid_t command) {
     while (poll(&(struct pollfd){.fd = descriptor, .events = POLLIN}, 1, 100) <= 0) {
         kill(child, SIGCONT);
         if (command > 0) kill(command, SIGCONT);
@@ -331,12 +334,12 @@ int cspawn(const struct cspawn_request *request, pid_t *pid) {
     if (request->terminal >= 0 && request->process_group != CSPAWN_GROUP_OWN) return EINVAL;
     struct prepared prepared;
     int ends[2] = {-1, -1}, channel[2] = {-1, -1};
-    int error = prepare(&prepared, request);
-    if (error == 0) error = open_channel(ends);
+    int error = prepare(&prepared, request, getpid());
+    if (error == 0) error = cspawn_open_channel(ends);
     if (error == 0 && request->guardian != NULL) {
         // If the guardian is killed, this process adopts the job.
         cguardian_adopt_orphans(true);
-        error = open_channel(channel);
+        error = cspawn_open_channel(channel);
         if (error != 0) {
             close(ends[0]);
             close(ends[1]);
@@ -352,7 +355,9 @@ int cspawn(const struct cspawn_request *request, pid_t *pid) {
     sigset_t all, previous;
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &previous);
-    pid_t child = fork();
+    bool has_spawner = request->guardian != NULL && request->spawner.process != 0 && request->terminal < 0;
+    pid_t child = has_spawner ? cspawner_fork(request, channel, ends[1]) : -1;
+    if (child < 0) child = fork();
     if (child == 0 && request->guardian != NULL) run_guardian(&prepared, channel[1]);
     if (child == 0) run_child(&prepared);
     if (child < 0) error = errno;
@@ -360,9 +365,9 @@ int cspawn(const struct cspawn_request *request, pid_t *pid) {
 
     close(ends[1]);
     if (request->guardian != NULL) close(channel[1]);
-    pid_t command = child > 0 && request->guardian != NULL ? read_number(channel[0], child, 0) : child;
+    pid_t command = child > 0 && request->guardian != NULL ? cspawn_read_number(channel[0], child, 0) : child;
     // The child sets its group before it reports, so setpgid here as well would add nothing.
-    if (child > 0) error = read_number(ends[0], child, command);
+    if (child > 0) error = cspawn_read_number(ends[0], child, command);
     close(ends[0]);
     if (error < 0) {
         // The guardian may have been killed before it sent the id.

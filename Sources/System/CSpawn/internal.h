@@ -2,7 +2,7 @@
 #ifndef CSPAWN_INTERNAL_H
 #define CSPAWN_INTERNAL_H
 
-#include "cguardian.h"
+#include "cspawn.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -61,5 +61,22 @@ struct cguardian_job {
 
 /// The main loop of a guardian. All signals must be blocked, and standard input must be the channel to the supervisor.
 _Noreturn void cguardian_run(struct cguardian_job job);
+
+/// Closes the descriptors above 2, except one and those of an inheritance, which may be NULL.
+void cspawn_close_descriptors(const struct cinheritance *inheritance, int kept);
+
+/// Waits for a number; 0 if the channel closes without one.
+/// Resumes the child, and the command if its id is known: if either was suspended, it would block the caller indefinitely.
+int cspawn_read_number(int descriptor, pid_t child, pid_t command);
+
+/// Opens a close-on-exec socket pair above the standard descriptors. Returns 0 or an errno.
+int cspawn_open_channel(int ends[2]);
+
+/// Turns this process, a single-threaded child of the supervisor with all signals blocked, into the guardian of a request.
+_Noreturn void cspawn_become_guardian(const struct cspawn_request *request, int channel, int report);
+
+/// Has the request's spawner fork a guardian, and sends that the request. `channel` has the supervisor's end first.
+/// Returns the guardian's id, or -1 if the spawner has died or cannot fork.
+pid_t cspawner_fork(const struct cspawn_request *request, const int channel[2], int report);
 
 #endif

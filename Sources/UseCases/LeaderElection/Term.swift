@@ -54,6 +54,8 @@ public struct Term: FencedGrant {
 
     package var wasIntactAfterLoss: Bool { lease.wasIntactAfterLoss }
 
+    package var isAskedToStop: Bool { lease.isAskedToStop }
+
     /// Throws unless a step of the given length fits into what is proved of the term.
     ///
     /// It says nothing of a step that takes longer than it was thought to: only a store that compares the number does.

@@ -150,7 +150,7 @@ package struct CommandFailure: Error, CustomStringConvertible {
     }
 
     /// Any error of a command, with its code and one line for people.
-    package init(_ error: any Error, conflictExitCode: Int32 = ExitStatus.conflict, nodesAreDefault: Bool = false) {
+    package init(_ error: any Error, conflictExitCode: Int32 = ExitStatus.conflict) {
         switch error {
         case let failure as CommandFailure:
             self = failure
@@ -159,14 +159,12 @@ package struct CommandFailure: Error, CustomStringConvertible {
         case let error as SystemCallError:
             self.init(exitCode: ExitStatus.systemError, error.description)
         case let error as RedlockError:
-            // No servers were named, and the default server may not run: say how to start some.
-            let hint = nodesAreDefault && error.code == .quorumUnavailable ? Self.hintToStartServers : ""
             let exitCode = ExitStatus.code(for: error.code, conflictExitCode: conflictExitCode)
             let isUsage = error.code == .invalidArgument || error.code == .invalidConfiguration
             self.init(
                 exitCode: exitCode,
                 code: isUsage ? "usage" : error.code.description,
-                error.description + hint + (isUsage ? Self.hintToOptions(error.message) : "")
+                error.description + (isUsage ? Self.hintToOptions(error.message) : "")
             )
             holder = error.holder
             otherHolders = error.otherHolders
@@ -261,6 +259,4 @@ package struct CommandFailure: Error, CustomStringConvertible {
         return isAboutTimes ? "; see --ttl, --max-ttl and --node-timeout" : ""
     }
 
-    package static let hintToStartServers =
-        "; no servers are configured (--redis, REDLOCK_REDIS or --config): `redlock local up` starts some on this machine"
 }

@@ -78,6 +78,7 @@ package final class CommandFleet {
     /// - Throws: `CommandFailure` if this process cannot supervise anything.
     package static func startWatchingSignals() throws -> Mailbox<Event> {
         try InheritedState.ofThisProcess.requireComplete()
+        GuardianSpawner.start()
         let mailbox = try Mailbox<Event>()
         let others: [Int32] = [SIGCHLD, SIGUSR1, SIGUSR2, SIGTSTP, SIGTTIN, SIGTTOU]
         try SignalWatcher.start(SignalWatcher.ending + others) { mailbox.post(.signal($0)) }
@@ -133,8 +134,12 @@ package final class CommandFleet {
             defer { streams.close() }
             try streams.open(for: run, &plan.place)
             // It tells errors alone: how runs end is told by the scheduler.
-            let reporter = run.reporter ?? Reporter(verbosity: .quiet, usesJSON: reporter.usesJSON, resource: run.name)
-            let supervisor = Supervisor(plan: plan, reporter: reporter) {}
+            let quiet: Reporter = Reporter(verbosity: .quiet, usesJSON: reporter.usesJSON, resource: run.name)
+            let supervisor: Supervisor = Supervisor(
+                plan: plan,
+                reporter: run.reporter ?? quiet,
+                warn: { [reporter] in reporter.report(.warning("\(run.name): \($0)")) }
+            )
             supervisors.start(supervisor, under: run.grant, as: ObjectIdentifier(run))
         } catch {
             run.end(as: .notStarted(CommandFailure(error)))
@@ -143,14 +148,14 @@ package final class CommandFleet {
     }
 
     private func conclude(_ run: CommandRun) {
-        guard let supervisor = supervisors.remove(ObjectIdentifier(run)) else { return }
-        if let warning = supervisor.survivorWarning { reporter.report(.warning("\(run.name): \(warning)")) }
-        if let failure = supervisor.startFailure {
+        guard let record = supervisors.remove(ObjectIdentifier(run))?.record else { return }
+        if let failure = record.startFailure {
             run.end(as: .notStarted(failure))
-        } else if let reason = supervisor.stopReason {
+        } else if let reason = record.stopReason {
+            if record.wasKilled { reporter.report(.warning("\(run.name): the command was stopped with KILL")) }
             run.end(as: reason == .maximumHold ? .tookTooLong : .stopped)
         } else {
-            run.end(as: supervisor.childEnd.map { .ended($0) } ?? .stopped)
+            run.end(as: record.end.map { .ended($0) } ?? .stopped)
         }
     }
 

@@ -18,7 +18,7 @@ package final class CommandRun: Sendable {
     }
 
     package let name: String
-    let plan: Supervisor.Plan
+    let plan: JobPlan
     let grant: Grant
     let input: String
     /// Nil if the command writes directly to the streams of this process.
@@ -31,7 +31,7 @@ package final class CommandRun: Sendable {
     /// - Parameter validUntil: when the command must have ended.
     package init(
         _ name: String,
-        _ plan: Supervisor.Plan,
+        _ plan: JobPlan,
         input: String,
         output: CommandOutput?,
         worker: String,
@@ -51,7 +51,7 @@ package final class CommandRun: Sendable {
         )
     }
 
-    package init(_ name: String, _ plan: Supervisor.Plan, under grant: Grant, _ reporter: Reporter) {
+    package init(_ name: String, _ plan: JobPlan, under grant: Grant, _ reporter: Reporter) {
         (self.name, self.plan, self.grant, self.reporter, input, output) = (name, plan, grant, reporter, "", nil)
     }
 

@@ -62,12 +62,12 @@ final class CommandRunner: Sendable {
         let isCaptured: Bool =
             options.prefixesLines || options.storesOutput || command.hasRecipients || notifier.hook != nil
             || command.user?.isCurrent == false || CommandOutput.destination.isSocket
-        var plan: Supervisor.Plan = command.plan(
+        var plan: JobPlan = command.plan(
             for: run,
             deadlines: options.deadlines(timeLimit: command.entry.options.timeLimit),
             signal: options.signal
         )
-        plan.endsGroup = options.killsBackground
+        plan.killsBackground = options.killsBackground
         try await CommandRun(
             command.name,
             plan,

@@ -46,7 +46,7 @@ package struct RunNotifier: Sendable {
             enqueue(
                 Delivery(name: "--on-failure for \(notification.task)") {
                     let environment: [[UInt8]] = ScheduledCommand.environment(
-                        InheritedState.ofThisProcess.environment,
+                        ChildEnvironment.inherited,
                         with: notification.variables
                     )
                     try await execute(["/bin/sh", "-c", hook], environment, as: nil, input: notification.output)
@@ -87,17 +87,14 @@ package struct RunNotifier: Sendable {
     {
         let isOtherUser: Bool = user?.isCurrent == false
         let end: ContinuousClock.Instant = .now + Self.timeLimit * 2
-        let plan: Supervisor.Plan = Supervisor.Plan(
-            lock: LockKind(unchecked: ["notification"]),
+        var plan: JobPlan = JobPlan(
+            names: ["notification"],
             arguments: arguments.map { Array($0.utf8) },
             deadlines: LossDeadlines(ttl: Self.timeLimit, killAfter: .seconds(1)),
             signal: SignalName(number: SIGTERM),
-            maximumHold: Self.timeLimit,
-            conflictExitCode: ExitStatus.conflict,
-            nodesAreDefault: false,
-            environment: environment,
-            place: .cronJob(of: user, in: isOtherUser ? "/" : nil)
+            maximumHold: Self.timeLimit
         )
+        (plan.environment, plan.place) = (environment, .cronJob(of: user, in: isOtherUser ? "/" : nil))
         let output: CommandOutput? = isOtherUser ? CommandOutput(prefix: nil, keeping: 0) : nil
         try await CommandRun(arguments[0], plan, input: input, output: output, worker: HostIdentity.name) { end }
             .perform(mailbox)

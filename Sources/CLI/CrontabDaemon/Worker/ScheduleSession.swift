@@ -50,7 +50,7 @@ package final class ScheduleSession: Sendable {
             try await schedule(crontabs, fingerprint: fingerprint)
         } catch {
             let isWanted = state.withLock { $0.isDraining } || Task.isCancelled
-            failure = isWanted ? nil : CommandFailure(error, nodesAreDefault: options.nodesAreDefault)
+            failure = isWanted ? nil : CommandFailure(error)
         }
         if let runs = state.withLock({ $0.scheduler })?.unrecordedRuns, !runs.isEmpty {
             failure = failure ?? CommandFailure(unrecordedRuns: runs)

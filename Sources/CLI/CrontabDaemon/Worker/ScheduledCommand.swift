@@ -57,7 +57,7 @@ package final class ScheduledCommand: Sendable {
 
     /// The environment of the command and of its mailer.
     var environment: [[UInt8]] {
-        var inherited: [[UInt8]] = InheritedState.ofThisProcess.environment
+        var inherited: [[UInt8]] = ChildEnvironment.inherited
         var variables: [String: String] = entry.variables
         variables["SHELL"] = shell
         if entry.user == nil, let own = UserAccount.current {
@@ -99,18 +99,17 @@ package final class ScheduledCommand: Sendable {
         return (text, unset)
     }
 
-    func plan(for run: Run, deadlines: LossDeadlines, signal: SignalName) -> Supervisor.Plan {
-        Supervisor.Plan(
-            lock: LockKind(unchecked: run.fencedResources.map(\.name)),
+    func plan(for run: Run, deadlines: LossDeadlines, signal: SignalName) -> JobPlan {
+        var plan: JobPlan = JobPlan(
+            names: run.fencedResources.map(\.name),
             arguments: [shell, "-c", entry.command.line].map { Array($0.utf8) },
             deadlines: deadlines,
             signal: signal,
-            maximumHold: entry.options.timeLimit,
-            conflictExitCode: ExitStatus.conflict,
-            nodesAreDefault: false,
-            environment: Self.environment(environment, with: Self.variables(of: run)),
-            place: .cronJob(of: user, in: folder)
+            maximumHold: entry.options.timeLimit
         )
+        plan.environment = Self.environment(environment, with: Self.variables(of: run))
+        plan.place = .cronJob(of: user, in: folder)
+        return plan
     }
 
     /// What the command receives about its run.

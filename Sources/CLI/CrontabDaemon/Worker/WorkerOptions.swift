@@ -9,7 +9,6 @@ import TaskScheduling
 package struct WorkerOptions: Sendable {
     let ledger: String?
     let scheduler: String?
-    let nodesAreDefault: Bool
     let lockTTL: Duration
     let signal: SignalName
     /// The time between the signal and KILL.
@@ -27,7 +26,6 @@ package struct WorkerOptions: Sendable {
     package init(
         ledger: String?,
         scheduler: String?,
-        nodesAreDefault: Bool,
         lockTTL: Duration,
         signal: SignalName,
         killAfter: Duration,
@@ -43,7 +41,6 @@ package struct WorkerOptions: Sendable {
     ) {
         self.ledger = ledger
         self.scheduler = scheduler
-        self.nodesAreDefault = nodesAreDefault
         self.lockTTL = lockTTL
         self.signal = signal
         self.killAfter = killAfter

@@ -92,7 +92,7 @@ extension Action {
         case .release:
             let status = try await lock(in: sources)
             guard !status.isFree else { throw Self.conflict("\"\(status.title)\" is not held any more") }
-            let warning = "Its process is not stopped: it detects the loss at its next renewal."
+            let warning = "It is asked to stop; the lock is free when it has, or when its lease has expired."
             return Question(text: "\(status.forcedReleaseQuestion) \(warning)", holding: Self.holding(of: status))
         case .pause:
             _ = try await task(in: sources)
@@ -162,7 +162,7 @@ extension Action {
                     "nothing was released: the holder of \"\(status.title)\" changed after the confirmation page loaded"
                 )
             }
-            guard try await sources.client.releaseByForce(status) else {
+            guard try await sources.client.releaseByForce(status, by: "\(consent.person) (\(consent.reason))") else {
                 throw Self.conflict("\"\(status.title)\" was not held by a quorum any more")
             }
             return "\"\(status.title)\" is released"

@@ -22,7 +22,7 @@ enum HelpTopic: String, CaseIterable {
             """
             SERVERS
               Set them with --redis (once per node), REDLOCK_REDIS (comma separated), or
-              "redis" in the --config file. The default is redis://127.0.0.1:6379.
+              "redis" in the --config file. There is no default.
 
               redis://HOST:PORT/DB#NAME  port, database and node name are optional
               rediss://HOST              TLS
@@ -37,8 +37,9 @@ enum HelpTopic: String, CaseIterable {
               / : ? @ [ ] , and spaces there, such as @ as %40.
 
             CONFIGURATION FILE
-              One JSON object, with the long options as keys. Options override the
-              environment, which overrides the file.
+              One JSON object, with the long options as keys. Options override the file
+              of --config, which overrides the environment. The environment overrides the
+              file of REDLOCK_CONFIG, but must not name other servers.
 
               {"redis": ["rediss://a.example", "rediss://b.example", "rediss://c.test"],
                "password": "…", "tls-ca": "ca.pem", "tls-certificate": "client.pem",

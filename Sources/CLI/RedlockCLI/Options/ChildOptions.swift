@@ -10,7 +10,7 @@ struct StopOptions: ParsableArguments {
         name: [.customLong("signal")],
         parsing: .unconditional,
         help: ArgumentHelp(
-            "The signal for the command when the lock is lost. (default: TERM)",
+            "The signal that asks the command to stop. (default: TERM)",
             valueName: "signal"
         ),
         transform: SignalName.option
@@ -21,7 +21,7 @@ struct StopOptions: ParsableArguments {
         name: [.customShort("k"), .customLong("kill-after")],
         parsing: .unconditional,
         help: ArgumentHelp(
-            "The time from that signal to KILL; at most a third of the TTL. (default: 5s)",
+            "The time from that signal to KILL; after a loss, at most a third of the TTL. (default: 5s)",
             valueName: "duration"
         ),
         transform: DurationArgument.option
@@ -35,6 +35,7 @@ struct StopOptions: ParsableArguments {
 /// The command that runs under a lock or a term, and how it is stopped.
 struct ChildOptions: ParsableArguments {
     @OptionGroup var stop: StopOptions
+    @OptionGroup var background: BackgroundOption
 
     @Option(
         name: [.customShort("c"), .customLong("command")],
@@ -48,6 +49,6 @@ struct ChildOptions: ParsableArguments {
 }
 
 struct BackgroundOption: ParsableArguments {
-    @Flag(help: "Kill the background processes of the command, except daemons, before the lock is released.")
+    @Flag(help: "Kill the background processes of the command, except daemons, instead of waiting for them.")
     var killBackground: Bool = false
 }

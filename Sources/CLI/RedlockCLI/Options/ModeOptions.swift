@@ -15,17 +15,24 @@ struct ModeOptions: ParsableArguments {
     )
     var exclusive = false
 
+    @Option(
+        name: .long,
+        parsing: .unconditional,
+        help: ArgumentHelp("Use NAME as a semaphore with this many slots.", valueName: "count")
+    )
+    var slots: Int?
+
     func validate() throws {
         guard !(shared && exclusive) else { throw ValidationError("--shared and --exclusive are mutually exclusive") }
     }
 
     /// What may be wrong where a token holds nothing.
-    var hint: String { shared ? "" : "; a lock acquired with --shared needs --shared here too" }
+    var hint: String {
+        shared || slots != nil ? "" : "; a lock acquired with --shared or --slots needs that option here too"
+    }
 
-    /// The client for a lock that is shared; nil where it is to be had alone.
-    ///
-    /// - Throws: `UsageError` if the compatible profile was asked for.
-    func sharingClient(_ settings: Settings, for command: String, _ reporter: Reporter) throws -> RedlockClient? {
-        shared ? try settings.makeStandardClient(for: "\(command) --shared", reporter) : nil
+    /// The lock that these options describe.
+    func wish(for name: String) throws(UsageError) -> LockWish {
+        try LockWish(names: [name], isShared: shared, slotCount: slots)
     }
 }

@@ -34,11 +34,21 @@ extension Settings {
         }
     }
 
+    /// There is no default server: each host would lock on its own.
+    func requireServers() throws {
+        guard endpoints.isEmpty else { return }
+        throw UsageError(
+            "no server is configured; set --redis, REDLOCK_REDIS or \"redis\" in the --config file, or start some on this "
+                + "machine with `redlock local up`"
+        )
+    }
+
     private func makeStandardClient(_ reporter: Reporter) throws -> RedlockClient {
         try prepared(reporter) { try RedlockClient(endpoints: endpoints, configuration: configuration) }
     }
 
     private func prepared<Client: LockClient>(_ reporter: Reporter, _ make: () throws -> Client) throws -> Client {
+        try requireServers()
         for warning in warnings { reporter.report(.warning(warning)) }
         do {
             let client = try make()
@@ -65,8 +75,7 @@ extension Settings {
         } catch {
             throw CommandFailure(
                 error,
-                conflictExitCode: values.conflictExitCode ?? ExitStatus.conflict,
-                nodesAreDefault: nodesAreDefault
+                conflictExitCode: values.conflictExitCode ?? ExitStatus.conflict
             )
         }
     }

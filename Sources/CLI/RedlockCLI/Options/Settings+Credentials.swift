@@ -17,7 +17,7 @@ extension Settings {
         let provider: RedisCredentialsProvider = RedisCredentialsProvider {
             RedisCredentials(password: (try? await ConfigurationFile.load(path: path))?.settings.password ?? password)
         }
-        for (index, url) in (values.redis ?? [Self.defaultNode]).enumerated()
+        for (index, url) in (values.redis ?? []).enumerated()
         where RedisURLText(url).userInformation?.contains(":" as Character) != true {
             endpoints[index].credentialsProvider = endpoints[index].credentialsProvider ?? provider
         }

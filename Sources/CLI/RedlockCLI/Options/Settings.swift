@@ -4,19 +4,15 @@ import CommandSupport
 import RedisTransport
 import Redlock
 
-/// All that a command needs to know, resolved: options over environment over file over defaults.
+/// All that a command needs to know, resolved: options over a named file over the environment over defaults.
 struct Settings: Sendable {
     /// What every origin together says.
     let values: PartialSettings
-    /// Whether no server was named, so that the default server is used.
-    let nodesAreDefault: Bool
     var endpoints: [RedisEndpoint]
     /// What the user should know before anything is done.
     let warnings: [String]
     /// The configuration file, if only its values can make the client refuse its configuration.
     var invalidSettingLocation: String?
-
-    static let defaultNode = "redis://127.0.0.1:6379"
 
     /// - Throws: `UsageError` for settings that cannot be used. No error shows a password.
     static func resolve(
@@ -24,6 +20,7 @@ struct Settings: Sendable {
         configurationPath: String?,
         environment: [String: String]
     ) async throws -> Settings {
+        let isFileNamed: Bool = configurationPath != nil
         let configurationPath: String? =
             configurationPath ?? environment["REDLOCK_CONFIG"].flatMap { $0.isEmpty ? nil : $0 }
         // Reading a file costs more than all the rest of the start: only when there is one.
@@ -33,6 +30,7 @@ struct Settings: Sendable {
             options: options,
             environment: PartialSettings(environment: environment),
             file: file?.settings ?? PartialSettings(),
+            isFileNamed: isFileNamed,
             warnings: file?.warnings ?? [],
             serversInFile: file?.settings.redis == nil ? nil : configurationPath
         )
@@ -41,17 +39,19 @@ struct Settings: Sendable {
         }
         try await settings.checkPasswordFiles()
         if let configurationPath, let password = file?.settings.password,
-            environment["REDLOCK_REDIS_PASSWORD", default: ""].isEmpty
+            settings.values.password == password
         {
             settings.follow(password, in: configurationPath)
         }
         return settings
     }
 
+    /// - Parameter isFileNamed: whether the file is that of `--config`, as opposed to `REDLOCK_CONFIG`.
     static func resolve(
         options: PartialSettings,
         environment: PartialSettings,
         file: PartialSettings,
+        isFileNamed: Bool = false,
         warnings: [String] = [],
         serversInFile: String? = nil
     ) throws -> Settings {
@@ -64,17 +64,19 @@ struct Settings: Sendable {
                 """
             )
         }
-        if options.redis == nil, let urls = environment.redis { try checkList(urls, origin: "REDLOCK_REDIS") }
-        let values = options.or(environment).or(file)
-        var warnings = warnings
-        let origin: String =
-            options.redis == nil && environment.redis == nil ? serversInFile.map { "\($0): " } ?? "" : ""
-        if options.redis == nil, let urls = file.redis {
-            if environment.redis == nil {
-                try checkList(urls, origin: "\(origin)\"redis\" in the configuration file")
-            } else if environment.redis != urls {
-                warnings.append(
-                    "REDLOCK_REDIS overrides the servers in the configuration file; unset it to use them"
+        let values: PartialSettings = options.or(isFileNamed ? file.or(environment) : environment.or(file))
+        let usesFile: Bool = options.redis == nil && file.redis != nil && (isFileNamed || environment.redis == nil)
+        let origin: String = usesFile ? serversInFile.map { "\($0): " } ?? "" : ""
+        if options.redis == nil, let urls = values.redis {
+            try checkList(urls, origin: usesFile ? "\(origin)\"redis\" in the configuration file" : "REDLOCK_REDIS")
+            // A job inherits REDLOCK_REDIS without its credentials.
+            let lists: [Set<String?>] = [urls, file.redis ?? urls].map {
+                Set($0.map { RedisURLText($0).withoutUserInformation })
+            }
+            guard lists[0] == lists[1] else {
+                throw UsageError(
+                    "REDLOCK_REDIS and the file of REDLOCK_CONFIG name different servers; unset one of them, or choose "
+                        + "with --config or --redis"
                 )
             }
         }
@@ -90,11 +92,9 @@ struct Settings: Sendable {
                 "--compatible and --acknowledged-votes are mutually exclusive: that profile checks no server"
             )
         }
-        let urls = values.redis ?? [defaultNode]
         return Settings(
             values: values,
-            nodesAreDefault: values.redis == nil,
-            endpoints: try endpoints(urls: urls, values: values, origin: origin),
+            endpoints: try endpoints(urls: values.redis ?? [], values: values, origin: origin),
             warnings: warnings
         )
     }
@@ -141,7 +141,7 @@ struct Settings: Sendable {
             }
             endpoints.append(endpoint)
         }
-        if hasTLSFiles, !endpoints.contains(where: { $0.tls != nil }) {
+        if hasTLSFiles, !endpoints.isEmpty, !endpoints.contains(where: { $0.tls != nil }) {
             throw UsageError("the --tls options need a rediss:// URL, and there is none")
         }
         return endpoints

@@ -56,6 +56,6 @@ extension Settings {
 
     /// The lock servers, which a store must not be one of.
     var lockNodes: StoreDiagnosis.LockNodes {
-        StoreDiagnosis.LockNodes(keyPrefix: configuration.keyPrefix, endpoints: nodesAreDefault ? [] : endpoints)
+        StoreDiagnosis.LockNodes(keyPrefix: configuration.keyPrefix, endpoints: endpoints)
     }
 }

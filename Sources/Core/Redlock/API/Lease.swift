@@ -193,6 +193,11 @@ public final class Lease<Fencing: LeaseFencing>: LeaseOfAnyKind {
     /// cut no minimum hold short.
     package var wasIntactAfterLoss: Bool { held.state.withLock { $0.wasIntactAfterLoss } }
 
+    /// Whether a forced release is waiting for this holder, and the lock has not expired yet.
+    package var isAskedToStop: Bool {
+        held.state.withLock { $0.stopRequest?.isImmediate == false } && held.context.now < held.validUntil
+    }
+
     /// Has the lock released as soon as the lease ends, though its minimum hold is not over: for work that did not begin.
     ///
     /// See ``LockOptions/minimumHold``. Does nothing without a minimum hold, and after the release.

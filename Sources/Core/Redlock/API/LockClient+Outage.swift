@@ -6,16 +6,26 @@ import Synchronization
 
 extension LockClient {
     /// Extends a lock by its owner token, and retries for up to the outage tolerance.
-    package func extendThroughOutage(_ resource: String, isShared: Bool, ownerToken: OwnerToken, ttl: Duration)
-        async throws -> Duration
-    {
-        let lock: LockKind = try isShared ? .shared(named: resource) : .exclusive(named: resource)
-        return try await retrying { try await extend(lock, ownerToken: ownerToken, ttl: ttl) }
+    package func extendThroughOutage(_ lock: LockKind, ownerToken: OwnerToken, ttl: Duration) async throws -> Duration {
+        try await retrying { try await extend(located(lock, of: ownerToken), ownerToken: ownerToken, ttl: ttl) }
+    }
+
+    /// Validates a lock; of a semaphore, finds the slot that the owner has, or else the first.
+    private func located(_ lock: LockKind, of owner: OwnerToken) async throws -> LockKind {
+        try ResourceName.validate(lock.resource)
+        guard let count = lock.slotCount else { return lock }
+        _ = try LockKind.slot(named: lock.resource, count: count)
+        for slot in (0..<count).map(lock.withSlotNumber) {
+            let status: LockStatus = try await inspect(slot)
+            guard status.isQuorumReachable else { throw RedlockError.noQuorum(lock.resource, "find", status.reports) }
+            if status.holder != nil, status.ownerTokens.contains(where: [owner, owner.spare].contains) { return slot }
+        }
+        return lock.withSlotNumber(0)
     }
 
     /// Releases a lock by its owner token, and waits up to the outage tolerance for the nodes that decide whether it was held.
-    package func releaseThroughOutage(_ resource: String, isShared: Bool, ownerToken: OwnerToken) async throws -> Bool {
-        let lock: LockKind = try isShared ? .shared(named: resource) : .exclusive(named: resource)
+    package func releaseThroughOutage(_ lock: LockKind, ownerToken: OwnerToken) async throws -> Bool {
+        let lock: LockKind = try await retrying { try await located(lock, of: ownerToken) }
         _ = try await retrying { try await core.engine(for: lock) }
         let end: ContinuousClock.Instant = toleranceEnd
         let isCancelled = Atomic<Bool>(false)

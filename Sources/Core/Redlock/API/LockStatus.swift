@@ -111,10 +111,10 @@ public struct LockStatus: Hashable, Sendable {
     public let waitingClients: Int?
 
     /// The owner tokens that nodes showed, each once; what could be none of this package is left out.
-    let ownerTokens: [OwnerToken]
+    var ownerTokens: [OwnerToken]
 
     /// The same for the holders of a shared lock.
-    let sharerTokens: [OwnerToken]
+    var sharerTokens: [OwnerToken]
 
     /// One number for each owner that nodes showed, in the order of the owners' numbers.
     ///

@@ -5,41 +5,102 @@ internal import LockCore
 import RedisTransport
 
 extension RedlockClient {
-    /// Takes a lock away from the holder that `status` shows, for an operator who knows that this holder hangs or is
-    /// gone.
+    /// Takes a lock away from the holders that `status` shows.
     ///
-    /// First the fence is raised on a quorum to the last token that was reserved, so that every later holder has a
-    /// higher one. Then the keys are deleted, but only those of the owners that `status` shows: a client that got the
-    /// lock since keeps it. **The holder is not stopped**: it finds out at its next renewal, a third of its TTL later
-    /// at most. A holder that does not renew goes on until its validity ends. Only a store that compares fencing tokens
-    /// is safe from its late writes.
+    /// A holder learns of the request at its next renewal, and loses its lease. This method returns when the holder has
+    /// released the lock or its lease has expired, so the next holder does not overlap it. A client that has acquired the
+    /// lock since `status` was read keeps it. Foreign data in the lock's key is deleted.
     ///
-    /// Where a node has something in place of the lock that is none, that is deleted; a lock that was taken since stays.
-    ///
-    /// - Parameter status: what `inspect(_:)` told. Keys that fewer nodes than a quorum have are deleted as well. Where more
-    ///   than 32 share the lock, clients that join meanwhile may lose it too.
-    /// - Returns: whether a quorum of nodes still held it for one of these owners, or had something else in its place.
-    /// - Throws: `RedlockError` with `quorumUnavailable` if too few nodes answered, then or now, too few have a vote to
-    ///   raise the fence, in which case nothing was released, or a node did not delete what it has in place of the lock.
-    public func releaseByForce(_ status: LockStatus) async throws -> Bool {
+    /// - Parameters:
+    ///   - status: the result of `inspect(_:)`. If more than 32 clients share the lock, those that join meanwhile may
+    ///     lose it too.
+    ///   - requester: who forces the release, as the holder's error shows it; the client's label by default.
+    ///   - immediately: deletes the lock without waiting. The holder may then overlap the next one for up to one TTL, and
+    ///     only a store that compares fencing tokens is safe from its writes.
+    /// - Returns: whether a quorum of nodes still held the lock for one of these holders, or had foreign data.
+    /// - Throws: ``RedlockError`` with `quorumUnavailable` if too few nodes respond or can vote, or with `timedOut` if the
+    ///   holder keeps renewing; `CancellationError`, which does not withdraw the request.
+    public func releaseByForce(_ status: LockStatus, by requester: String? = nil, immediately: Bool = false)
+        async throws -> Bool
+    {
         guard status.isQuorumReachable else { throw RedlockError.noQuorum(status.resource, "release", status.reports) }
         if let last = status.lastFencingToken { _ = try await raiseFence(of: status.lock, toAtLeast: last) }
-        var wasHeld = try await removeForeignKeys(of: status)
-        for ownerToken in status.ownerTokens {
-            if try await release(status.lock, ownerToken: ownerToken) { wasHeld = true }
-        }
-        // A picture tells of some of many who share, so that a full one is followed by another.
+        let label: String = requester ?? core.engine.context.configuration.label
+        let request: StopRequest = StopRequest(requester: label, isImmediate: immediately)
+        var wasHeld: Bool = try await removeForeignKeys(of: status)
+        if try await evict(status.ownerTokens, from: status.lock, of: status, request) { wasHeld = true }
+        // A status lists only some of many sharers, so a full one is followed by another.
         var sharers: [OwnerToken] = status.sharerTokens
-        var released: Set<OwnerToken> = []
+        var evicted: Set<OwnerToken> = []
         while !sharers.isEmpty {
-            for ownerToken in sharers {
-                if try await release(status.resource, mode: .shared, ownerToken: ownerToken) { wasHeld = true }
-            }
-            released.formUnion(sharers)
+            if try await evict(sharers, from: .shared(named: status.resource), of: status, request) { wasHeld = true }
+            evicted.formUnion(sharers)
             guard status.sharerTokens.count >= LockStatus.mostSharers else { break }
-            sharers = try await inspect(status.lock).sharerTokens.filter { !released.contains($0) }
+            sharers = try await inspect(status.lock).sharerTokens.filter { !evicted.contains($0) }
         }
         return wasHeld
+    }
+
+    /// Returns whether one of the owners held the lock.
+    private func evict(_ owners: [OwnerToken], from lock: LockKind, of status: LockStatus, _ request: StopRequest)
+        async throws -> Bool
+    {
+        // Other kinds of clients have no lease that could be asked to end.
+        let holders: [OwnerToken] = owners.filter { $0.label != nil }
+        var wasHeld: Bool = false
+        if !holders.isEmpty {
+            let before: LockStatus = try await inspect(status.lock)
+            try await post(request, to: holders, of: status)
+            if !request.isImmediate {
+                try await waitForEnd(of: holders, since: before)
+                wasHeld = before.isHeld && before.lists(anyOf: holders)
+            }
+        }
+        for owner in owners where try await release(lock, ownerToken: owner) { wasHeld = true }
+        return wasHeld
+    }
+
+    /// A request on a quorum of nodes blocks every renewal.
+    private func post(_ request: StopRequest, to owners: [OwnerToken], of status: LockStatus) async throws {
+        let engine: LockEngine = try await core.engine(for: status.lock)
+        let life: String = "\(2 * longestWait(for: status).nanoseconds / 1_000_000)"
+        let commands: [NodeCommand] = owners.map {
+            .plain(["SET", engine.context.profile.stopKey(for: $0), request.text, "PX", life])
+        }
+        var (reached, problems): (NodeSet, [Int: String]) = ([], [:])
+        for node in await engine.onLoop(\.nodes.nodesWithLocks) {
+            switch await engine.ask(node, commands) {
+            case .success(let replies): problems[node] = replies.compactMap(\.error).first
+            case .failure(let failure): problems[node] = failure.message
+            }
+            if problems[node] == nil { reached.insert(node) }
+        }
+        guard !request.isImmediate, await !engine.quorum.settled.isReached(by: reached) else { return }
+        throw RedlockError.noQuorum(status.resource, "stop the holder of", engine.context.report(problems))
+    }
+
+    private func longestWait(for status: LockStatus) -> Duration {
+        let lives: [Duration] = ([status.holder] + status.sharers).compactMap { $0?.remaining }
+        return lives.reduce(core.engine.context.configuration.maximumTTL, max) + .seconds(1)
+    }
+
+    /// Waits until no node has a key of the owners, or until only keys without an expiry can be left.
+    private func waitForEnd(of owners: [OwnerToken], since before: LockStatus) async throws {
+        let end: ContinuousClock.Instant = core.runtime.now() + longestWait(for: before)
+        var status: LockStatus = before
+        while !status.isQuorumReachable || status.lists(anyOf: owners), core.runtime.now() < end {
+            try await core.runtime.sleep(for: .milliseconds(50))
+            status = try await inspect(before.lock)
+        }
+        guard status.isQuorumReachable else { throw RedlockError.noQuorum(status.resource, "release", status.reports) }
+        guard status.lists(anyOf: owners), ([status.holder] + status.sharers).contains(where: { $0?.remaining != nil })
+        else { return }
+        throw RedlockError(
+            .timedOut,
+            resource: status.resource,
+            "the holder of \"\(status.title)\" ignores the request to stop, and keeps renewing; end its process, or release "
+                + "the lock immediately"
+        )
     }
 
     /// Deletes what is no lock where it was seen; tells whether a quorum had such.
@@ -68,6 +129,18 @@ extension RedlockClient {
 
 extension LockStatus {
     var lock: LockKind { slot.map { .slot($0, of: ResourceName(resource)) } ?? .exclusive(ResourceName(resource)) }
+
+    fileprivate func lists(anyOf owners: [OwnerToken]) -> Bool {
+        (ownerTokens + sharerTokens).contains(where: owners.contains)
+    }
+
+    /// The same status, with only the holders of one label as the subjects of a forced release.
+    package func restricted(toHolder label: String) -> LockStatus {
+        var status: LockStatus = self
+        status.ownerTokens.removeAll { $0.label != label }
+        status.sharerTokens.removeAll { $0.label != label }
+        return status
+    }
 
     /// What each node has.
     package var reports: [RedlockError.NodeReport] {

@@ -36,7 +36,7 @@ struct cguardian_report {
     struct cguardian_start_error start_error;
     /// Non-zero if no process of the job is left.
     int is_empty;
-    /// Non-zero once, after `cguardian_kill_groups`, the guardian has no child in the command's session.
+    /// Non-zero once, after `cguardian_watch_session`, the guardian has no child in the command's session.
     int is_session_empty;
     /// Whether the guardian began to kill the job before it had reaped the command.
     /// The command may have exited earlier: a guardian that could not run does not know when.
@@ -55,6 +55,9 @@ void cguardian_set_deadline(const struct cguardian *guardian, int64_t nanosecond
 /// From now on, the guardian kills the process group of each child that exits, or only of those in the command's session.
 /// Never blocks.
 void cguardian_kill_groups(const struct cguardian *guardian, bool only_session);
+
+/// Has the guardian report when it has no child left in the command's session. Never blocks.
+void cguardian_watch_session(const struct cguardian *guardian);
 
 /// Returns 1 with the next report, 0 if there is none, or -1 if the guardian has died. Never blocks.
 ///

@@ -10,6 +10,17 @@
 #include <sys/types.h>
 #include <sys/wait.h>
 
+/// A process that forks guardians as children of its own parent, which they share no memory with.
+struct cspawner {
+    /// 0 for none.
+    pid_t process;
+    /// Only the parent has this end; the spawner exits when it closes.
+    int channel;
+};
+
+/// Forks a spawner that keeps the inherited descriptors. Returns false if that fails, and outside Linux.
+bool cspawner_start(struct cspawner *spawner, const struct cinheritance *inheritance);
+
 /// What posix_spawn cannot do (terminal hand-over, parent-death signal, working directory, closing all but some descriptors),
 /// done with fork and exec. It is C because between fork and exec of a process with threads only async-signal-safe
 /// functions may run, and Swift promises that of none of its own.
@@ -46,6 +57,8 @@ struct cspawn_request {
     struct cguardian *guardian;
     /// The first deadline of the guardian, by the clock of `cguardian_now`.
     int64_t guardian_deadline;
+    /// Forks the guardian, unless the command is to have the terminal. The descriptors of `inheritance` must be the spawner's.
+    struct cspawner spawner;
     /// The groups of the user that the child becomes, the primary one first; NULL to stay this user. Another user inherits
     /// no descriptors above 2.
     const gid_t *groups;

@@ -31,7 +31,9 @@ final class InMemoryServer {
         switch command {
         case .acquire(let command): return acquire(command)
         case .acquireBatch(let batch): return .array(batch.commands.map(acquire))
-        case .extend(let command): return .integer(extend(command))
+        case .extend(let command):
+            let request: String? = records[Key(command.keys.profile.stopKey(for: command.ownerToken))]
+            return request.map(RESPValue.text) ?? .integer(extend(command))
         case .keep(let command): return .integer(keep(command))
         case .release(let command): return .integer(release(command))
         case .releaseBatch(let batch): return .array(batch.commands.map { .integer(release($0)) })
@@ -79,9 +81,10 @@ final class InMemoryServer {
         case "SCAN":
             let keys: [String] = holders.keys.filter { life(of: $0) != nil }.map(\.text)
             return .array([.text("0"), .array(keys.filter { fnmatch(words[3], $0, 0) == 0 }.map(RESPValue.text))])
+        case "SET": records[key] = words[2]
         case "RPUSH": lists[key, default: []].append(words[2])
         case "LTRIM": lists[key] = tail
-        // Histories do not expire, and there are no scripts to load.
+        // Histories and stop requests do not expire, and there are no scripts to load.
         case "PEXPIRE", "SCRIPT": break
         default: return .error("ERR the in-memory server does not support \(words[0])")
         }

@@ -172,7 +172,7 @@ struct PoolMonitor: Sendable {
             "a holder did not return its units in time: forcing their release",
             metadata: ["claim": "\(claim.name)", "holder": "\(claim.label)"]
         )
-        for lock in locks where lock.isHeld { _ = try await redlock.releaseByForce(lock) }
+        for lock in locks where lock.isHeld { _ = try await redlock.releaseByForce(lock, immediately: true) }
     }
 }
 

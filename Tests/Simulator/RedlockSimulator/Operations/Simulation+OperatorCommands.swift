@@ -33,7 +33,7 @@ extension Simulation {
                         state.forcedOwners.insert(release.ownerToken.secretText)
                     }
                 }
-                _ = try await client.redlock.releaseByForce(client.redlock.inspect(resource))
+                _ = try await client.redlock.releaseByForce(client.redlock.inspect(resource), immediately: true)
             }
         default: changeServers(fault, state, &random)
         }

@@ -22,14 +22,15 @@ struct ElectCommand: ResourceCommand {
         discussion: """
             Campaigns in the election NAME, and runs the command while this candidate leads. If the command exits, \
             redlock resigns and exits with the same code. If the term is lost or handed over, all processes of the job \
-            get --signal and then KILL before another candidate can lead, and redlock campaigns again.
+            get --signal and then KILL before another candidate can lead, and redlock campaigns again. In a handover, \
+            the command has all of --kill-after to exit. HUP is forwarded to the command, and ignored by a standby.
 
             The command runs as under `redlock run`. REDLOCK_FENCING_TOKEN is the term number. The command is \
             stopped after two thirds of --ttl without a renewal; give all candidates the same --ttl. A higher \
             --priority does not preempt the leader.
 
             --handover exits with 0 once the named candidate leads, and with 1 if it is not a candidate or does not \
-            lead within 15 seconds.
+            lead within --wait.
 
             With --json, --observe prints objects with "event" (led, vacant or unknown), "timeMilliseconds" and \
             "resource", and, about the leader, "leader", "metadata", "term" and "sinceMilliseconds". --history \
@@ -49,7 +50,6 @@ struct ElectCommand: ResourceCommand {
     @OptionGroup(title: ConnectionOptions.title) var connection: ConnectionOptions
     @OptionGroup(visibility: .hidden) var profile: ProfileOptions
     @OptionGroup var child: ChildOptions
-    @OptionGroup var background: BackgroundOption
     @OptionGroup var output: OutputOptions
 
     @Option(
@@ -100,6 +100,17 @@ struct ElectCommand: ResourceCommand {
     )
     var handover: String?
 
+    @Option(
+        name: .shortAndLong,
+        parsing: .unconditional,
+        help: ArgumentHelp(
+            "With --handover: how long to wait for the new leader. (default: 15s)",
+            valueName: "duration"
+        ),
+        transform: DurationArgument.option
+    )
+    var wait: Duration?
+
     @Argument(help: ArgumentHelp("The election name, then -- and the command.", valueName: "name"))
     var names: [String] = []
 
@@ -111,6 +122,7 @@ struct ElectCommand: ResourceCommand {
             let found = names.isEmpty ? "" : ", and these are \(names.count): \(names.joined(separator: ", "))"
             throw UsageError("an election has one name\(found); write redlock elect NAME -- COMMAND")
         }
+        guard wait == nil || handover != nil else { throw UsageError("--wait requires --handover") }
         let looks = [observe, history, handover != nil].count { $0 }
         let commands = [!CommandArguments.command.isEmpty, child.shellLine != nil].count { $0 }
         switch (looks, commands) {
@@ -150,30 +162,20 @@ struct ElectCommand: ResourceCommand {
             ttl: elector.configuration.leaseDuration,
             killAfter: settings.values.killAfter ?? RunTiming.defaultKillAfter
         )
-        if let warning = deadlines.warning(killAfter: settings.values.killAfter) { reporter.report(.warning(warning)) }
-        let plan = Supervisor.Plan(
-            lock: LockWish(names: [name]).lock,
-            arguments: CommandArguments.command(shellLine: child.shellLine),
-            deadlines: deadlines,
-            signal: settings.values.signal ?? SignalName(number: SIGTERM),
-            maximumHold: nil,
-            conflictExitCode: ExitStatus.conflict,
-            nodesAreDefault: settings.nodesAreDefault,
-            lossText: "the term ended",
-            endsGroup: background.killBackground
-        )
+        var plan: JobPlan = JobPlan(names: [name], child, settings.values, deadlines, reporter)
+        (plan.lossText, plan.reloadsOnHangUp, plan.conflictExitCode) = ("the term ended", true, ExitStatus.conflict)
         while true {
-            let supervisor = Supervisor(plan: plan, reporter: reporter) { task.cancel() }
-            switch supervisor.run(mailbox) {
-            case .ended(let code): throw supervisor.deathBySignal ?? ExitCode(code)
-            case .stoppedForLoss(let failure, let signal):
-                // After a signal that asked for the end of the command, it must not run again.
-                guard signal == nil, !session.isOver else {
-                    reporter.report(.error(failure))
-                    throw ExitCode(signal.map(ExitStatus.killed(by:)) ?? failure.exitCode)
-                }
-                reporter.report(.warning("\(failure.description); campaigning again"))
+            let supervisor: Supervisor = Supervisor(plan: plan, reporter: reporter, cancelWaiting: task.cancel)
+            let result: JobResult = supervisor.run(mailbox)
+            guard supervisor.record.stopReason != nil, let failure = result.failure else {
+                throw supervisor.exit(with: result, reporter)
             }
+            // After a signal that asked for the end of the command, it must not run again.
+            guard supervisor.endingSignal == nil, !session.isOver else {
+                reporter.report(.error(failure))
+                throw ExitCode(supervisor.endingSignal.map(ExitStatus.killed(by:)) ?? failure.exitCode)
+            }
+            reporter.report(.warning("\(failure.description); campaigning again"))
         }
     }
 
@@ -232,11 +234,11 @@ struct ElectCommand: ResourceCommand {
     }
 
     private func handOver(to successor: String) throws {
-        let (settings, name) = (try settings(), name)
+        let (settings, name, patience) = (try settings(), name, wait ?? .seconds(15))
         let client = try settings.makeStandardClient(for: "elect", output.reporter(resource: name))
         let elector = try elector(client, settings)
         try InterruptibleOperation.run {
-            try await settings.finishing(client) { try await elector.handOver(to: successor) }
+            try await settings.finishing(client) { try await elector.handOver(to: successor, within: patience) }
             return ExitStatus.success
         }
     }

@@ -76,6 +76,7 @@ final class ElectionSession: Sendable {
                         releaseOutcome: { term.releaseOutcome }
                     )
                     grant.wasIntactAfterLoss = { term.wasIntactAfterLoss }
+                    grant.isAskedToStop = { term.isAskedToStop }
                     hasLed.withLock { $0 = true }
                     await grant.hold(mailbox)
                 }
@@ -86,3 +87,5 @@ final class ElectionSession: Sendable {
         }
     }
 }
+
+extension ElectionError: PlannedEnding {}

@@ -73,8 +73,7 @@ struct StatusCommand: ResourceCommand {
             }
             try StandardOutput.write(text, asJSON: printsJSON)
             guard text.verdict != .unknown else {
-                let hint = settings.nodesAreDefault ? CommandFailure.hintToStartServers : ""
-                throw CommandFailure(exitCode: ExitStatus.unavailable, "\(text.lackOfQuorum)\(hint)")
+                throw CommandFailure(exitCode: ExitStatus.unavailable, text.lackOfQuorum)
             }
             return text.verdict == .free ? ExitStatus.conflict : ExitStatus.success
         }

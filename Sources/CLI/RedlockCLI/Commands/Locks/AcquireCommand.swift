@@ -20,9 +20,9 @@ struct AcquireCommand: ResourceCommand {
             It does not stop your steps if the lock is lost; `redlock \
             release` then exits with 1.
 
-            With --json prints {"name", "token", "fencingToken", "validityMilliseconds", "owner"}. "token" is the \
-            owner token. "fencingToken" is null with --compatible and --shared. Extend and release a shared lock \
-            with --shared.
+            With --json prints {"name", "token", "fencingToken", "validityMilliseconds", "owner", "slot"}. "token" is \
+            the owner token. "fencingToken" is null with --compatible and --shared. Pass --shared and --slots to \
+            `redlock extend` and `redlock release` too.
 
             EXAMPLES
               TOKEN=$(redlock acquire batch --ttl 30s) || exit
@@ -39,7 +39,7 @@ struct AcquireCommand: ResourceCommand {
 
     @OptionGroup(title: ConnectionOptions.title) var connection: ConnectionOptions
     @OptionGroup var profile: ProfileOptions
-    @OptionGroup var mode: ModeOptions
+    @OptionGroup var grant: GrantOptions
     @OptionGroup var waiting: WaitingOptions
     @OptionGroup var renewal: RenewalOptions
     @OptionGroup var output: OutputOptions
@@ -58,33 +58,30 @@ struct AcquireCommand: ResourceCommand {
     var names: [String] { [name] }
 
     func run() throws {
+        let wish: LockWish = try grant.wish(for: names)
         if renewal.renew, !renewal.asRenewer { return try Renewer.launch(printsJSON: output.json) }
-        var options = connection.partialSettings.or(profile.partialSettings).or(waiting.partialSettings)
-        options.ttl = ttl
-        let (complete, path, name, printsJSON) = (options, connection.config, name, output.json)
-        let (reporter, notice, mode) = (
-            output.reporter(resource: name), WaitingNotice(output.reporter(resource: name)), mode
+        var options = connection.partialSettings.or(profile.partialSettings).or(waiting.partialSettings).or(
+            grant.partialSettings
         )
+        options.ttl = ttl
+        let (complete, path, printsJSON) = (options, connection.config, output.json)
+        let reporter: Reporter = output.reporter(resource: name)
+        let notice: WaitingNotice? = WaitingNotice(reporter)
         try InterruptibleOperation.run {
             let settings = try await Settings.resolve(options: complete, configurationPath: path)
             let renewer: Renewer? = renewal.renew ? try Renewer(renewal, settings.values) : nil
-            let sharing = try mode.sharingClient(settings, for: "acquire", reporter)
-            let client = try sharing ?? settings.makeClient(reporter)
+            let client: any LockClient = try wish.makeClient(settings, reporter)
             let noticeTask = notice.map { notice in
                 // Unstructured: it ends with the waiting, which is not the end of this function.
-                Task { await notice.tell(LockWish(names: [name]), client) { reporter.reportWaiting(for: $0) } }
+                Task { await notice.tell(wish, client) { reporter.reportWaiting(for: $0) } }
             }
             defer { noticeTask?.cancel() }
-            let options = Self.options(settings, maximumHold: renewer?.maximumHold)
+            let options = Self.options(wish, settings.values, maximumHold: renewer?.maximumHold)
             let kind: Renewal = renewer == nil ? .manual : .automatic
-            let wish = try LockWish(names: [name], isShared: sharing != nil)
             try await settings.finishing(client) {
                 let start: ContinuousClock.Instant = .now
                 let acquire: @Sendable () async throws -> any HeldLock = {
-                    try await OuterLocks().guarding(wish, client) { _ in
-                        guard let sharing else { return try await Self.acquire(name, client, options, kind) }
-                        return try await sharing.acquire(name, mode: .shared, options: options, renewal: kind)
-                    }
+                    try await wish.acquiring(with: client) { _ in try await wish.acquire(client, options, kind) }
                 }
                 let lease: any HeldLock =
                     if let renewer { try await renewer.whileWanted(acquire) } else { try await acquire() }
@@ -97,20 +94,10 @@ struct AcquireCommand: ResourceCommand {
         }
     }
 
-    private static func options(_ settings: Settings, maximumHold: Duration?) -> LockOptions {
-        LockOptions(
-            ttl: ttl(settings.values),
-            wait: WaitPolicy(settings.values.wait),
-            maximumHold: maximumHold,
-            label: settings.values.label ?? LockOptions.defaultLabel,
-            note: settings.values.note
-        )
-    }
-
-    private static func acquire(_ name: String, _ client: some LockClient, _ options: LockOptions, _ renewal: Renewal)
-        async throws -> any HeldLock
-    {
-        try await client.acquire(name, options: options, renewal: renewal)
+    private static func options(_ wish: LockWish, _ settings: PartialSettings, maximumHold: Duration?) -> LockOptions {
+        var options: LockOptions = wish.options(settings, ttl: ttl(settings))
+        options.maximumHold = maximumHold
+        return options
     }
 
     private static func announce(_ lease: any HeldLock, waited: Duration, _ reporter: Reporter, printsJSON: Bool)
@@ -120,7 +107,7 @@ struct AcquireCommand: ResourceCommand {
             .acquired(
                 owner: lease.ownerLabel,
                 fencingToken: lease.token,
-                slot: nil,
+                slot: lease.slot,
                 waited: waited,
                 validity: lease.remaining
             )
@@ -141,6 +128,7 @@ struct AcquireCommand: ResourceCommand {
             "fencingToken": lease.token,
             "validityMilliseconds": lease.remaining.milliseconds,
             "owner": lease.ownerLabel,
+            "slot": lease.slot,
         ]).jsonText
     }
 }

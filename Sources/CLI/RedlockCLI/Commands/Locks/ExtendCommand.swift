@@ -40,17 +40,16 @@ struct ExtendCommand: ResourceCommand {
         var options = connection.partialSettings.or(profile.partialSettings)
         options.ttl = ttl
         let (complete, path, name, printsJSON) = (options, connection.config, name, output.json)
-        let (reporter, mode) = (output.reporter(resource: name), mode)
+        let (reporter, wish) = (output.reporter(resource: name), try mode.wish(for: name))
         try InterruptibleOperation.run {
             let token = try OwnerTokenInput.read(reporter)
             let settings = try await Settings.resolve(options: complete, configurationPath: path)
             let ttl = AcquireCommand.ttl(settings.values)
             let client: any LockClient =
-                try mode.sharingClient(settings, for: "extend", reporter) ?? settings.makeClient(reporter)
+                try wish.makeClient(settings, reporter)
             let validity: Duration = try await settings.finishing(client) {
                 let validity: Duration = try await client.extendThroughOutage(
-                    name,
-                    isShared: mode.shared,
+                    wish.lock,
                     ownerToken: token,
                     ttl: ttl
                 )

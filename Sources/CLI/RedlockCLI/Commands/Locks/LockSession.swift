@@ -9,10 +9,8 @@ struct LockSession: Sendable {
     let client: any LockClient
     let wish: LockWish
     let options: LockOptions
-    var waitsForQuarantine: Bool = false
     /// Nil to wait in silence.
     let notice: WaitingNotice?
-    var shell: ShellAsLockName?
     let mailbox: Mailbox<RunEvent>
 
     /// Waits for the lock and holds it until the command has ended.
@@ -33,30 +31,6 @@ struct LockSession: Sendable {
         }
     }
 
-    /// Runs the body, and with `--wait-quarantine` again if its wait has ended in a quarantine that began meanwhile.
-    private func acquiring(
-        _ body: @escaping @Sendable (_ acquired: @escaping @Sendable () -> Void) async throws -> Void
-    ) async throws {
-        guard waitsForQuarantine, let client = client as? RedlockClient else {
-            return try await OuterLocks().guarding(wish, client, body)
-        }
-        let wasAcquired = AtomicFlag()
-        while true {
-            // The acquire waits through an outage, or reports it.
-            do { try await client.waitForQuarantine() } catch RedlockError.quorumUnavailable {}
-            do {
-                return try await OuterLocks().guarding(wish, client) { acquired in
-                    try await body {
-                        wasAcquired.set()
-                        acquired()
-                    }
-                }
-            } catch let error as RedlockError where error.code == .quorumUnavailable && !wasAcquired.isSet {
-                guard await client.isQuarantined else { throw error }
-            }
-        }
-    }
-
     /// - Returns: why it could not be had or kept.
     private func hold(_ client: some LockClient) async -> (any Error)? {
         let start = ContinuousClock.now
@@ -71,7 +45,7 @@ struct LockSession: Sendable {
             Task { [events = client.events.subscribe()] in await tellOfMissingRecords(events) }
         }
         do {
-            try await acquiring { acquired in
+            try await wish.acquiring(with: client) { acquired in
                 try await wish.hold(client, options) { lease in
                     acquired()
                     noticeTask?.cancel()
@@ -87,13 +61,14 @@ struct LockSession: Sendable {
                         planRelease: { lease.planRelease(to: nil, because: $0) }
                     )
                     grant.wasIntactAfterLoss = { lease.wasIntactAfterLoss }
+                    grant.isAskedToStop = { lease.isAskedToStop }
                     await grant.hold(mailbox)
                 }
             }
             return nil
         } catch {
             noticeTask?.cancel()
-            return shell?.clarifying(error) ?? error
+            return error
         }
     }
 }

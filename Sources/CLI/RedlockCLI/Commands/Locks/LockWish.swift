@@ -8,13 +8,17 @@ struct LockWish: Sendable {
     /// With the names as the user gave them; the library checks and sorts them.
     let lock: LockKind
     var isFair = false
+    var priority: Int = 0
+    /// Whether `--record` is on the command line.
+    var isRecorded: Bool = false
+    var waitsForQuarantine: Bool = false
 
     var names: [String] { lock.names.map(\.text) }
 
     /// The option that asks for what only the standard profile has; nil for a single lock to be had alone.
     private var special: String? {
         switch lock {
-        case .exclusive: isFair ? "--fair" : nil
+        case .exclusive: isFair ? "--fair" : isRecorded ? "--record" : nil
         case .shared: "--shared"
         case .several: "several names"
         case .slot: "--slots"
@@ -38,11 +42,64 @@ struct LockWish: Sendable {
         }
     }
 
+    /// Acquires the lock, and leaves its release to the caller.
+    func acquire(_ client: some LockClient, _ options: LockOptions, _ renewal: Renewal) async throws -> any HeldLock {
+        guard let client = client as? RedlockClient else {
+            return try await client.acquire(names[0], options: options, renewal: renewal)
+        }
+        switch lock {
+        case .exclusive, .several: return try await client.acquire(names, options: options, renewal: renewal)
+        case .shared(let name):
+            return try await client.acquire(name.text, mode: .shared, options: options, renewal: renewal)
+        case .slot(let name, let count, _):
+            return try await client.acquireSlot(of: name.text, limit: count, options: options, renewal: renewal)
+        }
+    }
+
+    func options(_ settings: PartialSettings, ttl: Duration) -> LockOptions {
+        // The option is refused for what no record can be kept of; the configuration file is for all commands.
+        let mayRecord: Bool = lock.supportsGrantRecords && settings.isCompatible != true
+        return LockOptions(
+            ttl: ttl,
+            wait: WaitPolicy(settings.wait),
+            label: settings.label ?? LockOptions.defaultLabel,
+            note: settings.note,
+            isFair: isFair,
+            priority: priority,
+            recordedGrants: mayRecord ? settings.recordedGrants ?? 0 : 0
+        )
+    }
+
+    /// Runs a body that acquires the lock, and with `--wait-quarantine` again if its wait has ended in a new quarantine.
+    func acquiring<Value: Sendable>(
+        with client: some LockClient,
+        _ body: @escaping @Sendable (_ acquired: @escaping @Sendable () -> Void) async throws -> Value
+    ) async throws -> Value {
+        guard waitsForQuarantine, let client = client as? RedlockClient else {
+            return try await OuterLocks().guarding(self, client, body)
+        }
+        let wasAcquired: AtomicFlag = AtomicFlag()
+        while true {
+            // The acquire waits through an outage, or reports it.
+            do { try await client.waitForQuarantine() } catch RedlockError.quorumUnavailable {}
+            do {
+                return try await OuterLocks().guarding(self, client) { acquired in
+                    try await body {
+                        wasAcquired.set()
+                        acquired()
+                    }
+                }
+            } catch let error as RedlockError where error.code == .quorumUnavailable && !wasAcquired.isSet {
+                guard await client.isQuarantined else { throw error }
+            }
+        }
+    }
+
     /// - Throws: `UsageError` if the compatible profile was asked for, and something that it does not have.
-    func requireProfile(_ settings: Settings) throws {
-        guard let special, settings.values.isCompatible == true else { return }
+    func makeClient(_ settings: Settings, _ reporter: Reporter) throws -> any LockClient {
+        guard let special, settings.values.isCompatible == true else { return try settings.makeClient(reporter) }
         throw UsageError(
-            "\(special) and --compatible are mutually exclusive: that profile has only single exclusive locks"
+            "\(special) and --compatible are mutually exclusive: that profile has only single exclusive locks, without records"
         )
     }
 }
@@ -84,6 +141,7 @@ protocol HeldLock: Sendable {
     var isValid: Bool { get }
     var releaseOutcome: ReleaseOutcome? { get }
     var wasIntactAfterLoss: Bool { get }
+    var isAskedToStop: Bool { get }
     var resource: String { get }
     var ownerToken: OwnerToken { get }
     var remaining: Duration { get }

@@ -14,15 +14,17 @@ struct ReleaseCommand: ResourceCommand {
             Reads the owner token from REDLOCK_TOKEN or standard input. Exits with 1 if that token no longer holds \
             the lock. After exit code 69, repeat it: the lock may still be held. With --json prints {"name", "released"}.
 
-            --force needs no token, and asks for confirmation on a terminal. Use it for a hung holder; the lock of \
-            a dead holder expires within its TTL. The holder is not stopped: it detects the loss at its next \
-            renewal, and may overlap the next holder for up to one TTL. Readers, minority keys and foreign data are \
-            deleted too. Exits with 1 if no quorum had the lock. Not with --compatible.
+            --force needs no token, and asks for confirmation on a terminal. It asks the holder to stop, and waits \
+            until the holder has released the lock or its lease has expired, which takes up to one TTL. With --now, \
+            the lock is deleted at once, and the holder may overlap the next one until its next renewal. Readers, \
+            minority keys and foreign data are removed too. Prints the holders that it removed; with --json as \
+            "holders", a list of labels. Exits with 1 if no quorum had the lock. Not with --compatible.
 
             EXAMPLES
               REDLOCK_TOKEN=$TOKEN redlock release batch
               redlock release batch < token-file
               redlock release --force batch
+              redlock release --force --holder ci@runner-3:4711 deploy
             """
     )
 
@@ -41,8 +43,22 @@ struct ReleaseCommand: ResourceCommand {
     )
     var slot: Int?
 
+    @Flag(help: "With --force: do not wait for the holder to stop.")
+    var now: Bool = false
+
+    @Option(
+        name: .long,
+        parsing: .unconditional,
+        help: ArgumentHelp("With --force: only the holder with this label.", valueName: "label")
+    )
+    var holder: String?
+
     func validate() throws {
-        guard slot == nil || force else { throw ValidationError("--slot requires --force") }
+        for (option, isSet) in [("--slot", slot != nil), ("--now", now), ("--holder", holder != nil)]
+        where isSet && !force {
+            throw ValidationError("\(option) requires --force")
+        }
+        guard mode.slots == nil || !force else { throw ValidationError("--force takes --slot NUMBER, not --slots") }
     }
 
     @Argument(help: ArgumentHelp("The lock name.", valueName: "name"))
@@ -51,58 +67,76 @@ struct ReleaseCommand: ResourceCommand {
     var names: [String] { [name] }
 
     func run() throws {
-        let options = connection.partialSettings.or(profile.partialSettings)
-        let (path, name, printsJSON, isForced) = (connection.config, name, output.json, force)
-        let (reporter, mode, slot) = (output.reporter(resource: name), mode, slot)
+        let options: PartialSettings = connection.partialSettings.or(profile.partialSettings)
+        let (reporter, wish): (Reporter, LockWish) = (output.reporter(resource: name), try mode.wish(for: name))
         try InterruptibleOperation.run {
-            let token = isForced ? nil : try OwnerTokenInput.read(reporter)
-            let settings = try await Settings.resolve(options: options, configurationPath: path)
-            let wasHeld: Bool
-            var hint = mode.hint
+            let token: OwnerToken? = force ? nil : try OwnerTokenInput.read(reporter)
+            let settings: Settings = try await Settings.resolve(options: options, configurationPath: connection.config)
             if let token {
-                let client: any LockClient =
-                    try mode.sharingClient(settings, for: "release", reporter) ?? settings.makeClient(reporter)
-                wasHeld = try await settings.finishing(client) {
-                    guard try await client.releaseThroughOutage(name, isShared: mode.shared, ownerToken: token) else {
-                        return false
-                    }
-                    await OwnerTokenInput.warnOfLostWrites(name, client, reporter)
-                    return true
-                }
+                try await release(wish, with: token, settings, reporter)
             } else {
-                let client = try settings.makeStandardClient(for: "release --force", reporter)
-                let status = try await settings.calling {
-                    if let slot { return try await client.inspect(name, slot: slot) }
-                    return try await client.inspect(name)
-                }
-                if !status.isFree {
-                    let isWanted = Confirmation.given(for: status.forcedReleaseQuestion)
-                    try Task.checkCancellation()
-                    guard isWanted else {
-                        throw CommandFailure(exitCode: ExitStatus.conflict, "not released: not confirmed")
-                    }
-                }
-                (wasHeld, hint) = try await settings.finishing(client) {
-                    let wasHeld = try await client.releaseByForce(status)
-                    guard !wasHeld, slot == nil, try await !client.inspectSlots(of: name).isEmpty else {
-                        return (wasHeld, "")
-                    }
-                    return (wasHeld, "; slots are released one by one, with --slot NUMBER")
-                }
-            }
-            if printsJSON {
-                let line = JSONObject(["name": name, "released": wasHeld])
-                try StandardOutput.writeResult(line.jsonText)
-            }
-            guard wasHeld else {
-                let message =
-                    isForced
-                    ? "\"\(name)\" was not held\(settings.endpoints.count == 1 ? "" : " by a quorum")"
-                    : "\"\(name)\" was not held with this owner token any more: it was lost, expired or already released"
-                throw CommandFailure(exitCode: ExitStatus.conflict, message + hint)
+                try await releaseByForce(settings, reporter)
             }
             return ExitStatus.success
         }
     }
 
+    private func release(_ wish: LockWish, with token: OwnerToken, _ settings: Settings, _ reporter: Reporter)
+        async throws
+    {
+        let client: any LockClient = try wish.makeClient(settings, reporter)
+        let wasHeld: Bool = try await settings.finishing(client) {
+            guard try await client.releaseThroughOutage(wish.lock, ownerToken: token) else { return false }
+            await OwnerTokenInput.warnOfLostWrites(name, client, reporter)
+            return true
+        }
+        if output.json { try StandardOutput.writeResult(JSONObject(["name": name, "released": wasHeld]).jsonText) }
+        guard !wasHeld else { return }
+        throw CommandFailure(
+            exitCode: ExitStatus.conflict,
+            "\"\(name)\" was not held with this owner token any more: it was lost, expired or already released\(mode.hint)"
+        )
+    }
+
+    private func releaseByForce(_ settings: Settings, _ reporter: Reporter) async throws {
+        let client: RedlockClient = try settings.makeStandardClient(for: "release --force", reporter)
+        try await settings.finishing(client) {
+            var status: LockStatus =
+                if let slot { try await client.inspect(name, slot: slot) } else { try await client.inspect(name) }
+            var labels: [String] = ([status.holder] + status.sharers).compactMap {
+                $0.map { $0.label ?? "another client" }
+            }
+            if let holder, status.isQuorumReachable {
+                guard labels.contains(holder) else {
+                    let actual: String = labels.isEmpty ? "" : ", but by \(labels.joined(separator: ", "))"
+                    return try finish(removing: nil, failure: "\"\(status.title)\" is not held by \(holder)\(actual)")
+                }
+                (status, labels) = (status.restricted(toHolder: holder), labels.filter { $0 == holder })
+            }
+            guard status.isFree || Confirmation.given(for: status.forcedReleaseQuestion) else {
+                try Task.checkCancellation()
+                throw CommandFailure(exitCode: ExitStatus.conflict, "not released: not confirmed")
+            }
+            try Task.checkCancellation()
+            let requester: String = settings.values.label ?? LockOptions.defaultLabel
+            if try await client.releaseByForce(status, by: requester, immediately: now) {
+                return try finish(removing: labels, failure: nil)
+            }
+            let hasSlots: Bool = if slot == nil { try await !client.inspectSlots(of: name).isEmpty } else { false }
+            try finish(
+                removing: nil,
+                failure: "\"\(name)\" was not held" + (settings.endpoints.count == 1 ? "" : " by a quorum")
+                    + (hasSlots ? "; slots are released one by one, with --slot NUMBER" : "")
+            )
+        }
+    }
+
+    private func finish(removing labels: [String]?, failure: String?) throws {
+        let json: JSONObject = ["name": name, "released": labels != nil, "holders": labels ?? []]
+        let lines: [String] = (labels ?? []).map { "removed \($0) from \"\(name)\"" }
+        if output.json || !lines.isEmpty {
+            try StandardOutput.write(Message(lines: lines, json: json), asJSON: output.json)
+        }
+        if let failure { throw CommandFailure(exitCode: ExitStatus.conflict, failure) }
+    }
 }

@@ -11,19 +11,19 @@ struct RunCommand: ResourceCommand {
     static let configuration = CommandConfiguration(
         commandName: "run",
         abstract: "Run a command under a lock or semaphore.",
-        usage: "redlock run [<options>] <name> ... -- <command> ...\nredlock run [<options>] <name> ... -c <line>",
+        usage: "redlock run [<options>] <name> ... -- <command> ...\nredlock run [<options>] <name> -c <line>",
         discussion: """
             Waits for the lock, runs the command, renews the lock, releases it, and exits with the command's code. \
             Several names are acquired atomically.
 
-            If renewal fails, all processes of the job get --signal and then KILL before the lease expires. A \
-            forced release or data loss on the servers is detected at the next renewal or the release, so the \
-            command may overlap the next holder for up to one TTL. Both exit with 75. If redlock is suspended \
-            (Ctrl-Z), the command is killed before the lease expires.
+            If renewal fails, all processes of the job get --signal and then KILL before the lease expires. `redlock \
+            release --force` stops the job in the same way. Data loss on the servers is detected at the next \
+            renewal or the release, so the command may overlap the next holder for up to one TTL. All exit with 75. \
+            If redlock is suspended (Ctrl-Z), the command is killed before the lease expires.
 
             The command inherits the terminal, descriptors, limits and ignored signals. HUP, INT, QUIT, TERM, USR1 \
-            and USR2 are forwarded to its process group. Background processes that outlive it run without the lock. \
-            redlock cannot stop a command of another user: put sudo before redlock.
+            and USR2 are forwarded to its process group. Its background processes keep the lock until they end; \
+            daemons (setsid) do not. redlock cannot stop a command of another user: put sudo before redlock.
 
             --min-hold keeps a short job from running twice on hosts with clock skew: redlock exits with the \
             command, and the servers keep the lock. It is at most --max-ttl.
@@ -58,10 +58,9 @@ struct RunCommand: ResourceCommand {
 
     @OptionGroup(title: ConnectionOptions.title) var connection: ConnectionOptions
     @OptionGroup var profile: ProfileOptions
-    @OptionGroup var mode: ModeOptions
+    @OptionGroup var grant: GrantOptions
     @OptionGroup var waiting: WaitingOptions
     @OptionGroup var child: ChildOptions
-    @OptionGroup var background: BackgroundOption
     @OptionGroup var output: OutputOptions
 
     @Option(
@@ -94,42 +93,18 @@ struct RunCommand: ResourceCommand {
     )
     var minimumHold: Duration?
 
-    @Option(
-        name: .long,
-        parsing: .unconditional,
-        help: ArgumentHelp(
-            "Record this many holders for `redlock history`; 1 to 32.",
-            valueName: "count"
-        ),
-        transform: recordOption
-    )
-    var record: Int?
+    enum LossPolicy: String, ExpressibleByArgument, CaseIterable {
+        case stop
+        case `continue`
+    }
 
     @Option(
-        name: .long,
-        parsing: .unconditional,
         help: ArgumentHelp(
-            "With --fair: the waiting client with the highest priority gets the lock first; -100 to 100. (default: 0)",
-            valueName: "number"
+            "What to do if the lock is lost; continue warns, lets the command finish without the lock, and exits with 75.",
+            valueName: "action"
         )
     )
-    var priority: Int?
-
-    @Option(
-        name: .long,
-        parsing: .unconditional,
-        help: ArgumentHelp(
-            "Use NAME as a semaphore with this many slots.",
-            valueName: "count"
-        )
-    )
-    var slots: Int?
-
-    @Flag(name: .long, help: "Acquire in FIFO order among clients that use --fair.")
-    var fair = false
-
-    @Flag(name: .long, help: "Wait until restarted servers have left their quarantine; --wait counts from then.")
-    var waitQuarantine: Bool = false
+    var onLoss: LossPolicy = .stop
 
     @Argument(
         help: ArgumentHelp(
@@ -145,37 +120,50 @@ struct RunCommand: ResourceCommand {
         switch (CommandArguments.command.isEmpty, child.shellLine) {
         case (true, nil): throw UsageError("no command; write redlock run NAME -- COMMAND, or -c 'LINE'")
         case (false, _?): throw UsageError("-c and a command after -- are mutually exclusive")
+        case (true, _?) where names.count > 1:
+            throw UsageError(
+                "-c takes one lock name, not \(names.count); put -- before the command, as in "
+                    + "redlock run \(names[0]) -- \(names.dropFirst().joined(separator: " ")) -c LINE, "
+                    + "or for several locks NAME NAME -- sh -c LINE"
+            )
         default: break
         }
-        if let priority {
-            guard fair else { throw UsageError("--priority requires --fair") }
-            guard (-100...100).contains(priority) else {
-                throw UsageError("--priority must be between -100 and 100, not \(priority)")
-            }
-        }
-    }
-
-    private func lockWish() throws(UsageError) -> LockWish {
-        let wish = try LockWish(names: names, isShared: mode.shared, isFair: fair, slotCount: slots)
-        if record != nil, !wish.lock.supportsGrantRecords {
-            throw UsageError("--record takes one name, and cannot be combined with --shared or --slots")
-        }
-        return wish
     }
 
     func run() throws {
         try requireUsage()
-        let wish = try lockWish()
-        try LockedRun(
+        let wish: LockWish = try grant.wish(for: names)
+        let reporter: Reporter = output.reporter(resource: wish.lock.resource)
+        // Before anything that starts a thread.
+        let mailbox: Mailbox<RunEvent> = try Supervisor.startWatchingSignals()
+        let settings: Settings = try Settings.resolved(options: partialSettings, configurationPath: connection.config)
+        let client: any LockClient = try wish.makeClient(settings, reporter)
+        let values: PartialSettings = settings.values
+        let timing: RunTiming = try RunTiming(values)
+        // The maximum hold is the supervisor's: it keeps the lock of a command that it cannot end.
+        var plan: JobPlan = JobPlan(
+            names: names,
+            child,
+            values,
+            timing.deadlines,
+            maximumHold: values.maximumHold,
+            reporter
+        )
+        plan.continuesAfterLoss = onLoss == .continue
+        var options: LockOptions = wish.options(values, ttl: timing.ttl)
+        options.minimumHold = values.minimumHold
+        // A job that is not stopped needs no time to stop.
+        options.cancellationMargin = plan.continuesAfterLoss ? .zero : timing.deadlines.margin
+        let session: LockSession = LockSession(
+            client: client,
             wish: wish,
-            shellLine: child.shellLine,
-            options: partialSettings,
-            configurationPath: connection.config,
-            reporter: output.reporter(resource: wish.lock.resource),
-            priority: priority ?? 0,
-            waitsForQuarantine: waitQuarantine,
-            endsGroup: background.killBackground
-        ).run()
+            options: options,
+            notice: WaitingNotice(reporter),
+            mailbox: mailbox
+        )
+        let task: Task<Void, Never> = Task { await session.run() }
+        let supervisor: Supervisor = Supervisor(plan: plan, reporter: reporter, cancelWaiting: task.cancel)
+        throw supervisor.exit(with: supervisor.run(mailbox), reporter)
     }
 
     private var partialSettings: PartialSettings {
@@ -185,7 +173,7 @@ struct RunCommand: ResourceCommand {
         options.ttl = ttl
         options.maximumHold = maximumHold
         options.minimumHold = minimumHold
-        options.recordedGrants = record
+        options.recordedGrants = grant.record
         return options
     }
 }

@@ -31,21 +31,4 @@ struct RunTiming {
         )
     }
 
-    func lockOptions(_ settings: PartialSettings, _ wish: LockWish, priority: Int) -> LockOptions {
-        // The option is refused for what no record can be kept of; the configuration file is for all commands.
-        let mayRecord = wish.lock.supportsGrantRecords && settings.isCompatible != true
-        let recordedGrants = mayRecord ? settings.recordedGrants ?? 0 : 0
-        return LockOptions(
-            ttl: ttl,
-            wait: WaitPolicy(settings.wait),
-            // The maximum hold is the supervisor's: it keeps the lock of a command that it cannot end.
-            minimumHold: settings.minimumHold,
-            cancellationMargin: deadlines.margin,
-            label: settings.label ?? LockOptions.defaultLabel,
-            note: settings.note,
-            isFair: wish.isFair,
-            priority: priority,
-            recordedGrants: recordedGrants
-        )
-    }
 }

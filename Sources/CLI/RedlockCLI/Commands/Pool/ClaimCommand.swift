@@ -15,7 +15,7 @@ struct ClaimCommand: ParsableCommand {
         usage: "redlock claim [<options>] <request> -- <command> ...\nredlock claim [<options>] <request> -c <line>",
         discussion: """
             Waits until all requested units are free and clean, runs the command as `redlock run` does, and returns \
-            the units. Background processes of the command are killed first.
+            the units. Its background processes keep them until they end.
 
             REQUEST lists kinds or unit names, with an optional count and conditions: imx8:2[ram>=4,rack=a],power-meter. A bar \
             separates alternatives: power-meter|scope. Quote it for the shell.
@@ -132,9 +132,15 @@ struct ClaimCommand: ParsableCommand {
         let reporter = output.reporter(resource: "\(request)")
         let settings = try settings()
         let timing = try RunTiming(settings.values)
-        if let warning = timing.deadlines.warning(killAfter: settings.values.killAfter) {
-            reporter.report(.warning(warning))
-        }
+        var plan: JobPlan = JobPlan(
+            names: ["\(request)"],
+            child,
+            settings.values,
+            timing.deadlines,
+            maximumHold: maxHold,
+            reporter
+        )
+        plan.lossText = "its units are not its own any more"
         let session = ClaimSession(
             client: try settings.makeStandardClient(for: "claim", reporter),
             settings: settings,
@@ -144,30 +150,13 @@ struct ClaimCommand: ParsableCommand {
                 ?? LockOptions.defaultLabel,
             priority: priority,
             leavesClean: leavesClean,
-            stopsAfter: maxHold.map { $0 - timing.deadlines.margin },
+            stopsAfter: maxHold.map { $0 - timing.deadlines.limitMargin },
             notice: WaitingNotice(reporter),
             mailbox: mailbox
         )
         let task = Task { await session.run() }
-        let supervisor = Supervisor(
-            plan: Supervisor.Plan(
-                lock: LockWish(names: ["\(request)"]).lock,
-                arguments: CommandArguments.command(shellLine: child.shellLine),
-                deadlines: timing.deadlines,
-                signal: settings.values.signal ?? SignalName(number: SIGTERM),
-                maximumHold: maxHold,
-                conflictExitCode: settings.values.conflictExitCode ?? ExitStatus.conflict,
-                nodesAreDefault: settings.nodesAreDefault,
-                lossText: "its units are not its own any more",
-                endsGroup: true
-            ),
-            reporter: reporter,
-            cancelWaiting: { task.cancel() }
-        )
-        switch supervisor.run(mailbox) {
-        case .ended(let code): throw supervisor.deathBySignal ?? ExitCode(code)
-        case .stoppedForLoss(let failure, _): throw failure
-        }
+        let supervisor: Supervisor = Supervisor(plan: plan, reporter: reporter, cancelWaiting: task.cancel)
+        throw supervisor.exit(with: supervisor.run(mailbox), reporter)
     }
 
     private func settings() throws -> Settings {

@@ -142,6 +142,7 @@ extension Grant {
             isHeld: { claim.lease.isValid },
             releaseOutcome: { claim.lease.releaseOutcome }
         )
+        grant.isAskedToStop = { claim.lease.isAskedToStop }
         grant.names = claim.lease.resources
         grant.environment = UnitVariables.variables(of: claim, in: outerClaims)
         grant.descriptors = claim.units.compactMap(\.descriptor)

@@ -86,24 +86,15 @@ struct PoolCleanerCommand: ParsableCommand {
         )
         let client: RedlockClient = try settings.makeStandardClient(for: "pool", reporter)
         let timing = try RunTiming(settings.values)
-        let plan = Supervisor.Plan(
-            lock: LockWish(names: [kind]).lock,
-            arguments: CommandArguments.command(shellLine: child.shellLine),
-            deadlines: timing.deadlines,
-            signal: settings.values.signal ?? SignalName(number: SIGTERM),
-            maximumHold: nil,
-            conflictExitCode: ExitStatus.conflict,
-            nodesAreDefault: settings.nodesAreDefault,
-            endsGroup: true,
-            place: ChildPlace(hasTerminal: false)
-        )
-        let work: Task<Void, Never> = Task {
+        var plan: JobPlan = JobPlan(names: [kind], child, settings.values, timing.deadlines, reporter)
+        plan.place = ChildPlace(hasTerminal: false)
+        let work: Task<Void, Never> = Task { [plan] in
             var failure: CommandFailure?
             do {
                 let pool = try await OpenPool(settings, client, logger: Logger { reporter.report(.warning($0)) })
                 try await pool.use { try await clean(kind, of: $0, plan, mailbox, reporter) }
             } catch {
-                failure = Task.isCancelled ? nil : CommandFailure(error, nodesAreDefault: settings.nodesAreDefault)
+                failure = Task.isCancelled ? nil : CommandFailure(error)
             }
             await client.shutdown()
             mailbox.post(.finished(failure))
@@ -122,7 +113,7 @@ struct PoolCleanerCommand: ParsableCommand {
     private func clean(
         _ kind: String,
         of pool: ResourcePool,
-        _ plan: Supervisor.Plan,
+        _ plan: JobPlan,
         _ mailbox: Mailbox<CommandFleet.Event>,
         _ reporter: Reporter
     ) async throws {

@@ -209,7 +209,6 @@ struct ScheduleRunCommand: ParsableCommand {
         let options: WorkerOptions = WorkerOptions(
             ledger: settings.values.ledger,
             scheduler: settings.values.scheduler,
-            nodesAreDefault: settings.nodesAreDefault,
             lockTTL: settings.values.ttl(usually: RunTiming.defaultTTL),
             signal: settings.values.signal ?? SignalName(number: SIGTERM),
             killAfter: settings.values.killAfter ?? RunTiming.defaultKillAfter,

@@ -70,9 +70,8 @@ struct DoctorCommand: ParsableCommand {
                 guard let hazard = text.hazard else { return ExitStatus.success }
                 throw CommandFailure(exitCode: ExitStatus.unavailable, code: "unsafeSetup", hazard)
             }
-            let hint = settings.nodesAreDefault && !diagnosis.hasQuorum ? CommandFailure.hintToStartServers : ""
             let hazard: String = text.hazard.map { "; \($0)" } ?? ""
-            throw CommandFailure(exitCode: ExitStatus.unavailable, code: "votesMissing", advice + hint + hazard)
+            throw CommandFailure(exitCode: ExitStatus.unavailable, code: "votesMissing", advice + hazard)
         }
     }
 

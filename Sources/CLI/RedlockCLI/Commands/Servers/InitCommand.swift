@@ -102,6 +102,7 @@ struct InitCommand: ParsableCommand {
         try InterruptibleOperation.run {
             let settings = try await Settings.resolve(options: options, configurationPath: connection.config)
             try settings.requireStandardProfile(for: "init")
+            try settings.requireServers()
             for warning in settings.warnings { reporter.report(.warning(warning)) }
             var enrolment = try await enrol(settings, reporter)
             let client = try RedlockClient(endpoints: settings.endpoints, configuration: settings.configuration)

@@ -110,6 +110,11 @@ final class ExtendExchange: RoundReceiver {
         case .integer(-3):
             problems[node] = "another owner has the lock"
             count(.foreign, by: node)
+        case .bulkString(let text):
+            let request: StopRequest = StopRequest(text: String(decoding: text, as: UTF8.self))
+            lease?.state.withLock { $0.stopRequest = request }
+            problems[node] = request.description
+            count(.foreign, by: node)
         case .integer(let remainingMilliseconds):
             if let deviation = deviation(at: node, remainingMilliseconds: remainingMilliseconds) {
                 problems[node] = "its clock jumped"

@@ -51,6 +51,8 @@ final class HeldLease: @unchecked Sendable {
         /// What came of the release, once that is known.
         var releaseOutcome: ReleaseOutcome?
         var wasIntactAfterLoss: Bool = false
+        /// The forced release that an extension has found.
+        var stopRequest: StopRequest?
         /// What the nodes said to the last extension that did not succeed.
         var problems: [RedlockError.NodeReport] = []
 
@@ -149,7 +151,10 @@ final class HeldLease: @unchecked Sendable {
 
     /// Why the lease ended, for people to read.
     var ending: String {
-        state.withLock { state in state.loss.map { "lost: \($0.text)" } ?? state.releasePlan?.reason ?? "released" }
+        state.withLock { state in
+            state.loss.map { "lost: \(state.stopRequest?.description ?? $0.text)" } ?? state.releasePlan?.reason
+                ?? "released"
+        }
     }
 
     /// What is locked, for people to read.
@@ -246,7 +251,8 @@ extension HeldLease {
     }
 
     func lossError() -> RedlockError {
-        let (loss, problems) = state.withLock { ($0.loss, $0.problems) }
+        let (loss, problems, request) = state.withLock { ($0.loss, $0.problems, $0.stopRequest) }
+        if let request { return RedlockError(lostLeaseOf: resource, because: request.description, nodes: []) }
         let isSingleServer: Bool = loss == .takenAway && context.nodeNames.count == 1
         let reason: String? =
             isSingleServer ? "the server no longer has it: an operator released it, or the server lost it" : loss?.text

@@ -84,13 +84,14 @@ extension CommandScript<Raise> {
 
 extension CommandScript<Extend> {
     /// Answers how long the first lock to end still lived, or -1: for ever, -2: one is missing, -3: one is foreign, -4:
-    /// the Redis user may not know.
+    /// the Redis user may not know; or a `StopRequest`.
     ///
     /// Where one is missing or foreign, none is touched.
     package static let extend = CommandScript(
-        keys: [.eachLock(.lock)],
+        keys: [.stop, .eachLock(.lock)],
         arguments: [.ownerToken, .number("ttl") { $0.ttlMilliseconds }],
         body: """
+            \(Lua.obeyStopRequest)
             local worst = 0
             for each lock do
                 local owner = redis.call('GET', lock)

@@ -86,11 +86,12 @@ extension CommandScript<Acquire> {
 }
 
 extension CommandScript<Extend> {
-    /// Answers how long the share still had, or -2 if there is none.
+    /// Answers how long the share still had, -2 if there is none, or a `StopRequest`.
     package static let extendShared = CommandScript(
-        keys: [.key(.readers)],
+        keys: [.stop, .key(.readers)],
         arguments: [.ownerToken, .number("ttl") { $0.ttlMilliseconds }],
         body: """
+            \(Lua.obeyStopRequest)
             local ends = redis.call('ZSCORE', readers, ownerToken)
             if not ends then return -2 end
             \(Lua.readClock)

@@ -7,13 +7,9 @@ import Foundation
 struct GroupSignal: Equatable {
 
     let number: Int32
-    /// In clock ticks since boot, like the start time of a process.
-    private let time: Int64
+    private let sentAt: ContinuousClock.Instant
 
-    init(_ number: Int32, sentAt instant: ContinuousClock.Instant = .now) {
-        self.number = number
-        time = Job.guardianTime(of: instant) / (1_000_000_000 / Int64(sysconf(Int32(_SC_CLK_TCK))))
-    }
+    init(_ number: Int32, sentAt: ContinuousClock.Instant) { (self.number, self.sentAt) = (number, sentAt) }
 
     /// The signals that shield a process from this one, if all are ignored: as under nohup, or in a script's background.
     private var shield: UInt32 {
@@ -22,6 +18,8 @@ struct GroupSignal: Equatable {
 
     /// The processes that still need a signal; a second one would abort the cleanup of the others.
     func missed(among members: [cprocess], group: pid_t) -> [cprocess] {
+        // In clock ticks since boot, like the start time of a process.
+        let time: Int64 = Job.guardianTime(of: sentAt) / (1_000_000_000 / Int64(sysconf(Int32(_SC_CLK_TCK))))
         let exposed: [cprocess] = members.filter { $0.group == group && $0.ignored_signals & shield != shield }
         // A caller of system(3) ignores interrupts only while its child runs.
         let reached: Set<pid_t> = Set(exposed.flatMap { [$0.id, $0.parent] })

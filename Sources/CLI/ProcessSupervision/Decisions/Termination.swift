@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CommandSupport
+import Foundation
 
 /// When the processes of a job are killed, and why they survive if they do.
 struct Termination {
@@ -25,18 +26,18 @@ struct Termination {
     /// Records the result of a signal, and returns whether it is the first to show that the job cannot be stopped.
     mutating func sent(
         _ number: Int32,
-        isKill: Bool,
         _ delivery: Job.Delivery,
-        at now: ContinuousClock.Instant,
-        survivors: () -> String? = { nil }
+        to processes: String?,
+        at now: ContinuousClock.Instant
     ) -> Bool {
+        let isKill: Bool = number == SIGKILL
         if isKill { firstKill = firstKill ?? now }
         defer { if isKill { killAt = now + (obstacle == nil ? Self.killInterval : Self.hopelessKillInterval) } }
         guard obstacle == nil else { return false }
         if case .refused(let error) = delivery {
-            obstacle = "\(SignalName(number: number)) cannot be sent to \(survivors() ?? "it"): \(error)"
+            obstacle = "\(SignalName(number: number)) cannot be sent to \(processes ?? "it"): \(error)"
         } else if delivery == .delivered, let firstKill, now - firstKill >= Self.exitTimeout {
-            obstacle = "\(survivors() ?? "it") did not exit after KILL"
+            obstacle = "\(processes ?? "it") did not exit after KILL"
         }
         return obstacle != nil
     }

@@ -6,6 +6,8 @@ import CommandSupport
 package struct LossDeadlines: Equatable, Sendable {
     /// How long before the end of validity the command is told.
     package let margin: Duration
+    /// How long before the end of the maximum hold the command is told; the lease is renewed meanwhile.
+    package let limitMargin: Duration
     /// How long before the end of validity it is killed at the latest: time for the system to do it.
     let safety: Duration
     /// How often to look whether the end of validity has moved.
@@ -18,6 +20,7 @@ package struct LossDeadlines: Equatable, Sendable {
         let largest = min(ttl, maximumHold ?? ttl) / 3
         safety = min(.milliseconds(100), largest / 4)
         margin = min(killAfter + safety, largest)
+        limitMargin = min(killAfter + safety, (maximumHold ?? .zero) / 3)
         // Renewal moves it on at a third of the TTL.
         checkInterval = ttl / 6
         self.killAfter = killAfter
@@ -28,15 +31,8 @@ package struct LossDeadlines: Equatable, Sendable {
         let most = margin - safety
         guard let wanted, most < wanted else { return nil }
         return
-            "--kill-after is \(wanted.readable), but the command gets \(most.readable) between the signal and KILL, as the lock "
-            + "could end before it; a longer --ttl gives it more"
+            "--kill-after is \(wanted.readable), but if the lock is lost, the command gets only \(most.readable) between the signal "
+            + "and KILL; a longer --ttl gives it more"
     }
 
-    /// When to kill, if the command is told at `now`.
-    func killTime(
-        toldAt now: ContinuousClock.Instant,
-        validUntil: ContinuousClock.Instant
-    ) -> ContinuousClock.Instant {
-        min(now + killAfter, validUntil - safety)
-    }
 }

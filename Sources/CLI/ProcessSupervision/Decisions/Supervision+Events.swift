@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import CommandSupport
+
+extension Supervision {
+    typealias Instant = ContinuousClock.Instant
+
+    /// The time of an event, and the state of the lease at that time.
+    struct Moment {
+        var now: Instant
+        var validUntil: Instant
+        /// Whether the lease is neither lost nor released.
+        var isHeld: Bool
+        /// Whether the lock still excludes other holders, as it does for a while after a request to stop.
+        var isExclusive: Bool
+    }
+
+    enum Event {
+        case acquired
+        case startFailed(CommandFailure)
+        /// A signal that is meant for the job.
+        case signal(Int32)
+        /// The lease is lost, or is to be given up.
+        case stopRequested
+        case commandEnded(CommandEnd)
+        case guardianDied(ownsOrphans: Bool)
+        /// The result of the action `stop`, with the names of the processes that it addressed.
+        case signalled(Int32, Job.Delivery, processes: String?)
+        /// The awaited processes have ended; with the time at which the guardian last killed one.
+        case jobEnded(lastKill: Instant?)
+        case tick
+    }
+
+    struct CommandEnd {
+        var status: ChildEnd
+        /// Whether the terminal could signal the command without the supervisor.
+        var hadTerminal: Bool = false
+        /// The guardian's deadline, if the guardian killed the command.
+        var killedAtDeadline: Instant?
+        /// Whether the guardian began to kill the job before it had seen the command end.
+        var isTimeUnknown: Bool = false
+    }
+
+    enum Action: Equatable {
+        case cancelWaiting
+        case start
+        case forward(Int32, to: Job.Scope)
+        /// Sends a signal that is to end the processes, and resumes them.
+        case stop(Int32, Job.Scope)
+        case announceStop(LossReason, SignalName, killAfter: Duration)
+        case announceBackgroundProcesses
+        case announceObstacle(String, keepsLock: Bool, lockEndsAfter: Duration)
+        case announceOverrun
+        case warn(String)
+        case release
+        /// Skips whatever the release would wait for.
+        case hurryRelease
+    }
+}

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import CommandSupport
+import Redlock
+
+/// How `run` and `acquire` ask for their lock.
+struct GrantOptions: ParsableArguments {
+    @OptionGroup var mode: ModeOptions
+
+    @Flag(name: .long, help: "Acquire in FIFO order among clients that use --fair.")
+    var fair: Bool = false
+
+    @Option(
+        name: .long,
+        parsing: .unconditional,
+        help: ArgumentHelp(
+            "With --fair: the waiting client with the highest priority gets the lock first; -100 to 100. (default: 0)",
+            valueName: "number"
+        )
+    )
+    var priority: Int?
+
+    @Option(
+        name: .long,
+        parsing: .unconditional,
+        help: ArgumentHelp("Record this many holders for `redlock history`; 1 to 32.", valueName: "count"),
+        transform: recordOption
+    )
+    var record: Int?
+
+    @Flag(name: .long, help: "Wait until restarted servers have left their quarantine; --wait counts from then.")
+    var waitQuarantine: Bool = false
+
+    var partialSettings: PartialSettings { PartialSettings(recordedGrants: record) }
+
+    /// - Throws: `UsageError` for options that exclude each other.
+    func wish(for names: [String]) throws(UsageError) -> LockWish {
+        if let priority {
+            guard fair else { throw UsageError("--priority requires --fair") }
+            guard (-100...100).contains(priority) else {
+                throw UsageError("--priority must be between -100 and 100, not \(priority)")
+            }
+        }
+        var wish: LockWish = try LockWish(names: names, isShared: mode.shared, isFair: fair, slotCount: mode.slots)
+        if record != nil, !wish.lock.supportsGrantRecords {
+            throw UsageError("--record takes one name, and cannot be combined with --shared or --slots")
+        }
+        (wish.priority, wish.isRecorded, wish.waitsForQuarantine) = (priority ?? 0, record != nil, waitQuarantine)
+        return wish
+    }
+}
