@@ -71,7 +71,8 @@ struct SafeDefaultsTests {
             """
             daemon='trap "echo reloaded; touch reloaded" HUP; trap "sleep 4; echo drained; exit" TERM
                 touch leading; while :; do sleep 0.05; done 2>/dev/null'
-            $REDLOCK elect -q --ttl 3s -k 30s --identity a job -c "$daemon" & a=$!
+            echo "$daemon" >daemon
+            $REDLOCK elect -q --ttl 3s -k 30s --identity a job -c 'sh daemon; exit' & a=$!
             await test -e leading
             $REDLOCK elect -q --ttl 3s --identity b job -c 'echo next; touch next; exec sleep 100' & b=$!
             await $REDLOCK status job/candidate/b

@@ -69,6 +69,14 @@ struct SupervisionDecisionTests {
     }
 
     @Test
+    func aReloadDoesNotEndLaterBackgroundProcesses() {
+        var script = Script { $0.reloadsOnHangUp = true }
+        script.send(.acquired)
+        #expect(script.send(.signal(SIGHUP)) == [.forward(SIGHUP, to: .group)])
+        #expect(script.end(.exited(1)) == [])
+    }
+
+    @Test
     func backgroundProcessesAreAnnouncedOnceAndStoppedAtALoss() {
         var script = Script()
         script.send(.acquired)

@@ -7,7 +7,7 @@ import Foundation
 struct GroupSignal: Equatable {
 
     let number: Int32
-    private let sentAt: ContinuousClock.Instant
+    let sentAt: ContinuousClock.Instant
 
     init(_ number: Int32, sentAt: ContinuousClock.Instant) { (self.number, self.sentAt) = (number, sentAt) }
 

@@ -136,7 +136,7 @@ struct Supervision {
             record.interruption = number
             return terminate(.session, signalling: .session, grace: plan.deadlines.killAfter, at: moment)
         case .running, .lingering, .stopping:
-            if number == SIGHUP ? [nil, SIGHUP].contains(groupSignal?.number) : isEnding {
+            if isEnding, number != SIGHUP || [nil, SIGHUP].contains(groupSignal?.number) {
                 groupSignal = GroupSignal(number, sentAt: moment.now)
             }
             return [.forward(number, to: awaitedScope ?? .group)]
@@ -155,6 +155,10 @@ struct Supervision {
             let isSafe: Bool = moment.isExclusive || plan.continuesAfterLoss
             if !isSafe { actions.append(.stop(SIGKILL, termination.scope)) }
             return actions
+        }
+        // A command that has outlived HUP has reloaded.
+        if let signal = groupSignal, signal.number == SIGHUP, moment.now - signal.sentAt > plan.deadlines.killAfter {
+            groupSignal = nil
         }
         // The terminal signals only the command, at an unknown time; the command may trap Ctrl-C and exit with 130.
         if end.hadTerminal, [nil, SIGHUP].contains(groupSignal?.number),

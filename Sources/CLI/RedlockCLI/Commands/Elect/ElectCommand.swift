@@ -162,8 +162,8 @@ struct ElectCommand: ResourceCommand {
             ttl: elector.configuration.leaseDuration,
             killAfter: settings.values.killAfter ?? RunTiming.defaultKillAfter
         )
-        var plan: JobPlan = JobPlan(names: [name], child, settings.values, deadlines, reporter)
-        (plan.lossText, plan.reloadsOnHangUp, plan.conflictExitCode) = ("the term ended", true, ExitStatus.conflict)
+        var plan: JobPlan = JobPlan(names: [name], child, settings.values, deadlines, reloadsOnHangUp: true, reporter)
+        (plan.lossText, plan.conflictExitCode) = ("the term ended", ExitStatus.conflict)
         while true {
             let supervisor: Supervisor = Supervisor(plan: plan, reporter: reporter, cancelWaiting: task.cancel)
             let result: JobResult = supervisor.run(mailbox)

@@ -13,15 +13,19 @@ extension JobPlan {
         _ settings: PartialSettings,
         _ deadlines: LossDeadlines,
         maximumHold: Duration? = nil,
+        reloadsOnHangUp: Bool = false,
         _ reporter: Reporter
     ) {
+        // The shell must survive a reload of its program. Unlike an ignored signal, a trap is not inherited.
+        let line: String? = child.shellLine.map { reloadsOnHangUp ? "trap : HUP; \($0)" : $0 }
         self.init(
             names: names,
-            arguments: CommandArguments.command(shellLine: child.shellLine),
+            arguments: CommandArguments.command(shellLine: line),
             deadlines: deadlines,
             signal: settings.signal ?? SignalName(number: SIGTERM),
             maximumHold: maximumHold
         )
+        self.reloadsOnHangUp = reloadsOnHangUp
         conflictExitCode = settings.conflictExitCode ?? ExitStatus.conflict
         killsBackground = child.background.killBackground
         if let warning = deadlines.warning(killAfter: settings.killAfter) { reporter.report(.warning(warning)) }

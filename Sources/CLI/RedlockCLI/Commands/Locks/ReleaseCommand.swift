@@ -119,6 +119,11 @@ struct ReleaseCommand: ResourceCommand {
             }
             try Task.checkCancellation()
             let requester: String = settings.values.label ?? LockOptions.defaultLabel
+            if !now, !labels.isEmpty {
+                reporter.report(
+                    .warning("asking \(labels.joined(separator: ", ")) to stop; an interruption does not withdraw that")
+                )
+            }
             if try await client.releaseByForce(status, by: requester, immediately: now) {
                 return try finish(removing: labels, failure: nil)
             }
