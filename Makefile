@@ -227,12 +227,15 @@ MINUTES ?= 90
 endurance: requirements-for-tests examples $(PREVIOUS) ## Runs everything together through maintenance and an upgrade from the last release
 	Tests/Trials/endurance.py $(COMMAND) $(abspath $(PREVIOUS)) $(MINUTES)
 
-# make failovers EVENTS=crash ROUNDS=5
+# make failovers EVENTS=crash ROUNDS=5 DEPLOYMENTS=address REPLICAS=1 TTL=
+DEPLOYMENTS ?= sentinel cluster
+REPLICAS ?= 2
+TTL ?= 30s
 EVENTS ?= switchover crash partition freeze replicas
 ROUNDS ?= 20
 failovers: release ## Fails Sentinel groups and clusters over under contention (over an hour; Linux)
-	for topology in sentinel cluster; do for event in $(EVENTS); do \
-		Tests/Trials/failover.py $(COMMAND) $$topology $$event $(ROUNDS) || exit; done; done
+	for topology in $(DEPLOYMENTS); do for event in $(EVENTS); do \
+		Tests/Trials/failover.py $(COMMAND) $$topology $$event $(ROUNDS) $(REPLICAS) $(TTL) || exit; done; done
 
 simulator: requirements-for-simulator
 	$(FULL_BUILD) --product RedlockSimulator

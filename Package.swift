@@ -94,7 +94,7 @@ let core: [Target] = [
     library(
         "Sources/Core/FencedStorage",
         [
-            "Hiredis", "RedisTransport", "RedlockSupport",
+            "Hiredis", "LockCore", "RedisTransport", "RedlockSupport",
             .target(name: "CLibpq", condition: .when(traits: ["PostgreSQL"])),
             .target(name: "CSQLite", condition: .when(traits: ["SQLite"])), dequeModule, grdb, httpTypes, hummingbird,
             logging,

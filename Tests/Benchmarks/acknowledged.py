@@ -21,14 +21,12 @@ with tempfile.TemporaryDirectory() as folder:
             .split("=", 1)[1]
             .strip("'\n")
         )
-        redlock(
-            "init", "--redis", url, "--prefix", "acknowledged:", "--acknowledged-votes"
-        )
+        redlock("init", "--redis", url, "--prefix", "bound:", "--failover-bound", "4s")
         options = ("--redis", url, "--duration", "2s", "--concurrency", "64", "--json")
         rounds = [
             [
                 json.loads(redlock("bench", *options, "--prefix", prefix))
-                for prefix in ("redlock:", "acknowledged:")
+                for prefix in ("bound:", "redlock:")
             ]
             for _ in range(5)
         ]

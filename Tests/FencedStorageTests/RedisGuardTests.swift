@@ -28,6 +28,21 @@ struct RedisGuardTests {
         }
     }
 
+    @Test(arguments: [
+        (["maxmemory 100mb", "maxmemory-policy allkeys-lru"], "?allow-data-loss=true", false),
+        (["maxmemory 100mb", "maxmemory-policy volatile-lru"], "", true),
+        ([#"rename-command INFO """#], "", false), ([#"rename-command INFO """#], "?allow-data-loss=true", true),
+    ])
+    func aServerThatMayEvictTokensIsRefused(settings: [String], query: String, isAccepted: Bool) async throws {
+        var options = LocalRedisOptions()
+        options.extraConfiguration = settings
+        try await withLocalRedis(nodes: 1, options: options) { redis in
+            let store = try RedisGuard(redis.urls[0] + query)
+            _ = try? await store.write(ReceivedGrant("stock", FencingToken(rawValue: 3)), .command("SET", "left", "7"))
+            #expect(try await redis[0].send("EXISTS", "left") == (isAccepted ? "1" : "0"))
+        }
+    }
+
     @Test
     func scriptsSeeTheirOwnKeysAndArguments() async throws {
         try await withLocalRedis(nodes: 1) { redis in

@@ -68,7 +68,11 @@ struct OperatorActionTests {
             if !isEnrolledFirst { try await enrol(primary) }
             try await eventually { try await redis[1].send("EXISTS", "redlock:node") == "1" }
             await redis[1].stop()
-            _ = try await hold("payroll", on: primary)
+            if isEnrolledFirst {
+                _ = try await hold("payroll", on: primary)
+            } else {
+                #expect(await refusal(of: "payroll", on: primary)?.code == .quorumUnavailable)
+            }
             await redis[0].kill()
             try await redis[1].restart()
             #expect(try await redis[1].send("EXISTS", "payroll".lockKey) == "0")

@@ -93,7 +93,8 @@ struct AdmissionJudgementTests {
             (100, "allkeys-lru", .evicting(policy: "allkeys-lru")),
             (100, "volatile-ttl", .evicting(policy: "volatile-ttl")),
             (100, "noeviction", nil), (nil, "noeviction", nil), (0, "allkeys-lru", nil), (0, nil, nil),
-            (100, nil, .evictionUnknown), (nil, "allkeys-lru", .evictionUnknown), (nil, nil, .evictionUnknown),
+            (100, nil, .evictionUnknown), (nil, "allkeys-lru", .evicting(policy: "allkeys-lru")),
+            (nil, nil, .evictionUnknown),
         ]
         for (limit, policy, refusal) in cases {
             let objection = objection { facts, _ in

@@ -250,10 +250,6 @@ struct AdmissionStateMachineTests {
             $0 = AdmissionHarness { $0.failoverBoundMilliseconds = 5_000 }
             $0.restart()
         },
-        Wait("an assumed bound", (41_000, 30_000)) {
-            $0 = AdmissionHarness { $0.replicatedNodes = [0] }
-            $0.restart()
-        },
         Wait("an inherited bound", (14_000, 3_000)) {
             $0.inspect(1) { $1?.failoverBoundMilliseconds = 3_000 }
             $0.flush()
@@ -358,41 +354,6 @@ struct AdmissionStateMachineTests {
             record?.roster = Roster(epoch: 3, members: ["c"])
         }
         #expect(harness.machine.quorum.voters == [2])
-    }
-
-    @Test(arguments: [true, false])
-    func aNodeWithoutARecordAcknowledgesVotesIfTheSetDoes(isAcknowledged: Bool) {
-        var harness = AdmissionHarness { $0.replicatedNodes = [0, 1] }
-        harness.machine = AdmissionStateMachine(harness.machine.configuration)
-        harness.records[1]?.acknowledgesVotes = isAcknowledged
-        harness.send(.connected(1))
-        harness.reply(1)
-        #expect(harness.machine.acknowledgesVotes(0) == isAcknowledged && !harness.machine.acknowledgesVotes(2))
-    }
-
-    @Test(arguments: [true, false])
-    func aStandaloneMemberPassesTheModeOn(isAcknowledged: Bool) {
-        var harness = AdmissionHarness { $0.replicatedNodes = [0] }
-        harness.machine = AdmissionStateMachine(harness.machine.configuration)
-        harness.records[1]?.peersAcknowledgeVotes = isAcknowledged
-        harness.send(.connected(1))
-        harness.reply(1)
-        #expect(harness.machine.acknowledgesVotes(0) == isAcknowledged && !harness.machine.acknowledgesVotes(2))
-    }
-
-    @Test
-    func aLostRecordFollowsTheSetAndNotTheClient() {
-        var harness = AdmissionHarness { ($0.replicatedNodes, $0.acknowledgesVotes) = ([0], true) }
-        harness.machine = AdmissionStateMachine(harness.machine.configuration)
-        harness.records[0]?.acknowledgesVotes = false
-        harness.records[0]?.allowForFailover(bound: 3_000, fork: 0)
-        harness.records[0]?.boundSource = .derived
-        harness.send(.connected(0))
-        harness.reply(0)
-        #expect(
-            !harness.machine.peersAcknowledgeVotes(1) && harness.machine.peersAcknowledgeVotes(1, isRequested: true)
-        )
-        #expect(harness.machine.boundSource(of: 1) == .derived)
     }
 
     @Test

@@ -18,6 +18,7 @@ struct GroupMember: Sendable {
 
     init(_ run: String, _ changes: [String: String] = [:], at address: String? = nil, replicas: [String] = []) {
         (self.run, self.address) = (run, "\(address ?? run):1")
+        fields["connected_slaves"] = "\(replicas.count)"
         fields.merge(changes) { $1 }
         for (index, host) in replicas.enumerated() {
             fields["slave\(index)"] =
@@ -51,9 +52,14 @@ extension WitnessList {
             members: runs.map { Member(address: "\($0):1", runID: $0, clockErrorMicroseconds: 1, isCounted: true) },
             syncs: ReplicationStatus.SyncCounts(full: 2, partial: 0),
             offset: 50,
-            otherCount: 0,
             mayEvict: mayEvict
         )
+    }
+}
+
+extension ReplicaGroup {
+    static func of(_ list: WitnessList, count: Int = 2) -> ReplicaGroup {
+        ReplicaGroup(history: "S", replicaCount: count, witnesses: list)
     }
 }
 
@@ -112,14 +118,23 @@ struct FailoverEvidenceTests {
     }
 
     /// The counted members in capitals, or how the revision failed.
-    private func revise(full: Int = 2, partial: Int = 0, _ replicas: GroupMember..., silent: [String] = []) -> String {
+    private func revise(
+        full: Int = 2,
+        partial: Int = 0,
+        _ replicas: GroupMember...,
+        silent: [String] = [],
+        hasDualChannel: Bool = false
+    ) -> String {
         let primary = GroupMember(
             "a",
             ["role": "master", "sync_full": "\(full)", "sync_partial_ok": "\(partial)"],
             replicas: replicas.map { String($0.address.dropLast(2)) } + silent
         )
-        switch WitnessList.revision(of: .of("b", "c"), primary: primary.facts, peers: replicas.map(\.peer)) {
-        case .continuous(let list): return list.members.map { $0.isCounted ? $0.runID.uppercased() : $0.runID }.joined()
+        var facts = primary.facts
+        facts.hasDualChannel = hasDualChannel
+        switch WitnessList.revision(of: .of(.of("b", "c")), primary: facts, peers: replicas.map(\.peer)) {
+        case .continuous(let list):
+            return list.members.map { $0.isCounted ? ($0.runID ?? "?").uppercased() : $0.runID ?? "-" }.joined()
         case .broken: return "broken"
         case .unavailable: return "unavailable"
         }
@@ -139,7 +154,12 @@ struct FailoverEvidenceTests {
         #expect(revise(full: 4, trimmed, restarted) == "broken")
         #expect(revise(full: 3, partial: 1, trimmed, restarted) == "broken")
         #expect(revise(full: 4, GroupMember("b", GroupMember.fullSync), restarted) == "broken")
-        #expect(revise(full: 3, restarted, silent: ["b"]) == "unavailable")
+        #expect(revise(full: 3, partial: 1, trimmed, restarted, hasDualChannel: true) == "Bn")
+        #expect(revise(full: 3, restarted, silent: ["b"]) == "?n")
+        #expect(revise(full: 3, silent: ["b", "c"]) == "??")
+        #expect(revise(full: 3, silent: ["b", "d"]) == "?-")
+        #expect(revise(full: 4, silent: ["b", "c"]) == "broken")
+        #expect(revise(full: 0, silent: ["b", "c"]) == "broken")
         #expect(revise() == "unavailable")
     }
 
@@ -147,16 +167,18 @@ struct FailoverEvidenceTests {
     @Test(arguments: [(120, 50), (9_000, 9_000)])
     func aListIsRenewedBeforeTheBacklogsPassItsOffset(offset: Int64, recorded: Int64) {
         let primary = GroupMember("a", ["role": "master", "master_repl_offset": "\(offset)"], replicas: ["b"])
-        let revision = WitnessList.revision(of: .of("b"), primary: primary.facts, peers: [GroupMember("b").peer])
+        let revision = WitnessList.revision(of: .of(.of("b")), primary: primary.facts, peers: [GroupMember("b").peer])
         #expect(revision.list?.offset == recorded)
     }
 
     @Test
-    func aVoteNeedsTheOffsetOfACountedWitness() {
+    func aVoteNeedsTheOffsetOfACountedWitness() throws {
         func primary(_ changes: [String: String] = [:], _ replicas: String...) -> GroupMember {
             GroupMember("a", changes.merging(GroupMember.primary) { $1 }, replicas: replicas)
         }
-        let check = AcknowledgementCheck(history: "S", list: .of("b"), primary: primary([:], "b", "x").facts)
+        let check = try #require(
+            AcknowledgementCheck(of: .of(.of("b")), quorum: 1, primary: primary([:], "b", "x").facts)
+        )
         #expect(check.commands(key: "k", timeoutMilliseconds: 9).contains(["WAIT", "2", "9"]))
         func verdict(_ after: GroupMember) -> AcknowledgementCheck.Verdict {
             check.verdict(before: primary().info, after: after.info)

@@ -9,6 +9,7 @@ import Testing
 struct NodeRecordTests {
     private static let example: NodeRecord = {
         var facts = ServerFacts()
+        facts.memoryLimitBytes = 0
         facts.runID = "f3b1"
         facts.hasAppendOnlyFile = true
         facts.fsyncPolicy = "always"

@@ -82,7 +82,9 @@ struct SuccessionTests {
     @Test
     func aMissingReplicaIsForgottenOnlyAfterTheBound() {
         var harness = harness()
-        harness.inspect { facts, _ in facts.replication = ReplicationStatus(info: Array("master_replid:R".utf8)) }
+        harness.inspect { facts, _ in
+            facts.replication = ReplicationStatus(info: Array("master_replid:R\nconnected_slaves:0".utf8))
+        }
         harness.finishWrite()
         #expect(harness.records[0]?.group?.shortage?.onlineCount == 0)
         harness.wait(20_000)
@@ -91,17 +93,67 @@ struct SuccessionTests {
         #expect(harness.writes.last?.record.group?.replicaCount == 0)
     }
 
+    /// Node 0 is a standalone server that has gained one replica.
+    private func acknowledgingHarness() -> AdmissionHarness {
+        var harness = AdmissionHarness()
+        harness.inspect { facts, record in
+            facts = Self.old.facts
+            record?.runID = "a"
+        }
+        #expect(harness.state == .refreshing)
+        harness.finishWrite()
+        return harness
+    }
+
     @Test
-    func anAssumedBoundNeedsARecentConfirmation() {
-        var harness = AdmissionHarness { ($0.replicatedNodes, $0.sentinelNodes) = ([0], [0]) }
-        #expect(harness.state == .unconfirmed)
-        harness.send(.sentinelsAsked(0, .at(harness.machine.environment.now)))
-        harness.send(.sentinelsAsked(0, .missing))
-        harness.wait(19_999)
-        #expect(harness.machine.countsExtension(of: 0))
-        harness.wait(1, heartbeat: false)
-        #expect(!harness.machine.countsExtension(of: 0))
-        #expect(AdmissionHarness { ($0.sentinelNodes, $0.failoverBoundMilliseconds) = ([0], 1) }.state == .admitted)
+    func aFirstReplicaAcknowledgesVotesWithoutAQuarantine() {
+        var harness = acknowledgingHarness()
+        #expect(harness.state == .admitted && harness.machine.votes.acknowledged == [0])
+        #expect(harness.records[0]?.id != RecordID(bits: 1))
+        harness.inspect { facts, _ in
+            facts =
+                GroupMember(
+                    "a",
+                    Self.old.fields.filter { $0.key != "slave0" }.merging(["connected_slaves": "0"]) { $1 }
+                ).facts
+        }
+        #expect(harness.state == .unacknowledged)
+    }
+
+    @Test(arguments: [(0, true), (1, false)])
+    func aBoundOfZeroCoversOnlyTheReplicasOfItsTime(recordedCount: Int, isAcknowledged: Bool) {
+        var harness = AdmissionHarness()
+        harness.inspect { facts, record in
+            facts = Self.old.facts
+            record?.runID = "a"
+            record?.failoverBoundMilliseconds = 0
+            record?.group = ReplicaGroup(history: "R", replicaCount: recordedCount)
+        }
+        #expect(harness.writes.contains(where: \.record.acknowledgesVotes) == isAcknowledged)
+    }
+
+    @Test
+    func aPromotedOnlyReplicaVotesAloneAfterTheQuarantine() {
+        var harness = acknowledgingHarness()
+        connect(&harness, to: GroupMember("b", GroupMember.primary))
+        harness.finishWrite()
+        #expect(wait(harness) == 11_000 && harness.machine.countsExtension(of: 0))
+        #expect(!harness.actions.contains { if case .inspectPeer = $0 { true } else { false } })
+        harness.wait(11_000)
+        #expect(harness.state == .admitted)
+        harness.inspect { facts, _ in facts = GroupMember("b", ["role": "master", "sync_full": "3"]).facts }
+        #expect(harness.state == .unacknowledged)
+    }
+
+    @Test(arguments: ["failover-bound=4000", "failover-bound=4000 bound-source=derived history=R replicas=1"])
+    func aBoundThatWasNotDeclaredNeedsAnUpdate(fields: String) throws {
+        var harness = AdmissionHarness()
+        let text = try #require(harness.records[0]?.text) + " " + fields
+        harness.send(.inspectionWanted(0, discardsPending: false))
+        harness.send(
+            .inspected(0, NodeReport(facts: harness.facts[0], recordText: text, serverMicroseconds: harness.wall))
+        )
+        #expect(harness.state == .refused(.votesNotAcknowledged))
     }
 
     @Test
@@ -114,10 +166,10 @@ struct SuccessionTests {
             witnesses: .of("b", "c", mayEvict: true),
             shortage: .init(serverMicroseconds: 7, onlineCount: 1, syncs: .init(full: 2, partial: 0))
         )
-        (record.group, record.acknowledgesVotes, record.boundSource) = (group, true, .derived)
+        (record.group, record.votes) = (group, .acknowledged)
         record.predecessor = Predecessor(runID: "z", evictedKeys: 3, group: group, quarantine: .init(fork: 1, total: 2))
         #expect(NodeRecord(text: record.text) == record)
-        #expect(record.text.contains(" node=a%20(acknowledged"))
+        #expect(record.text.contains(" node=(upgrade%20this%20client) "))
         #expect(NodeRecord(text: record.text + " witnesses=damaged")?.group?.witnesses == nil)
     }
 }

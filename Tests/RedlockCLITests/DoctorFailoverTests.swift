@@ -21,45 +21,50 @@ struct DoctorFailoverTests {
     }
 
     @Test
-    func aBoundPassesOnlyWhileItIsEnforcedOrDeclared() async throws {
+    func votesAreAcknowledgedUnlessABoundIsDeclared() async throws {
         try await withGroup { redis in
-            try await expect(0, "4.0 s is derived from", "init", on: redis)
-            try await expect(0, "--acknowledged-votes", "doctor", on: redis)
-            try await redis[2].send("CONFIG", "SET", "min-replicas-to-write", "0")
+            try await expect(0, "a majority of its servers", "init", on: redis)
+            try await expect(0, "down-after-milliseconds 1500", "doctor", on: redis)
+            try await expect(0, "as declared", "init --prefix declared: --failover-bound 9s", on: redis)
+            try await expect(0, "--acknowledged-votes", "doctor --prefix declared:", on: redis)
             try await expect(
                 69,
-                "the replica 127.0.0.1:\(redis[2].port) lacks min-replicas-to-write 1",
-                "doctor",
+                "without acknowledged votes",
+                "run -n --prefix declared: --acknowledged-votes job -- true",
                 on: redis
             )
-            try await expect(0, "only assumed", "init --prefix assumed:", on: redis)
-            try await expect(69, "UNSAFE", "doctor --prefix assumed:", on: redis)
-            try await expect(0, "as declared", "init --prefix declared: --failover-bound 9s", on: redis)
-            try await expect(0, "as declared", "doctor --prefix declared:", on: redis)
-            try await expect(69, "without acknowledged votes", "run -n --acknowledged-votes job -- true", on: redis)
-            try await expect(
-                0,
-                "no failover bound is needed",
-                "init --prefix acknowledged: --acknowledged-votes",
-                on: redis
-            )
+            try await expect(0, "as declared", "init --prefix declared: --update -y", on: redis)
+            try await expect(0, "a majority", "init --prefix declared: --update -y --acknowledged-votes", on: redis)
             try await redis[2].send("ACL", "SETUSER", "default", "-wait")
-            try await expect(69, ":\(redis[2].port) denies WAIT", "doctor --prefix acknowledged:", on: redis)
-            try await redis[2].send("ACL", "SETUSER", "default", "+wait")
-            try await expect(0, "down-after-milliseconds 1500", "doctor --prefix acknowledged:", on: redis)
-            try await expect(
-                0,
-                "only assumed",
-                "init --prefix acknowledged: --update -y --no-acknowledged-votes",
-                on: redis
-            )
+            try await expect(69, ":\(redis[2].port) denies WAIT", "doctor", on: redis)
+            try await expect(1, "`redlock init --failover-bound 60s`", "init --prefix late:", on: redis)
         }
     }
 
     @Test
-    func everySentinelMustAgreeAndListItsReplicas() async throws {
+    func aReplicaThatLeftForGoodNeedsAnUpdate() async throws {
+        try await withLocalRedis(nodes: 1, options: LocalRedisOptions()) { redis in
+            try await withLocalRedis(nodes: 1) { replica in
+                try await redis[0].send("CONFIG", "SET", "repl-diskless-sync-delay", "0")
+                try await replica[0].send("REPLICAOF", "127.0.0.1", "\(redis[0].port)")
+                try await eventually {
+                    try await redis[0].send("INFO", "replication")?.contains("state=online") == true
+                }
+                try await expect(0, "a majority of its servers", "init", on: redis)
+                try await expect(0, "ran", "run -n job -- echo ran", on: redis)
+            }
+            try await expect(69, "`redlock init --update --failover-bound 0s`", "run -n job -- true", on: redis)
+            for (option, isAcknowledged) in [("", true), ("--failover-bound 0s", false)] {
+                try await expect(0, "re-enrolled", "init --update -y \(option)", on: redis)
+                try await #expect(redis[0].send("GET", "redlock:node")?.contains("votes=") == isAcknowledged)
+            }
+        }
+    }
+
+    @Test
+    func everySentinelMustAgree() async throws {
         try await withGroup { redis in
-            try await expect(0, "is derived from", "init", on: redis)
+            try await expect(0, "a majority of its servers", "init", on: redis)
             let service = try #require(
                 try await redis[5].send("INFO", "sentinel")?.firstMatch(of: /master0:name=([^,]+)/)
             ).1
@@ -71,8 +76,6 @@ struct DoctorFailoverTests {
                     let result = try await Executable.run(["doctor"], redis: redis.urls)
                     return result.exitCode == 69 && result.output.contains("Sentinels name 127.0.0.1:\(other[0].port)")
                 }
-                try await redis[5].send("ACL", "SETUSER", "default", "-sentinel")
-                try await expect(69, "refuses to list", "doctor", on: redis)
             }
         }
     }
@@ -83,15 +86,10 @@ struct DoctorFailoverTests {
         options.topology = .cluster
         try await withLocalRedis(nodes: 3, options: options) { [options] one in
             try await withLocalRedis(nodes: 3, options: options) { other in
-                for redis in [one, other] { try await expect(0, "is derived from", "init", on: redis) }
-                // The ACL of 0.3.0.
-                for primary in await one.primaries() + other.primaries() {
-                    try await primary.send("ACL", "SETUSER", "default", "-cluster|nodes")
-                }
+                for redis in [one, other] { try await expect(0, "a majority of its servers", "init", on: redis) }
                 let url = "redis+cluster://127.0.0.1:\(one[0].port)?addr=127.0.0.1:\(other[0].port)"
                 let result = try await Executable.run(["doctor"], redis: [url])
                 #expect(result.exitCode == 69 && result.output.contains("belongs to another cluster"), "\(result)")
-                try await expect(0, "+cluster|nodes", "doctor", on: one)
 
                 let id = try #require(try await one[0].send("CLUSTER", "MYID"))
                 for server in other.servers { await server.kill() }
@@ -101,26 +99,6 @@ struct DoctorFailoverTests {
                 try await eventually("doctor recognises a clone", within: .seconds(60)) {
                     try await Executable.run(["doctor"], redis: [url]).output.contains("belongs to another cluster")
                 }
-            }
-        }
-    }
-
-    @Test
-    func aLostReplicaStillCountsAndGetsNoAdviceThatBlocksAFailover() async throws {
-        try await withGroup { redis in
-            try await expect(0, "is derived from", "init", on: redis)
-            try await expect(0, "no failover bound", "init --prefix acknowledged: --acknowledged-votes", on: redis)
-            await redis[2].kill()
-            try await expect(1, "need two replicas", "init --prefix late: --acknowledged-votes", on: redis)
-            try await expect(0, "only assumed", "init --prefix late:", on: redis)
-            try await expect(0, "too few replicas remain", "init --prefix declared: --failover-bound 9s", on: redis)
-            try await expect(0, "writable for 4.0 s", "init --prefix short: --failover-bound 1s", on: redis)
-            for sentinel in 3...4 { try await redis[sentinel].send("SENTINEL", "RESET", "*") }
-            try await expect(69, "SENTINEL RESET", "doctor", on: redis)
-            try await withLocalRedis(nodes: 1) { chained in
-                try await chained[0].send("REPLICAOF", "127.0.0.1", "\(redis[1].port)")
-                try await eventually { try await redis[1].send("INFO", "replication")?.contains("slave0:") == true }
-                try await expect(69, "disconnected (1 of 3)", "doctor --prefix acknowledged:", on: redis)
             }
         }
     }

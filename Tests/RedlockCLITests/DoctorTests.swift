@@ -54,7 +54,7 @@ struct DoctorTests {
             #expect(lines[2].contains("VOTE DOES NOT COUNT: it has no record: it is new"), "\(lines[2])")
             #expect(lines[3].contains("VOTE DOES NOT COUNT: rejects writes"), "\(lines[3])")
             #expect(result.output.contains(" 4: maxmemory-policy is allkeys-lru; each eviction"), "\(result.output)")
-            let remedy = "-> set maxmemory-policy noeviction, with `redis-cli CONFIG SET maxmemory-policy noeviction`"
+            let remedy = "set maxmemory-policy noeviction, with which every application's writes fail while it is full"
             #expect(result.output.contains(remedy), "\(result.output)")
             #expect(result.output.contains("pass     1, 3, 5\n"))
             #expect(

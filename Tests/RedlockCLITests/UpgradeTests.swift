@@ -151,7 +151,14 @@
             try await withLocalRedis(nodes: 3) { redis in
                 for index in 0..<3 { try Fixture("\(version)/grown-\(index + 1).redis.json").load(into: redis[index]) }
                 let urls = (0..<3).map { "\(redis[$0].url)#127.0.0.1:740\($0 + 1)" }.joined(separator: ",")
-                #expect(try await run("run --max-ttl 1s a -- true", ["REDLOCK_REDIS": urls]).exitCode == 0)
+                let environment = ["REDLOCK_REDIS": urls]
+                // That format does not say whether a bound was declared.
+                let isAmbiguous = version == "0.3.0"
+                if isAmbiguous {
+                    #expect(try await run("run --max-ttl 1s a -- true", environment).errors.contains("init --update"))
+                }
+                let bound = isAmbiguous ? "--failover-bound 1s " : ""
+                #expect(try await run("run --max-ttl 1s \(bound)a -- true", environment).exitCode == 0)
                 let record = try #require(try await redis[0].send("GET", "redlock:node"))
                 #expect(
                     record.contains("reason=restarted") && record.contains("epoch=3")
@@ -194,7 +201,7 @@
             let fixture = try Fixture("0.4.0/witnesses.redis.json")
             let text = try #require(fixture.commands.first { $0[1] == "redlock:node" }?[2])
             let record = try #require(NodeRecord(text: text))
-            #expect(record.text == text && record.acknowledgesVotes)
+            #expect(NodeRecord(text: record.text) == record && record.acknowledgesVotes && record.node == "redlock")
             #expect(record.group?.witnesses?.members.map(\.isCounted) == [true, true])
         }
 

@@ -20,6 +20,6 @@ struct ServerSoftwareTests {
         ("server_name:other\r\n", "other"), ("redis_version:\r\nrun_id:abc\r\n", nil), ("", nil),
     ])
     func nameAndVersionAreTold(_ information: String, _ expected: String?) {
-        #expect(NodeInspection.facts(inInfo: information).software == expected)
+        #expect(ServerFacts(info: information).software == expected)
     }
 }

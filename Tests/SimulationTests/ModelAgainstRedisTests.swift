@@ -84,7 +84,7 @@
             try await RedisComparison.with { comparison, _ in
                 let real = try comparison.sendToReal(["INFO"]).string?.split(separator: "\r\n") ?? []
                 let simulated = comparison.simulated.execute(.plain(["INFO"])).string?.split(separator: "\r\n") ?? []
-                #expect(simulated.count == 12)
+                #expect(simulated.count == 13)
                 for line in simulated {
                     let name = line.prefix { $0 != ":" } + ":"
                     let counterpart = try #require(real.first { $0.hasPrefix(name) })

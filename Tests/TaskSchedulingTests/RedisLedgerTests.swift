@@ -268,12 +268,6 @@ struct RedisLedgerTests {
         }
     }
 
-    @Test
-    func aSentinelIsRefused() {
-        let information = "# Server\r\nredis_version:7.0.15\r\nredis_mode:sentinel\r\n"
-        #expect(RedisDataServer.problem(ofServer: information)?.contains("Sentinel") == true)
-    }
-
     @Test(arguments: [["maxmemory 100mb", "maxmemory-policy volatile-lru"], ["maxmemory-policy allkeys-lru"]])
     func serversThatKeepWhatHasNoEndWillDo(_ configuration: [String]) async throws {
         try await Self.withServer(configuration) { server in _ = try await RedisLedger(server.url) }

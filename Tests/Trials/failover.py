@@ -2,10 +2,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Fails a replicated node over under contention, and checks what the jobs observed.
 
-Usage: failover.py REDLOCK sentinel|cluster EVENT [ROUNDS]
+Usage: failover.py REDLOCK sentinel|cluster|address EVENT [ROUNDS [REPLICAS [TTL]]]
 
-A switchover uses the manual's commands and default clients. The events crash, partition, freeze
-and replicas (restarts one) use acknowledged votes. Needs Linux namespaces and iproute2.
+A switchover uses the manual's commands, and forced is a plain SENTINEL FAILOVER. The other events
+are crash, partition, freeze and replicas (restarts one). Needs Linux namespaces and iproute2.
 """
 
 import itertools
@@ -19,11 +19,14 @@ from pathlib import Path
 
 import namespaces
 from namespaces import shell, wait_until
-from replicated import SERVER, Cluster, SentinelGroup, address, info
+from replicated import SERVER, Cluster, OneAddress, SentinelGroup, address, info, send
 
 MANUAL = Path(__file__).resolve().parents[2] / "docs/replicated-redis.md"
 # Appends its name, token and time; a second holder finds the file locked.
 JOB = 'exec 9>"guard-$0"; flock -n 9 || touch overlap; echo "$0 $REDLOCK_FENCING_TOKEN $EPOCHREALTIME" >>grants; sleep $1'
+STALE_RESOLVER = (
+    'REDLOCK_REDIS="redis+unix://$PWD/$0/socket#node" timeout --preserve-status 10 "$@"'
+)
 
 
 class Clients:
@@ -60,7 +63,7 @@ class Clients:
         for name in itertools.takewhile(lambda _: not self.is_over, names):
             if name != "busy":
                 self.is_measuring.wait()
-            if self.start(name, "0.2" if name == "busy" else "0.05").wait() != 0:
+            if self.start(name, "0.5" if name == "busy" else "0.05").wait() != 0:
                 self.losses += 1
 
     def grants(self, prefix):
@@ -85,6 +88,12 @@ class Clients:
 
 
 def switch_over(group, old):
+    new = old % len(group.SERVERS) + 1
+    if isinstance(group, OneAddress):
+        send(old, f"FAILOVER TO {address(new)} 6379")
+        wait_until(lambda: info(old).get("master_link_status") == "up")
+        group.promote(new, [host for host in group.SERVERS if host != new])
+        return time.time()
     if isinstance(group, Cluster):
         title = "Cluster"
     else:
@@ -92,36 +101,55 @@ def switch_over(group, old):
     script = re.search(
         rf"```sh\n# {title}\b.*?\n(.*?)```", MANUAL.read_text(), re.DOTALL
     )[1]
-    shell(f"SENTINEL={address(4)} REPLICA={address(old % 3 + 1)}; {script}")
+    shell(f"SENTINEL={address(4)} REPLICA={address(new)}; {script}")
     wait_until(lambda: info(old).get("master_link_status") == "up")
+    return time.time()
+
+
+def force_failover(group, old):
+    wait_until(lambda: send(4, "SENTINEL FAILOVER mymaster") == "OK")
+    others = [host for host in group.SERVERS if host != old]
+    wait_until(lambda: group.primary(others))
     return time.time()
 
 
 def replace_primary(group, clients, old, event):
     """Returns when the remaining replica followed the new primary."""
     on_old_host = ["ip", "netns", "exec", f"h{old}"]
+    others = [host for host in group.SERVERS if host != old]
+    is_managed = isinstance(group, OneAddress)
+    if is_managed:
+        # A resolver that has yet to learn of the failover.
+        on_old_host += ["sh", "-c", STALE_RESOLVER, str(old)]
     if event == "crash":
         group.kill(old)
     else:
         group.freeze(old, event == "freeze")
         group.connect(old, False)
     rival = clients.start("busy", "1", on_old_host) if event == "partition" else None
-    wait_until(lambda: group.primary([host for host in group.SERVERS if host != old]))
+    if is_managed:
+        time.sleep(1)
+        group.promote(others[0], others[1:])
+    new = wait_until(lambda: group.primary(others))
     followed = time.time()
     clients.next_grant("busy", followed)
     if event == "crash":
         group.start(old)
-        return followed
-    group.freeze(old, False)
-    rival = rival or clients.start("busy", "1", on_old_host)
-    time.sleep(3)
-    group.connect(old, True)
-    rival.wait(180)
+    else:
+        group.freeze(old, False)
+        rival = rival or clients.start("busy", "1", on_old_host)
+        time.sleep(3)
+        group.connect(old, True)
+    if is_managed:
+        send(old, f"REPLICAOF {address(new)} 6379")
+    if rival:
+        rival.wait(180)
     return followed
 
 
 def restart_replica(group, primary, number):
-    replica = [host for host in group.SERVERS if host != primary][number % 2]
+    replicas = [host for host in group.SERVERS if host != primary]
+    replica = replicas[number % len(replicas)]
     group.kill(replica)
     time.sleep(number % 3)
     group.start(replica)
@@ -129,34 +157,41 @@ def restart_replica(group, primary, number):
     return time.time()
 
 
-def trial(redlock, topology, event, rounds="20"):
+def trial(redlock, topology, event, rounds="20", replicas="2", ttl=None):
     is_planned = event == "switchover"
-    group = {"sentinel": SentinelGroup, "cluster": Cluster}[topology](
-        {"cluster": 5000}.get(topology) if is_planned else 1000
-    )
+    detection = {"cluster": 5000}.get(topology) if is_planned else 1000
+    if topology == "address":
+        group = OneAddress(int(replicas))
+    else:
+        kind = {"sentinel": SentinelGroup, "cluster": Cluster}[topology]
+        group = kind(detection, int(replicas))
     wait_until(group.is_ready)
     os.environ["REDLOCK_REDIS"] = group.url
-    subprocess.run(
-        [redlock, "init", *([] if is_planned else ["--acknowledged-votes"])], check=True
-    )
+    subprocess.run([redlock, "init"], check=True)
     # Sentinel repeats a split election after twice its failover timeout.
-    clients = Clients(redlock, [] if is_planned else ["--ttl", "30s"])
+    clients = Clients(redlock, ["--ttl", ttl] if ttl else [])
     clients.next_grant("long", 0)
-    delays, lost = [], 0
+    delays, pauses, lost = [], [], 0
     for number in range(int(rounds)):
         wait_until(group.is_ready, 120)
         # A cluster replica stands for election only once in four node timeouts, which three rounds must outlast.
-        time.sleep(7 if is_planned and topology == "cluster" else 3)
+        time.sleep(
+            21 / len(group.SERVERS) if is_planned and topology == "cluster" else 3
+        )
         clients.next_grant("busy", time.time())
         clients.is_measuring.set()
         old = group.primary()
+        start = time.time()
         if is_planned:
             followed = switch_over(group, old)
+        elif event == "forced":
+            followed = force_failover(group, old)
         elif event == "replicas":
             followed = restart_replica(group, old, number)
         else:
             followed = replace_primary(group, clients, old, event)
         delays.append(clients.next_grant("free", followed) - followed)
+        pauses.append(followed + delays[-1] - start)
         clients.is_measuring.clear()
         is_kept = clients.keep_holder()
         lost += not is_kept
@@ -166,17 +201,20 @@ def trial(redlock, topology, event, rounds="20"):
         )
     time.sleep(10)
     clients.is_over = True
-    lost += clients.losses + (clients.holder.poll() is not None)
+    lost += clients.holder.poll() is not None
     tokens = [token for token, _ in clients.grants("busy")]
     falls = sum(later <= earlier for earlier, later in itertools.pairwise(tokens))
     has_overlap = Path("overlap").exists()
     print(Path("clients.log").read_text()[-3000:], end="")
     print(
-        f"{topology}, {rounds} x {event}: {len(tokens)} contended grants, overlap: {has_overlap},"
-        f" {falls} falling tokens, {lost} jobs failed; grants after"
-        f" {statistics.median(delays):.2f} s (median), at most {max(delays):.2f} s"
+        f"{topology}, {replicas} replicas, {rounds} x {event}: {len(tokens)} contended grants, overlap: {has_overlap},"
+        f" {falls} falling tokens, {lost} long and {clients.losses} short jobs failed; pause {statistics.median(pauses):.1f} s"
+        f" (median); grants {statistics.median(delays):.2f} s after the failover (median), at most {max(delays):.2f} s"
     )
-    return has_overlap or falls + lost > 0 or max(delays) > (1 if is_planned else 2)
+    # Only a proof keeps the leases, if they outlast the detection.
+    is_proved = topology != "address" and event != "forced" and (is_planned or ttl)
+    is_costly = lost + clients.losses > 0 or max(delays) > (1 if is_planned else 2)
+    return has_overlap or falls > 0 or bool(is_proved and is_costly)
 
 
 if __name__ == "__main__":

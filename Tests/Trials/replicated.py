@@ -45,11 +45,12 @@ def info(host):
 
 
 class Group:
-    """A primary with two replicas, on the hosts 1 to 3; the hosts 4 to 6 monitor it."""
+    """A primary and its replicas, on the hosts from 1; the hosts 4 to 6 monitor it."""
 
-    SERVERS, MONITORS = (1, 2, 3), (4, 5, 6)
+    MONITORS = (4, 5, 6)
 
-    def __init__(self):
+    def __init__(self, replicas):
+        self.SERVERS = tuple(range(1, replicas + 2))
         self.processes, self.options = {}, {}
         shell(
             "mount -t tmpfs run /run && ip link set lo up && ip link add switch type bridge"
@@ -91,8 +92,18 @@ class Group:
             signal.SIGSTOP if is_frozen else signal.SIGCONT
         )
 
-    def primary(self, among=SERVERS):
+    def create_servers(self):
+        for host in self.SERVERS:
+            source = f"replicaof {address(1)} 6379" if host > 1 else ""
+            self.create(
+                host,
+                f'save ""\nrepl-diskless-sync-delay 0\nrepl-ping-replica-period 1\n{source}',
+            )
+        wait_until(self.primary)
+
+    def primary(self, among=None):
         """The server that all the others follow, if there is one."""
+        among = among or self.SERVERS
         states = {host: info(host) for host in among}
         primaries = [host for host in among if states[host].get("role") == "master"]
         histories = {state.get("master_replid") for state in states.values()}
@@ -101,16 +112,32 @@ class Group:
         return primaries[0] if len(primaries) == 1 and is_settled else None
 
 
+class OneAddress(Group):
+    """A provider moves the address, and open connections stay with the old primary."""
+
+    def __init__(self, replicas):
+        super().__init__(replicas)
+        self.create_servers()
+        self.lead_to(1)
+        self.url = f"redis+unix://{Path.cwd()}/endpoint#node"
+
+    def lead_to(self, host):
+        shell(f"ln -sfn {host}/socket endpoint")
+
+    def promote(self, new, followers):
+        send(new, "REPLICAOF NO ONE")
+        self.lead_to(new)
+        for host in followers:
+            send(host, f"REPLICAOF {address(new)} 6379")
+
+    def is_ready(self):
+        return self.primary()
+
+
 class SentinelGroup(Group):
-    def __init__(self, detection):
-        super().__init__()
-        for host in self.SERVERS:
-            source = f"replicaof {address(1)} 6379" if host > 1 else ""
-            self.create(
-                host,
-                f'save ""\nrepl-diskless-sync-delay 0\nrepl-ping-replica-period 1\n{source}',
-            )
-        wait_until(self.primary)
+    def __init__(self, detection, replicas=2):
+        super().__init__(replicas)
+        self.create_servers()
         for host in self.MONITORS:
             settings = f"port 26379\nsentinel monitor mymaster {address(1)} 6379 2\n"
             if detection:
@@ -131,8 +158,9 @@ class SentinelGroup(Group):
                 f"'ip', '{address(primary)}'" in state
                 and "'flags', 'master'," in state
                 and "'num-other-sentinels', '2'" in state
-                and replicas.count("'flags', 'slave',") == 2
-                and replicas.count("'master-link-status', 'ok'") == 2
+                and replicas.count("'flags', 'slave',") == len(self.SERVERS) - 1
+                and replicas.count("'master-link-status', 'ok'")
+                == len(self.SERVERS) - 1
             )
 
         return primary and all(map(agrees, self.MONITORS))
@@ -141,8 +169,8 @@ class SentinelGroup(Group):
 class Cluster(Group):
     """The monitors are the primaries of other shards."""
 
-    def __init__(self, detection):
-        super().__init__()
+    def __init__(self, detection, replicas=2):
+        super().__init__(replicas)
         hosts = self.SERVERS + self.MONITORS
         for host in hosts:
             timeout = f"cluster-node-timeout {detection}" if detection else ""
@@ -151,14 +179,13 @@ class Cluster(Group):
                 f'save ""\nrepl-diskless-sync-delay 0\ncluster-enabled yes\ncluster-allow-replica-migration no\n{timeout}',
             )
             send(host, f"CLUSTER SET-CONFIG-EPOCH {host}")
-            for other in range(1, host):
+            for other in hosts[: hosts.index(host)]:
                 send(host, f"CLUSTER MEET {address(other)} 6379")
         send(1, "CLUSTER ADDSLOTSRANGE 3 16383")
         for slot, host in enumerate(self.MONITORS):
             send(host, f"CLUSTER ADDSLOTS {slot}")
         command = f"CLUSTER REPLICATE {send(1, 'CLUSTER MYID')}"
-        wait_until(lambda: send(2, command) == "OK")
-        wait_until(lambda: send(3, command) == "OK")
+        wait_until(lambda: all(send(h, command) == "OK" for h in self.SERVERS[1:]))
         others = "&".join(f"addr={address(host)}:6379" for host in hosts[1:4])
         self.url = f"redis+cluster://{address(1)}:6379?{others}"
 
@@ -167,7 +194,7 @@ class Cluster(Group):
             nodes = send(host, "CLUSTER NODES")
             return (
                 "cluster_state:ok" in send(host, "CLUSTER INFO")
-                and nodes.count("slave") == 2
+                and nodes.count("slave") == len(self.SERVERS) - 1
                 and "fail" not in nodes
             )
 

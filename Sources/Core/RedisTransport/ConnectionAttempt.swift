@@ -132,7 +132,7 @@ final class ConnectionAttempt {
         let pipeline = channel.pipeline.syncOperations
         if let tls {
             // Without a name, the certificate is checked against the IP address.
-            try pipeline.addHandler(tls.makeHandler(serverName: link.target.tls?.serverName ?? link.target.hostName))
+            try pipeline.addHandler(tls.makeHandler(serverName: link.endpoint.serverName(for: link.target.address)))
         }
         try pipeline.addHandler(
             RedisConnection(
@@ -173,6 +173,13 @@ final class ConnectionAttempt {
 }
 
 extension RedisEndpoint {
+    /// The name against which the certificate of a server is verified; its IP address is accepted too.
+    ///
+    /// Clusters and Sentinels list their servers by IP address, although certificates name the host of the URL.
+    func serverName(for address: Address) -> String? {
+        tls?.serverName ?? RedisEndpoint(address: address).hostName ?? hostName
+    }
+
     /// Nil for an IP address or a Unix socket.
     fileprivate var hostName: String? {
         if case .host(let host, _) = address, numericAddress == nil { host } else { nil }

@@ -26,8 +26,6 @@ extension NodeLink {
         package var hashSlot: Int = 0
         /// Whether the last address is also used after DNS has reported that the name no longer exists.
         package var keepsAddressOfRemovedName: Bool = true
-        /// Whether a delegate that is a `PrimaryObserver` learns what the Sentinels say.
-        package var confirmsPrimary: Bool = false
         var toleratesRefusedCredentials: Bool = false
 
         /// A configuration of the given values.

@@ -10,23 +10,16 @@ extension NodeLink {
     private static let pollInterval: TimeAmount = .seconds(5)
     /// The same while the primary does not respond.
     static let urgentPollInterval: TimeAmount = .milliseconds(400)
+    private static let reconnectInterval: TimeAmount = .seconds(10)
     private static let mostLearnedSeeds: Int = 4
 
     package var primaryAddress: String? { location?.address.text }
 
-    /// Queries every Sentinel, because any of them can promote a replica that only it remembers.
+    /// Queries every Sentinel, because they may name different primaries.
     package func surveySentinels(_ completion: @escaping (SentinelMonitoring?) -> Void) {
         var survey: PrimaryLookup?
         survey = PrimaryLookup(for: self, seeds: endpoint.seeds, awaitsMajority: true, isSurvey: true) { result in
             withExtendedLifetime(survey.take()) { completion(try? result.get().monitoring) }
-        }
-    }
-
-    var primaryObserver: (any PrimaryObserver)? {
-        if configuration.confirmsPrimary, case .sentinel = endpoint.topology {
-            delegate as? any PrimaryObserver
-        } else {
-            nil
         }
     }
 
@@ -75,12 +68,6 @@ extension NodeLink {
         if endpoint.topology != .direct, isSubscriber || endpoint.topology != .cluster {
             repeatEvery(Self.pollInterval) { $0.checkPrimary() }
         }
-        if let primaryObserver {
-            // The lookup did not wait for slow Sentinels.
-            let isConfirmed: Bool = location?.isConfirmed == true
-            primaryObserver.primaryChecked(node, isConfirmed ? .confirmed(age: .now() - locatingStart) : .pending)
-            if !isConfirmed { checkPrimary() }
-        }
         // A subscribed connection cannot authenticate again; it reconnects when the server closes it.
         if !isSubscriber, let interval = endpoint.credentialsProvider?.refreshInterval {
             repeatEvery(TimeAmount(interval)) { $0.reauthenticate() }
@@ -109,19 +96,21 @@ extension NodeLink {
         checkPrimary(isUrgent: true)
     }
 
+    /// Checks whether the address now leads to another server, because the connected one cannot vote.
+    package func seekSuccessor() {
+        guard endpoint.topology == .direct else { return checkUnresponsivePrimary() }
+        guard .now() - lookupStart >= Self.reconnectInterval else { return }
+        lookupStart = .now()
+        // Only a new connection shows where a name or a proxy leads.
+        eventLoop.assumeIsolated().execute { [self] in
+            abandonConnection(NodeFailure(.notServing, "too few replicas are online to acknowledge its votes"))
+        }
+    }
+
     private func checkPrimary(isUrgent: Bool = false) {
         guard lookup == nil || isUrgent else { return }
-        locatePrimary(awaitingMajority: !isUrgent && primaryObserver != nil) { [self] result in
-            let found: PrimaryLocation? = try? result.get()
-            guard let found, found.address != target.address else {
-                guard isUsable else { return }
-                let isConfirmed: Bool = found?.isConfirmed == true
-                primaryObserver?.primaryChecked(
-                    node,
-                    isConfirmed ? .confirmed(age: .now() - lookupStart) : .unconfirmed
-                )
-                return
-            }
+        locatePrimary(awaitingMajority: !isUrgent) { [self] result in
+            guard let found = try? result.get(), found.address != target.address else { return }
             abandonConnection(NodeFailure(.notServing, "the primary has moved to \(found.address.text)"))
             reconnect(after: .zero)
         }

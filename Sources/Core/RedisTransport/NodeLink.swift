@@ -48,8 +48,6 @@ package final class NodeLink {
     var location: PrimaryLocation?
     var lookup: PrimaryLookup?
     var lookupStart: NIODeadline = .now()
-    /// The start of the lookup that led to the current connection.
-    private(set) var locatingStart: NIODeadline = .now()
     /// The periodic work of the open connection.
     var upkeep: [RepeatedTask] = []
     let tlsReloader: Reloader<TLSContext>?
@@ -227,7 +225,7 @@ package final class NodeLink {
 
     private func connect() {
         guard endpoint.topology != .direct else { return beginAttempt() }
-        (state, locatingStart) = (.locating, .now())
+        state = .locating
         locatePrimary { [self] result in
             switch result {
             case .failure(let failure): reconnectLater(after: failure)

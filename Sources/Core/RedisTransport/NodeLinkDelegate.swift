@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Hiredis
-package import NIOCore
 
 /// Who sent a command and is told its reply, on the event loop of the link.
 package protocol ReplyReceiver: AnyObject {
@@ -37,16 +36,4 @@ extension NodeLinkDelegate {
 package protocol ReplyTimeoutDelegate: NodeLinkDelegate {
     /// Returns whether the connection stays open; it is called again while a reply remains overdue.
     func awaitsOverdueReplies(from node: Int) -> Bool
-}
-
-/// Whether a majority of the Sentinels names the server that a link is connected to.
-package enum PrimaryCheck: Sendable {
-    case pending, unconfirmed
-    /// The age is that of the query.
-    case confirmed(age: TimeAmount)
-}
-
-package protocol PrimaryObserver: NodeLinkDelegate {
-    /// Called before the link becomes ready, and after each poll of the Sentinels.
-    func primaryChecked(_ node: Int, _ check: PrimaryCheck)
 }

@@ -110,10 +110,11 @@ extension RedisEndpoint {
         case "tls-pin" where tls != nil: tls?.pinnedCertificateFile = value
         case "tls-server-name" where tls != nil: tls?.serverName = value
         case "allow-data-loss" where Bool(value) != nil: allowsDataLoss = value == "true"
+        case "sharded" where Bool(value) != nil: isSharded = value == "true"
         default:
             // The name is not repeated: it may be part of a password with an unescaped character.
             throw Problem(
-                "a query option is not valid here; use database, password-file, allow-data-loss=true, "
+                "a query option is not valid here; use database, password-file, allow-data-loss=true, sharded=true, "
                     + "addr (Sentinel and Cluster), sentinel-user, sentinel-password, "
                     + "or with TLS tls-ca, tls-pin and tls-server-name"
             )

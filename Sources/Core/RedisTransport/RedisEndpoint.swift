@@ -47,8 +47,11 @@ public struct RedisEndpoint: Hashable, Sendable {
     /// Replaces ``password`` with credentials that can rotate.
     public var credentialsProvider: RedisCredentialsProvider?
 
-    /// Whether a session store or ledger may use this server without an append-only file, or with a `volatile-` eviction policy.
+    /// Whether a store may use this server without an append-only file, or with a `volatile-` or hidden eviction policy.
     public var allowsDataLoss: Bool = false
+
+    /// Whether the address spreads keys over shards, so that a store must keep its keys in one hash slot.
+    public var isSharded: Bool = false
 
     /// An endpoint without TLS at the given address.
     public init(address: Address, username: String? = nil, password: String? = nil, database: Int = 0) {

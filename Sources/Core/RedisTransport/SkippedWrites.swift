@@ -9,9 +9,4 @@ package enum SkippedWrites {
         "it skipped writes in its append-only file at startup, because the ACL denies them to the default user"
     package static let remedy: String =
         "disable that user with `user default off ~* &* +@all`, which keeps its permissions"
-
-    /// Whether the fields of `INFO` show it; errors for the loader count as unexpected.
-    package static func areReported(unexpectedErrorReplies: Int64?, hasPermissionErrors: Bool) -> Bool {
-        unexpectedErrorReplies ?? 0 > 0 && hasPermissionErrors
-    }
 }

@@ -161,6 +161,7 @@ extension FakeRedisNode {
         evicted_keys:0\r
         # Replication\r
         role:master\r
+        connected_slaves:0\r
 
         """
     }

@@ -103,19 +103,17 @@ struct FailoverTests {
     }
 
     @Test
-    func anAssumedBoundNeedsAMajorityOfSentinels() async throws {
+    func anOnlyReplicaKeepsTheLeaseThroughACrash() async throws {
         var servers = LocalRedisOptions.with("min-replicas-to-write 0")
         servers.topology = .sentinel
         try await withLocalRedis(nodes: 3, options: servers) { redis in
-            try await RedlockClient.enrolNewSet(nodes: redis.urls)
-            for (sentinel, grants) in [(3, true), (4, false)] {
-                await redis[sentinel].kill()
-                let client = try RedlockClient(nodes: redis.urls)
-                var failure = ""
-                do { try await client.withLock("job", wait: .never) { _ in } } catch { failure = "\(error)" }
-                #expect(grants ? failure.isEmpty : failure.contains("no majority"), "\(failure)")
-                await client.shutdown()
-            }
+            await redis[2].kill()
+            let client = try await RedlockClient.enrolled(redis.urls)
+            let lease = try await client.acquire("held", options: options)
+            await redis[0].kill()
+            try await client.withLock("free", options: options) { _ in }
+            try await #expect(client.tryAcquire("held") == nil && lease.isValid)
+            await client.shutdown()
         }
     }
 

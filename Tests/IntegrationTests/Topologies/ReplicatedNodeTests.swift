@@ -2,6 +2,7 @@
 
 // SPDX-License-Identifier: Apache-2.0
 
+import Foundation
 import LocalRedis
 import RedisTransport
 import TestSupport
@@ -100,26 +101,45 @@ struct ReplicatedNodeTests {
         }
     }
 
-    /// Without a bound, which is the control, the quarantine ends while the old primary still renews the lease.
+    /// With a bound, the successor waits for it; without one, the old primary stops.
     @Test(arguments: [nil, Duration.seconds(60)])
-    func aWritableOldPrimaryIsOutlastedOnlyWithABound(bound: Duration?) async throws {
-        try await withLocalRedis(
-            nodes: 2,
-            options: LocalRedisOptions.with("repl-diskless-sync-delay 0")
-        ) { redis in
+    func aPromotionBehindOneAddressGivesOneHolder(bound: Duration?) async throws {
+        try await withLocalRedis(nodes: 2, options: LocalRedisOptions.with("repl-diskless-sync-delay 0")) { redis in
             var configuration = RedlockConfiguration.shortLeases
             configuration.failoverBound = bound
             try await RedlockClient.enrolNewSet(nodes: [redis[0].url + "#a"], configuration: configuration)
             try await redis[1].send("REPLICAOF", "127.0.0.1", "\(redis[0].port)")
-            try await eventually { (try? await redis[1].send("GET", "redlock:node")) != nil }
+            try await eventually { try await redis[0].send("INFO", "replication")?.contains("state=online") == true }
+            let old = try RedlockClient(nodes: [redis[0].url + "#a"], configuration: .shortLeases)
+            let first = try await old.acquire("job", options: options, renewal: .automatic)
+            try await eventually { (try? await redis[1].send("GET", "job".lockKey)) != nil }
             try await redis[1].send("REPLICAOF", "NO", "ONE")
-            let clients = try redis.urls.map { try RedlockClient(nodes: [$0 + "#a"], configuration: .shortLeases) }
-            try await clients[0].withLock("job", options: options) { _ in
-                let patient = LockOptions(ttl: .seconds(3), wait: .atMost(.seconds(bound == nil ? 60 : 7)))
-                let second = try? await clients[1].acquire("job", options: patient)
-                #expect((second == nil) == (bound != nil))
+            let new = try RedlockClient(nodes: [redis[1].url + "#a"], configuration: .shortLeases)
+            let patient = LockOptions(ttl: .seconds(3), wait: .atMost(.seconds(bound == nil ? 60 : 7)))
+            let second = try? await new.acquire("job", options: patient)
+            #expect((second == nil) == (bound != nil) && first.isValid == (bound != nil))
+            for client in [old, new] { await client.shutdown() }
+        }
+    }
+
+    @Test
+    func aClientFollowsAnAddressThatMovesAfterThePromotion() async throws {
+        try await withLocalRedis(nodes: 2, options: LocalRedisOptions.with("repl-diskless-sync-delay 0")) { redis in
+            let address = redis[0].directory + "/address"
+            try await redis[1].send("REPLICAOF", "127.0.0.1", "\(redis[0].port)")
+            try await eventually { try await redis[0].send("INFO", "replication")?.contains("state=online") == true }
+            try #require(symlink(redis[0].unixSocketPath, address) == 0)
+            try await RedlockClient.enrolNewSet(nodes: ["redis+unix://\(address)"], configuration: .shortLeases)
+            let client = try RedlockClient(nodes: ["redis+unix://\(address)"], configuration: .shortLeases)
+            try await client.withLock("job", options: options) { _ in }
+            try await redis[1].send("REPLICAOF", "NO", "ONE")
+            try await eventually {
+                _ = try? await client.acquire("other", options: once)
+                return try await client.diagnose().nodes[0].reason?.contains("stopped for good") == true
             }
-            for client in clients { await client.shutdown() }
+            try #require(unlink(address) == 0 && symlink(redis[1].unixSocketPath, address) == 0)
+            try await client.withLock("job", options: options) { _ in }
+            await client.shutdown()
         }
     }
 

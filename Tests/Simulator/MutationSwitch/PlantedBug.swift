@@ -295,8 +295,14 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case otherReplicasIgnored
     /// A proof also ends the quarantine that the old primary was serving.
     case earlierQuarantineDropped
-    /// A client goes on after the Sentinels have stopped confirming its primary.
-    case confirmationNeverExpires
+    /// A promoted replica votes alone although it was not the only one.
+    case anyReplicaVotesAlone
+    /// A promoted server goes on voting alone after a replica has synchronized with it.
+    case aloneAfterSynchronization
+    /// One of three replicas suffices for a vote.
+    case minorityAcknowledges
+    /// Every recorded replica acknowledges each vote, and a promoted one is complete without asking the others.
+    case allWitnessesProveSuccessor
     /// `WAIT 1` makes any promoted replica complete.
     case oneWitnessSuffices
     /// A restarted witness still has what it acknowledged.

@@ -44,9 +44,11 @@ package struct DiagnosisText: View {
             return Assumption.allCases.filter(failed.contains).map(\.title)
         }
         let (unsafeChecks, outages) = (titles(.safety), titles(.availability))
-        let pauses: [String] = outages.filter { $0 != Assumption.takesWrites.title }
+        let stopping: [String] = [Assumption.noEviction, .takesWrites].map(\.title).filter(outages.contains)
+        let pauses: [String] = outages.filter { !stopping.contains($0) }
         let lasting: [String] =
-            pauses == outages ? [] : ["this failed check can stop locking until it is fixed: takes writes"]
+            stopping.isEmpty
+            ? [] : ["these failed checks can stop locking until they are fixed: " + stopping.joined(separator: ", ")]
         return
             (unsafeChecks.isEmpty
             ? []

@@ -47,8 +47,8 @@ enum HelpTopic: String, CaseIterable {
                "node-timeout": "100ms", "max-ttl": "30s", "quorum": 2,
                "drift": "standard", "prefix": "redlock:", "compatible": false,
                "connect-timeout": "2s", "trust-uptime": false, "outage-tolerance": "1m",
-               "assume-no-eviction": false, "failover-bound": "10s", "acknowledged-votes":
-               false,
+               "assume-no-eviction": false, "failover-bound": "10s",
+               "acknowledged-votes": false, "best-effort": false,
                "password-file": "…", "tls-server-name": "…", "tls-pin": "server.pem",
                "ttl": "10s", "wait": "1m", "conflict-exit-code": 1, "label": "…",
                "note": "…", "signal": "TERM", "kill-after": "5s", "max-hold": "1h",

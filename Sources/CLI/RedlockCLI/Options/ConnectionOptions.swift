@@ -114,7 +114,7 @@ struct ClientOptions: ParsableArguments {
     )
     var trustUptime: Bool = false
 
-    @Flag(name: .long, help: "Let servers vote that do not show their eviction settings.")
+    @Flag(name: .long, help: "Let servers vote that show neither their eviction policy nor their evictions.")
     var assumeNoEviction: Bool = false
 
     @Option(
@@ -169,20 +169,23 @@ struct ClientOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "How long a replaced primary can stay writable; `redlock init` records it for all clients.",
+            "How long a replaced primary can stay writable, in place of acknowledged votes; `redlock init` records it for all clients.",
             valueName: "duration"
         ),
         transform: DurationArgument.option
     )
     var failoverBound: Duration?
 
+    @Flag(help: "Have replicas acknowledge votes even where a --failover-bound was declared.")
+    var acknowledgedVotes: Bool = false
+
     @Flag(
         help: ArgumentHelp(
-            "Require that a replica has each grant and extension of a Sentinel group or cluster.",
-            discussion: "`redlock init` records it for all clients; it needs two replicas."
+            "Lock without quarantines, as on a shared cache: an eviction, restart or failover can give a lock two holders.",
+            discussion: "`redlock init` records it, and all clients must agree."
         )
     )
-    var acknowledgedVotes: Bool = false
+    var bestEffort: Bool = false
 
     /// What these options say, for `Settings`.
     var partialSettings: PartialSettings {
@@ -201,6 +204,7 @@ struct ClientOptions: ParsableArguments {
             keyPrefix: prefix,
             failoverBound: failoverBound,
             acknowledgesVotes: acknowledgedVotes ? true : nil,
+            isBestEffort: bestEffort ? true : nil,
             passwordFile: passwordFile,
             tlsServerName: tlsServerName,
             pinnedCertificateFile: tlsPin

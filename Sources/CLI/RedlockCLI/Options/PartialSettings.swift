@@ -33,6 +33,7 @@ struct PartialSettings: Equatable, Sendable {
     var keyPrefix: String?
     var failoverBound: Duration?
     var acknowledgesVotes: Bool?
+    var isBestEffort: Bool?
     var passwordFile: String?
     var tlsServerName: String?
     var pinnedCertificateFile: String?

@@ -40,7 +40,7 @@ struct Setting: Sendable {
         Setting("compatible", \.isCompatible) { try $0.flag() },
         Setting("trust-uptime", \.trustsUptime) { try $0.flag() },
         Setting("assume-no-eviction", \.assumesNoEviction) { try $0.flag() },
-        // False would make every update switch them off.
+        Setting("best-effort", \.isBestEffort) { try $0.flag() },
         Setting("acknowledged-votes", \.acknowledgesVotes) { try $0.flag() ? true : nil },
         Setting("quorum", \.quorum) { try quorumOption($0.scalar()) },
         Setting("drift", \.drift) { try DriftArgument.parse($0.scalar()) },

@@ -108,6 +108,7 @@ extension PartialSettings {
         configuration.trustsServerUptime = trustsUptime ?? false
         configuration.failoverBound = failoverBound
         configuration.acknowledgesVotes = acknowledgesVotes
+        configuration.isBestEffort = isBestEffort ?? false
         configuration.assumesNoEviction = assumesNoEviction ?? false
         return configuration
     }

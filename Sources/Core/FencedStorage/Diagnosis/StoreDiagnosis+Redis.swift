@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Hiredis
+import LockCore
 import RedisTransport
 import RedlockSupport
 
 /// See https://redis.io/docs/latest/commands/info/.
 extension StoreDiagnosis {
-    package struct RedisFacts: Sendable {
-        /// The fields of `INFO`.
+    struct RedisFacts: Sendable {
+        var server: ServerFacts
+        /// The fields of `INFO`, for those that only a diagnosis reads.
         var information: [Substring: Substring]
         /// The settings about fsync; nil if this user may not read them.
         var settings: [String: String]?
@@ -25,7 +27,13 @@ extension StoreDiagnosis {
         hasKeysThatExpire: Bool,
         keys: [String]
     ) async throws {
-        let information = RedisDataServer.facts(in: try await redis.ask(["INFO"], isRead: true).text ?? "")
+        let text: String = try await redis.ask(["INFO"], isRead: true).text ?? ""
+        let lines: [[Substring]] = text.split(whereSeparator: \.isNewline).map {
+            $0.split(separator: ":", maxSplits: 1)
+        }
+        let information: [Substring: Substring] = Dictionary(lines.filter { $0.count == 2 }.map { ($0[0], $0[1]) }) {
+            $1
+        }
         server =
             information["valkey_version"].map { "Valkey \($0)" } ?? information["redis_version"].map { "Redis \($0)" }
         // Hosted servers refuse CONFIG, and a user may be kept from the keys of locks.
@@ -36,6 +44,7 @@ extension StoreDiagnosis {
         let isNode =
             nodes.endpoints.contains { $0.address == redis.connection.endpoint.address }
         let facts = RedisFacts(
+            server: ServerFacts(info: text),
             information: information,
             settings: words.map { words in
                 Dictionary(stride(from: 1, to: words.count, by: 2).map { (words[$0 - 1], words[$0]) }) { $1 }
@@ -73,6 +82,10 @@ extension StoreDiagnosis {
         let absent: [String] = keys.map { redis.connection.keyTag + $0 + "-absent" }
         do {
             for key in absent {
+                let probe: [String] = ["EVAL", "return 1", "2", key, key + "-too"]
+                if try await redis.connection.ask(probe, isRead: true).error?.hasPrefix("CROSSSLOT") == true {
+                    return .fail(.primary, "it refuses scripts with several keys", RedisDataServer.shardingRemedy)
+                }
                 guard let error = try await redis.connection.ask(["SET", key, "", "XX"], isRead: true).error else {
                     return nil
                 }
@@ -90,11 +103,15 @@ extension StoreDiagnosis {
         return readOnlyUser
     }
 
-    package static func findings(_ facts: RedisFacts) -> [Finding] {
+    static func findings(_ facts: RedisFacts) -> [Finding] {
         let failover: Finding =
-            facts.information["connected_slaves"] ?? "0" == "0"
+            facts.server.replication.hasReplicas == .no
             ? .pass(.failover, "no replica is connected")
-            : .unknown(.failover, "a failover can lose the latest writes", "disable failover")
+            : .unknown(
+                .failover,
+                "it \(facts.server.replication.hasReplicas == .yes ? "has" : "may have") replicas; a failover can lose the latest writes",
+                "disable failover"
+            )
         let separation: Finding =
             facts.grantsLocks
             ? .fail(
@@ -118,9 +135,10 @@ extension StoreDiagnosis {
     )
 
     private static func durability(_ facts: RedisFacts) -> Finding {
-        if RedisDataServer.hasSkippedWrites(facts.information) { return skippedWrites }
-        guard facts.information["aof_enabled"] != "0" else {
-            return .fail(.durability, "it writes no append-only file", "set appendonly yes and appendfsync always")
+        if facts.server.hasAppendOnlyFile == true, facts.server.hasSkippedWrites { return skippedWrites }
+        guard facts.server.hasAppendOnlyFile == true else {
+            let verb: String = facts.server.hasAppendOnlyFile == nil ? "shows" : "writes"
+            return .fail(.durability, "it \(verb) no append-only file", "set appendonly yes and appendfsync always")
         }
         guard let policy = facts.settings?["appendfsync"] else {
             return .unknown(
@@ -143,21 +161,22 @@ extension StoreDiagnosis {
     }
 
     private static func eviction(_ facts: RedisFacts) -> Finding {
-        guard let policy = facts.information["maxmemory_policy"] else {
-            return .unknown(.eviction, "it does not report maxmemory-policy", "check that it is noeviction")
+        guard let problem = facts.server.evictionProblem(hasKeysThatExpire: facts.hasKeysThatExpire, allowsLoss: false)
+        else {
+            let policy: String = "maxmemory-policy is \((facts.server.evictionPolicy ?? "").printable())"
+            return .pass(.eviction, facts.server.memoryLimitBytes == 0 ? "it has no memory limit" : policy)
         }
-        if facts.information["maxmemory"] == "0" { return .pass(.eviction, "it has no memory limit") }
-        guard policy.hasPrefix("allkeys") || facts.hasKeysThatExpire && policy.hasPrefix("volatile") else {
-            return .pass(.eviction, "maxmemory-policy is \(policy)")
-        }
-        return .fail(.eviction, "maxmemory-policy is \(policy)", "set maxmemory-policy noeviction")
+        return .fail(.eviction, problem.reason, problem.remedy)
     }
 
     private static func primary(_ facts: RedisFacts) -> Finding {
-        if facts.information["cluster_enabled"] == "1", !facts.isClusterURL {
+        if facts.server.isClusterNode == true, !facts.isClusterURL {
             return .fail(.primary, "it is a part of a cluster", "use a redis+cluster:// URL")
         }
-        guard facts.information["role"] == "master" else {
+        if let product = facts.server.unsupportedProduct {
+            return .fail(.primary, "it is \(product), which is not supported", "use Redis or Valkey")
+        }
+        guard facts.server.isMaster != false else {
             return .fail(.primary, "it is a replica", "give the address of its primary")
         }
         func number(_ name: Substring) -> Int64? { facts.information[name].flatMap { Int64($0) } }
@@ -174,6 +193,6 @@ extension StoreDiagnosis {
                 "connect a replica, or set min-replicas-to-write 0"
             )
         }
-        return .pass(.primary, "it is a primary")
+        return .pass(.primary, facts.server.isMaster == true ? "it is a primary" : "it accepts writes")
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Hiredis
+import LockCore
 package import Logging
 package import NIOCore
 import NIOPosix
@@ -24,6 +25,9 @@ package final class RedisDataConnection: @unchecked Sendable {
         package var replyTimeout = Duration.seconds(5)
         /// The longest reply that is read.
         package var maximumReplyBytes = 16 * 1024 * 1024
+
+        /// Whether every command is refused while the server may evict keys without an expiry.
+        package var refusesEviction: Bool = false
 
         /// The defaults.
         package init(name: String) {
@@ -52,6 +56,7 @@ package final class RedisDataConnection: @unchecked Sendable {
     /// Whether the server has lost confirmed writes; then every command is refused, because a repair can restore them.
     package var hasSkippedWrites: Bool { isDataIncomplete.load(ordering: .relaxed) }
     private let isDataIncomplete: Atomic<Bool> = Atomic(false)
+    private var evictionProblem: (reason: String, remedy: String)?
     private let nextNumber = Atomic<UInt64>(0)
 
     private struct Question {
@@ -75,9 +80,10 @@ package final class RedisDataConnection: @unchecked Sendable {
         self.configuration = configuration
         self.eventLoop = eventLoop
         self.logger = logger
-        keyTag = endpoint.topology == .cluster && configuration.routingKey == nil ? "{redlock-store}" : ""
+        let isSharded: Bool = endpoint.topology == .cluster || endpoint.isSharded
+        keyTag = isSharded && configuration.routingKey == nil ? "{redlock-store}" : ""
         hashSlot = HashSlot.of(configuration.routingKey ?? keyTag)
-        guard endpoint.topology != .cluster || HashSlot.tag(of: configuration.routingKey ?? keyTag) != nil else {
+        guard !isSharded || HashSlot.tag(of: configuration.routingKey ?? keyTag) != nil else {
             throw StorageError(
                 .invalidArgument,
                 "in a cluster, the key prefix needs the {tag} of the keys that it guards"
@@ -159,6 +165,13 @@ package final class RedisDataConnection: @unchecked Sendable {
             let problem: String = "\(endpoint) has lost data: \(SkippedWrites.reason); \(Self.skippedWritesRemedy)"
             return question.continuation.resume(throwing: StorageError(.refused, problem))
         }
+        if let evictionProblem {
+            let problem: String =
+                "\(endpoint) cannot keep fencing tokens: \(evictionProblem.reason); \(evictionProblem.remedy)"
+            question.continuation.resume(throwing: StorageError(.refused, problem))
+            // The next connection reads the settings again.
+            return reconnect()
+        }
         encoder.begin()
         for word in question.command { encoder.append(word) }
         let receiver = Receiver(question.continuation, endpoint: endpoint, isRead: question.isRead)
@@ -221,9 +234,11 @@ extension RedisDataConnection: NodeLinkDelegate {
     /// Sends what has waited for the connection.
     package func linkBecameReady(_ node: Int, handshakeReplies: [RESPValue]) {
         connectionCount.add(1, ordering: .relaxed)
-        let isIncomplete: Bool = RedisDataServer.hasSkippedWrites(
-            RedisDataServer.facts(in: handshakeReplies.last?.string ?? "")
-        )
+        let facts: ServerFacts = ServerFacts(info: handshakeReplies.last?.string ?? "")
+        if configuration.refusesEviction {
+            evictionProblem = facts.evictionProblem(hasKeysThatExpire: false, allowsLoss: endpoint.allowsDataLoss)
+        }
+        let isIncomplete: Bool = facts.hasAppendOnlyFile == true && facts.hasSkippedWrites
         isDataIncomplete.store(isIncomplete && !endpoint.allowsDataLoss, ordering: .relaxed)
         isConnecting = false
         let ready = waiting

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Hiredis
+import LockCore
 import Logging
 package import RedisTransport
 package import RedlockSupport
@@ -140,8 +141,11 @@ package final class RedisDataServer: RedisScriptRunner {
             passing == nil ? .refused : .unreachable,
             cause: error.hasPrefix("NOPERM") ? .permission : nil,
             "\(contents) in \(connection.endpoint) answered: \(error.printable())"
+                + (error.hasPrefix("CROSSSLOT") ? "; \(Self.shardingRemedy)" : "")
         )
     }
+
+    static let shardingRemedy: String = "it spreads keys over shards: add ?sharded=true to the URL"
 
     /// What a server answers that cannot serve now, and may do so later; nothing was written then.
     private static let passingErrors: Set<Substring> = [
@@ -156,67 +160,25 @@ package final class RedisDataServer: RedisScriptRunner {
     /// - Parameter hasKeysThatExpire: whether some of the data ends by itself, which servers may be set to delete earlier.
     /// - Throws: `StorageError` with `refused`, which tells what to change.
     package func examine(hasKeysThatExpire: Bool = false) async throws {
-        let information = try await ask(["INFO"], isRead: true).text ?? ""
-        if let problem = Self.problem(
-            ofServer: information,
-            at: connection.endpoint,
-            hasKeysThatExpire: hasKeysThatExpire
-        ) {
+        let facts: ServerFacts = ServerFacts(info: try await ask(["INFO"], isRead: true).text ?? "")
+        if let problem = facts.problemForStore(at: connection.endpoint, hasKeysThatExpire: hasKeysThatExpire) {
             // The address may lead to the primary again after a failover.
-            if Self.facts(in: information)["role"] == "slave" { connection.reconnect() }
+            if facts.isMaster == false { connection.reconnect() }
             throw StorageError(.refused, "\(connection.endpoint) cannot store \(contents): \(problem)")
+        }
+        // The option renames every key, so by mistake it would start an empty store.
+        if connection.endpoint.isSharded, connection.endpoint.topology != .cluster,
+            try await connection.ask(["EVAL", "return 1", "2", "a", "b"], isRead: true) == .integer(1)
+        {
+            throw StorageError(
+                .refused,
+                "\(connection.endpoint) does not spread keys over shards: remove sharded=true from the URL"
+            )
         }
         examination.withLock { $0 = (connectionNumber, hasKeysThatExpire) }
     }
 
     private var connectionNumber: Int { connection.connectionCount.load(ordering: .relaxed) }
-
-    /// The fields of an answer to `INFO`.
-    package static func facts(in information: String) -> [Substring: Substring] {
-        var facts: [Substring: Substring] = [:]
-        for line in information.split(whereSeparator: \.isNewline) {
-            let parts = line.split(separator: ":", maxSplits: 1)
-            if parts.count == 2 { facts[parts[0]] = parts[1] }
-        }
-        return facts
-    }
-
-    static func hasSkippedWrites(_ facts: [Substring: Substring]) -> Bool {
-        facts["aof_enabled"] == "1"
-            && SkippedWrites.areReported(
-                unexpectedErrorReplies: facts["unexpected_error_replies"].flatMap { Int64($0) },
-                hasPermissionErrors: facts["errorstat_NOPERM"] != nil
-            )
-    }
-
-    /// What stands against a server, and what to do, by what it says of itself; see https://redis.io/docs/latest/commands/info/.
-    package static func problem(
-        ofServer information: String,
-        at endpoint: RedisEndpoint? = nil,
-        hasKeysThatExpire: Bool = false
-    ) -> String? {
-        let facts = facts(in: information)
-        let allowsLoss: Bool = endpoint?.allowsDataLoss == true
-        if facts["redis_mode"] ?? facts["server_mode"] == "sentinel" {
-            return
-                "it is a Sentinel, which keeps no data; use \(RedisEndpoint.url(of: endpoint, as: "sentinel"))/SERVICE"
-        }
-        if facts["cluster_enabled"] == "1", endpoint?.topology != .cluster {
-            return "it is a part of a cluster; use \(RedisEndpoint.url(of: endpoint, as: "cluster"))"
-        }
-        if facts["role"] == "slave" { return "it is a replica; give the address of its primary" }
-        if let policy = facts["maxmemory_policy"], facts["maxmemory"] != "0",
-            policy.hasPrefix("allkeys") || hasKeysThatExpire && policy.hasPrefix("volatile") && !allowsLoss
-        {
-            return "it evicts keys; set maxmemory-policy noeviction"
-                + (policy.hasPrefix("volatile") ? ", or accept that with ?allow-data-loss=true in the URL" : "")
-        }
-        if facts["aof_enabled"] == "0", !allowsLoss {
-            return "a restart would lose its latest writes; set appendonly yes, and appendfsync always to survive a "
-                + "power failure too; or accept that with ?allow-data-loss=true in the URL"
-        }
-        return nil
-    }
 }
 
 // MARK: - Answers

@@ -19,8 +19,8 @@ public import RedlockSupport
 /// One script compares the token, keeps it under a key of its own, and then runs the command or script of the caller.
 /// Redis undoes nothing: if the command fails, the token stays, which refuses only stale holders.
 ///
-/// The server that has the data need not be one of the nodes that grant the lock. It must not evict keys that have no
-/// end (`maxmemory-policy noeviction` or `volatile-…`): the key of a token is one, and stays for as long as the data
+/// The server that has the data need not be one of the nodes that grant the lock. It must show that it evicts no keys without
+/// an end (`maxmemory-policy noeviction` or `volatile-…`): the key of a token is one, and stays for as long as the data
 /// may be written. Otherwise, what the server forgets, it forgets with its tokens: with a replica that lags and takes
 /// over, or without an append-only file that is synced always, writes that were confirmed may be gone. In a cluster,
 /// the keys of the tokens must be in the slot of the data; see ``Configuration/tokenPrefix``.
@@ -43,6 +43,7 @@ public final class RedisGuard: FencedStore {
         fileprivate var connection: RedisDataConnection.Configuration {
             var connection = RedisDataConnection.Configuration(name: "redlock-guard")
             connection.routingKey = tokenPrefix
+            connection.refusesEviction = true
             connection.connectTimeout = connectTimeout
             connection.replyTimeout = replyTimeout
             connection.maximumReplyBytes = maximumReplyBytes

@@ -22,8 +22,14 @@ package enum Refusal: Hashable, Sendable {
     case maximumTTL(enrolledMilliseconds: Int64)
     /// The record spreads lock names over another number of partitions than the client.
     case otherPartitions(count: Int)
-    /// The client requires acknowledged votes, and the node was enrolled without them.
+    /// The server may have replicas, and was enrolled without acknowledged votes, which it or this client needs.
     case votesNotAcknowledged
+    /// Its votes must be acknowledged, which a user without `INFO` cannot check.
+    case replicasUnknown
+    /// The set and the client disagree on best effort; the value is that of the set.
+    case otherPolicy(isBestEffort: Bool)
+    /// The server is neither Redis nor Valkey.
+    case unsupported(product: String)
 
     /// What lies at the place of the record is none.
     case unreadableRecord
@@ -107,7 +113,17 @@ package enum AdmissionJudgement: Hashable, Sendable {
         expecting membership: Membership,
         assumesNoEviction: Bool = false
     ) -> Self {
-        if let refusal = refusal(of: facts, place.record, assumesNoEviction: assumesNoEviction) {
+        if let record = place.record, record.belongs(to: membership),
+            (record.votes == .bestEffort) != membership.isBestEffort
+        {
+            return .refuse(.otherPolicy(isBestEffort: !membership.isBestEffort))
+        }
+        if let refusal = refusal(
+            of: facts,
+            place.record,
+            assumesNoEviction: assumesNoEviction,
+            isBestEffort: membership.isBestEffort
+        ) {
             return .refuse(refusal)
         }
         switch place {
@@ -128,6 +144,12 @@ package enum AdmissionJudgement: Hashable, Sendable {
         let isWithinMaximumTTL = membership.maximumTTLMilliseconds <= record.maximumTTLMilliseconds
         guard isWithinMaximumTTL else {
             return .refuse(.maximumTTL(enrolledMilliseconds: record.maximumTTLMilliseconds))
+        }
+        // A new enrolment costs nothing here, and keeps tokens from repeating after a restart or a promotion.
+        guard !membership.isBestEffort else {
+            let isSame: Bool = record.runID == facts.runID && record.formerReplicationID == facts.formerReplicationID
+            return isSame || facts.refusesInformation || record.runID == nil
+                ? .recordStands(record) : .enrol(.restarted)
         }
         guard let isSameProcess = isSameProcess(facts, as: record) else { return .refuse(.restartsUnknown) }
         if record.isDurable, facts.isKnownVolatile {
@@ -155,12 +177,20 @@ package enum AdmissionJudgement: Hashable, Sendable {
     }
 
     /// Why a server can neither vote nor be enrolled, whichever set its record belongs to.
-    package static func refusal(of facts: ServerFacts, _ record: NodeRecord?, assumesNoEviction: Bool) -> Refusal? {
+    package static func refusal(
+        of facts: ServerFacts,
+        _ record: NodeRecord?,
+        assumesNoEviction: Bool,
+        isBestEffort: Bool = false
+    ) -> Refusal? {
         if let refusal = refusal(of: facts) { return refusal }
+        guard !isBestEffort else { return nil }
         if facts.runID == nil, facts.persistsScripts { return .restartsUnknown }
+        // With a counter, each eviction is detected before the next vote counts.
+        if facts.evicts == .yes, facts.evictedKeys == nil { return .evicting(policy: facts.evictionPolicy ?? "") }
         // A user without INFO relies on the client that enrolled the node.
         let isVouchedFor: Bool = assumesNoEviction || facts.refusesInformation && record != nil
-        if facts.isEvictionUnknown, !isVouchedFor { return .evictionUnknown }
+        if facts.evicts == .unknown, facts.evictedKeys == nil, !isVouchedFor { return .evictionUnknown }
         // No write reaches the old file, so nothing can retract its claim before a restart loads it.
         let hasStaleFile: Bool =
             record?.isDurable == true && facts.hasAppendOnlyFile == false && record?.hasSameFiles(as: facts) == true
@@ -173,8 +203,7 @@ package enum AdmissionJudgement: Hashable, Sendable {
         // Before its role: a replica of a cluster is told as what it belongs to.
         if facts.isClusterNode == true { return .clusterNode }
         if facts.isMaster == false { return .replica }
-        // With a counter, each eviction is detected before the next vote counts.
-        return facts.mayEvict && facts.evictedKeys == nil ? .evicting(policy: facts.evictionPolicy ?? "") : nil
+        return facts.unsupportedProduct.map(Refusal.unsupported)
     }
 
     /// Whether the server process is still the enrolled one; nil if there is no way to tell.

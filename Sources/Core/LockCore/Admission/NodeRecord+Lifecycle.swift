@@ -57,7 +57,7 @@ extension NodeRecord {
     ) -> NodeRecord {
         var record: NodeRecord = self
         record.isConfirmed = isConfirmed || isSetConfirmed
-        record.isDurable = facts.canClaimDurability || isDurable && !facts.mayLoseSyncedKeys
+        record.isDurable = votes == .direct && facts.canClaimDurability || isDurable && !facts.mayLoseSyncedKeys
         record.filesID = filesID ?? facts.filesID
         record.runID = facts.runID ?? runID
         guard predatesRestart(of: facts) else { return record }
@@ -93,6 +93,6 @@ extension NodeRecord {
     package mutating func allowForFailover(bound: Int64?, fork: Int64) {
         (failoverBoundMilliseconds, forkMilliseconds) = (bound, fork)
         quarantineMilliseconds += fork
-        if bound != nil { isDurable = false }
+        if bound != nil || votes != .direct { isDurable = false }
     }
 }

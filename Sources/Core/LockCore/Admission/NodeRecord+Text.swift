@@ -7,7 +7,9 @@ extension NodeRecord {
     /// Listed among the members during a change, so that clients that know no joint quorum refuse the record.
     private static let changeMarker: String = "(set is changing: upgrade this client)"
 
-    /// Appended to the node's name, so that clients that do not wait for acknowledgements refuse the record.
+    /// Stands in `node` unless votes are direct, so that clients that know no other policy refuse the record.
+    private static let upgradeNotice: String = "(upgrade this client)"
+    /// How 0.4.0 recorded acknowledged votes in `node`.
     private static let acknowledgementSuffix: String = " (acknowledged votes: upgrade this client)"
 
     static func list(_ names: [String]) -> String { names.map(escaped).joined(separator: ",") }
@@ -26,7 +28,7 @@ extension NodeRecord {
             ("former-history", formerReplicationID.map(Self.escaped) ?? "-"),
             ("durable", isDurable ? "yes" : "no"),
             ("evicted", "\(evictedKeys)"),
-            ("node", Self.escaped(node + (acknowledgesVotes ? Self.acknowledgementSuffix : ""))),
+            ("node", Self.escaped(votes == .direct ? node : Self.upgradeNotice)),
             ("members", Self.list(members + (roster.joining == nil ? [] : [Self.changeMarker]))),
         ]
         if isNewReason { values.append(("cause", reason.rawValue)) }
@@ -35,10 +37,11 @@ extension NodeRecord {
         if roster.epoch > 0 { values.append(("epoch", "\(roster.epoch)")) }
         if let joining = roster.joining { values.append(("joining", Self.list(joining))) }
         if partitionCount > 1 { values.append(("partitions", "\(partitionCount)")) }
-        if let failoverBoundMilliseconds { values.append(("failover-bound", "\(failoverBoundMilliseconds)")) }
+        if let failoverBoundMilliseconds {
+            values += [("failover-bound", "\(failoverBoundMilliseconds)"), ("bound-source", "declared")]
+        }
         if forkMilliseconds > 0 { values.append(("fork", "\(forkMilliseconds)")) }
-        if let boundSource { values.append(("bound-source", boundSource.rawValue)) }
-        if peersAcknowledgeVotes { values.append(("peer-votes", "acknowledged")) }
+        if votes != .direct { values += [("votes", votes.rawValue), ("name", Self.escaped(node))] }
         values += (group?.fields ?? []) + (predecessor?.fields ?? [])
         return (id.description, values.map { "\($0)=\($1)" }.joined(separator: " "))
     }
@@ -90,22 +93,26 @@ extension NodeRecord {
         self.formerReplicationID = formerReplicationID
         self.isDurable = durable.elementsEqual("yes".utf8)
         self.evictedKeys = evictedKeys
-        let name: String = Self.unescaped(node)
-        self.acknowledgesVotes = name.utf8.reversed().starts(with: Self.acknowledgementSuffix.utf8.reversed())
+        let name: String = fields.text("name") ?? Self.unescaped(node)
+        let hasSuffix: Bool = name.utf8.reversed().starts(with: Self.acknowledgementSuffix.utf8.reversed())
         self.node = String(
-            decoding: name.utf8.dropLast(acknowledgesVotes ? Self.acknowledgementSuffix.utf8.count : 0),
+            decoding: name.utf8.dropLast(hasSuffix ? Self.acknowledgementSuffix.utf8.count : 0),
             as: UTF8.self
         )
+        guard let votes = VotePolicy(rawValue: fields.text("votes") ?? (hasSuffix ? "acknowledged" : "direct")) else {
+            return nil
+        }
+        self.votes = votes
         self.roster = Roster(
             epoch: number("epoch") ?? 0,
             members: members.filter { $0 != Self.changeMarker },
             joining: fields.list("joining")
         )
         self.partitionCount = Int(number("partitions") ?? 1)
-        self.failoverBoundMilliseconds = number("failover-bound")
+        // A bound that an earlier release derived from the settings does not hold for a frozen primary.
+        self.failoverBoundMilliseconds = fields.text("bound-source") == "declared" ? number("failover-bound") : nil
+        self.hasAmbiguousBound = value("failover-bound") != nil && value("bound-source") == nil
         self.forkMilliseconds = number("fork") ?? 0
-        self.boundSource = fields.text("bound-source").flatMap(FailoverBound.Source.init)
-        self.peersAcknowledgeVotes = fields.text("peer-votes") == "acknowledged"
         self.group = ReplicaGroup(fields)
         self.predecessor = Predecessor(fields)
         guard max(roster.epoch, failoverBoundMilliseconds ?? 0, forkMilliseconds) <= 1 << 40,

@@ -50,12 +50,24 @@ package struct Membership: Hashable, Sendable {
     /// The longest TTL that the client may ask for.
     package var maximumTTLMilliseconds: Int64
 
+    package var isBestEffort: Bool = false
+
     /// The membership of one node of a list.
     package init(node: String, members: [String], maximumTTLMilliseconds: Int64) {
         self.node = node
         self.roster = Roster(members: members)
         self.maximumTTLMilliseconds = maximumTTLMilliseconds
     }
+}
+
+/// When the vote of a node counts; the raw values stand in the records.
+package enum VotePolicy: String, Hashable, Sendable {
+    /// When the server has replied: it has no replica, or a declared failover bound.
+    case direct
+    /// When enough replicas have it.
+    case acknowledged
+    /// Always, although the server may have lost locks.
+    case bestEffort = "best-effort"
 }
 
 /// The record that a node keeps of its own enrolment.
@@ -111,19 +123,17 @@ package struct NodeRecord: Hashable, Sendable {
     /// Over how many hash slots the lock names are spread.
     package var partitionCount: Int
 
-    /// How long a replaced primary can stay writable, as declared or derived at `init`; nil if unknown.
+    /// How long a replaced primary can stay writable, as an operator declared it.
     package var failoverBoundMilliseconds: Int64?
 
-    /// Nil in the records of clients up to 0.3.0.
-    package var boundSource: FailoverBound.Source?
+    /// Whether the record has a bound that may have been declared or derived, as in the format of 0.3.0.
+    var hasAmbiguousBound: Bool = false
 
-    /// Whether a vote counts only when a replica has it.
-    package var acknowledgesVotes: Bool = false
+    package var votes: VotePolicy = .direct
 
-    /// Whether the replicated members of the set acknowledge votes; set on the other members, so that any majority knows it.
-    package var peersAcknowledgeVotes: Bool = false
+    package var acknowledgesVotes: Bool { votes == .acknowledged }
 
-    /// Nil for a server without replicas, and in the records of clients up to 0.3.0.
+    /// Nil without acknowledged votes or a bound.
     package var group: ReplicaGroup?
 
     /// Set while a proof about the last failover could still shorten the quarantine.

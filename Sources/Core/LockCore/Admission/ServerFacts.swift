@@ -14,8 +14,10 @@ package struct ServerFacts: Hashable, Sendable {
     package var refusesInformation: Bool = false
     /// How long the process has run, by the server's wall clock.
     package var uptimeSeconds: Int64?
-    /// Whether a replica is attached or was recently, and so has a copy of the record.
+    /// Whether a replica may have a copy of the record, even if it has left recently.
     package var hasReplicas: Bool = false
+    /// Whether replicas use Valkey's dual-channel protocol, which counts each full synchronization as a partial one too.
+    package var hasDualChannel: Bool = false
     /// A digest of the path of the append-only file.
     package var filesID: String?
     /// Whether a rewrite of the append-only file is scheduled, running or has failed; a new file is complete only after one.
@@ -58,8 +60,8 @@ package struct ServerFacts: Hashable, Sendable {
     /// What the server calls itself, with its version, for people.
     package var software: String?
 
-    /// `redis_version`.
-    package var version: String?
+    /// The name of a product that accepts the commands of Redis, but is not known to keep its guarantees.
+    package var unsupportedProduct: String?
 
     package var replication: ReplicationStatus = ReplicationStatus()
 
@@ -91,14 +93,21 @@ package struct ServerFacts: Hashable, Sendable {
         isDurable && !refusesInformation && !isRewritePending && !mayLoseSyncedKeys
     }
 
-    /// Whether the known settings neither rule eviction out nor show it.
-    package var isEvictionUnknown: Bool {
-        memoryLimitBytes != 0 && evictionPolicy != "noeviction" && (memoryLimitBytes == nil || evictionPolicy == nil)
+    /// Whether the server deletes keys that have not expired, to make room.
+    package var evicts: Fact {
+        if memoryLimitBytes == 0 || evictionPolicy == "noeviction" { return .no }
+        return evictionPolicy == nil ? .unknown : .yes
     }
 
-    /// Whether the server may delete keys that have not expired, to make room.
-    package var mayEvict: Bool {
-        guard let memoryLimitBytes, memoryLimitBytes > 0, let evictionPolicy else { return false }
-        return evictionPolicy != "noeviction"
+    /// The same for keys without an expiry; only the policies of Redis are known to spare them.
+    package var evictsPersistentKeys: Fact {
+        ["volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl"].contains(evictionPolicy) ? .no : evicts
     }
+
+    package var mayEvict: Bool { evicts != .no }
+}
+
+/// What a server shows about itself; what it does not show is never assumed to be safe.
+package enum Fact: Hashable, Sendable {
+    case yes, no, unknown
 }

@@ -17,7 +17,7 @@ package struct VoteCheck: Hashable, Sendable {
         var checks: [VoteCheck] = []
         if facts.hasReplicas, !isAcknowledged, let history = facts.replication.history {
             checks.append(VoteCheck("replication", "master_replid:\(history)", failure: "its primary changed"))
-        } else if facts.hasReplicas, !isAcknowledged, let process = facts.runID {
+        } else if facts.hasReplicas, facts.replication.history == nil, let process = facts.runID {
             checks.append(VoteCheck("server", "run_id:\(process)", failure: "its primary changed"))
         }
         if facts.mayEvict, let count = facts.evictedKeys {

@@ -78,6 +78,7 @@ package final class PeerLinks {
         guard let address = RedisEndpoint.Address(hostAndPort: text) else { return nil }
         var endpoint: RedisEndpoint = owner.endpoint
         (endpoint.address, endpoint.topology, endpoint.database) = (address, .direct, 0)
+        endpoint.tls?.serverName = owner.endpoint.serverName(for: address)
         var configuration: NodeLink.Configuration = owner.configuration
         (configuration.handshakeCommands, configuration.replyTimeout) = ([], configuration.connectTimeout)
         (configuration.adaptsToLatency, configuration.replyTimeoutHint) = (false, "")

@@ -7,20 +7,10 @@ import RedlockSupport
 package struct SentinelMonitoring: Sendable {
     /// After how long they consider the primary down.
     package var detectionMilliseconds: Int64?
-    /// The last `run_id` of each replica that they could promote, by address; nil if they refuse to list them.
-    package var replicas: [String: String]?
-    /// How many more they count without listing them, as with `replica-announced no`.
-    package var unlistedCount: Int = 0
     /// The `run_id` of each server that a Sentinel names as the primary, by address.
     package var primaries: [String: String] = [:]
 
-    package init() {}
-
-    mutating func merge(_ other: SentinelMonitoring) {
-        replicas = other.replicas.flatMap { replicas?.merging($0) { own, _ in own } }
-        primaries.merge(other.primaries) { own, _ in own }
-        unlistedCount = max(unlistedCount, other.unlistedCount)
-    }
+    mutating func merge(_ other: SentinelMonitoring) { primaries.merge(other.primaries) { own, _ in own } }
 }
 
 /// Where a Sentinel or a cluster member says that the primary is.
@@ -30,21 +20,12 @@ struct PrimaryLocation {
     var slots: [ClosedRange<Int>] = []
     /// The other members of the cluster.
     var peers: [RedisEndpoint.Address] = []
-    /// Whether the seed can reach a majority of its group; after a lookup, whether a majority of the seeds said so.
-    var isConfirmed: Bool = true
-    /// Whether the seed's ACL hides if it can reach a majority.
-    var hidesQuorum: Bool = false
     var monitoring: SentinelMonitoring = SentinelMonitoring()
 
     /// The last one returns the address.
-    static func queries(for topology: RedisEndpoint.Topology, confirming: Bool, listingReplicas: Bool = false)
-        -> [[String]]
-    {
+    static func queries(for topology: RedisEndpoint.Topology, isSurvey: Bool) -> [[String]] {
         guard case .sentinel(let service) = topology else { return [["CLUSTER", "SLOTS"]] }
-        let names: [String] = (confirming ? ["ckquorum", "master"] : []) + (listingReplicas ? ["replicas"] : [])
-        return (names + ["get-master-addr-by-name"]).map {
-            ["SENTINEL", $0, service]
-        }
+        return ((isSurvey ? ["master"] : []) + ["get-master-addr-by-name"]).map { ["SENTINEL", $0, service] }
     }
 
     /// Parses the replies of a seed to its queries.
@@ -64,27 +45,12 @@ struct PrimaryLocation {
                 throw NodeFailure(.unreachable, "it monitors no service named \"\(service.printable())\"")
             }
             address = primary
-            guard replies.count > 2 else { return }
-            func field(_ name: String, of reply: RESPValue) -> String? {
-                let fields: [RESPValue] = reply.array ?? []
-                return zip(fields, fields.dropFirst()).first { $0.0.string == name }?.1.string
+            guard replies.count > 1, let fields = replies[0].array else { return }
+            func field(_ name: String) -> String? {
+                zip(fields, fields.dropFirst()).first { $0.0.string == name }?.1.string
             }
-            func number(_ name: String) -> Int? { field(name, of: replies[1]).flatMap { Int32($0) }.map { Int($0) } }
-            if let listed = replies.dropLast().dropFirst(2).first?.array, let count = number("num-slaves") {
-                monitoring.replicas = Dictionary(
-                    listed.map { (field("name", of: $0) ?? "", field("runid", of: $0) ?? "") }
-                ) { first, _ in first }
-                monitoring.unlistedCount = max(0, count - listed.count)
-            }
-            monitoring.primaries = [primary.text: field("runid", of: replies[1]) ?? ""]
-            monitoring.detectionMilliseconds = number("down-after-milliseconds").map { Int64($0) }
-            // The URL may list only a few Sentinels of the group.
-            guard let error = replies[0].error else { return }
-            hidesQuorum = !error.hasPrefix("NOQUORUM")
-            guard !hidesQuorum, error.firstRange(of: "majority") != nil else { return }
-            // Beside exactly half of them, no majority can elect another primary.
-            let usable: Int = error.split(separator: " ").dropFirst().first.flatMap { Int32($0) }.map { Int($0) } ?? 0
-            isConfirmed = number("num-other-sentinels").map { 2 * usable > $0 } ?? false
+            monitoring.primaries = [primary.text: field("runid") ?? ""]
+            monitoring.detectionMilliseconds = field("down-after-milliseconds").flatMap { Int32($0) }.map { Int64($0) }
             return
         }
         let shards: [(slots: ClosedRange<Int>, members: [RedisEndpoint.Address?])] = (reply.array ?? []).compactMap {

@@ -12,7 +12,7 @@ final class PrimaryLookup: NodeLinkDelegate {
 
     private let owner: NodeLink
     let awaitsMajority: Bool
-    /// Whether it waits for all Sentinels, and reads their lists of replicas.
+    /// Whether it waits for all Sentinels, and reads their settings.
     private let isSurvey: Bool
     private var links: [NodeLink] = []
     private var locations: [PrimaryLocation] = []
@@ -30,17 +30,14 @@ final class PrimaryLookup: NodeLinkDelegate {
         (self.owner, self.awaitsMajority, self.isSurvey) = (owner, awaitsMajority, isSurvey)
         self.completion = completion
         var configuration: NodeLink.Configuration = owner.configuration
-        configuration.handshakeCommands = PrimaryLocation.queries(
-            for: owner.endpoint.topology,
-            confirming: isSurvey || owner.primaryObserver != nil,
-            listingReplicas: isSurvey
-        )
+        configuration.handshakeCommands = PrimaryLocation.queries(for: owner.endpoint.topology, isSurvey: isSurvey)
         configuration.replyLimits = ReplyLimits(maximumReplyBytes: 16 << 20, maximumArrayElements: HashSlot.count)
         // Sentinels often have no password although the servers do.
         configuration.toleratesRefusedCredentials = owner.endpoint.topology != .cluster
         links = seeds.enumerated().map { index, address in
             var seed: RedisEndpoint = owner.endpoint
             (seed.address, seed.topology, seed.database) = (address, .direct, 0)
+            seed.tls?.serverName = owner.endpoint.serverName(for: address)
             if let own = seed.sentinelCredentials {
                 (seed.username, seed.password, seed.credentialsProvider) = (own.username, own.password, nil)
             }
@@ -83,7 +80,6 @@ final class PrimaryLookup: NodeLinkDelegate {
         links[node].close()
         if locations.count + failures.count == links.count
             || !isSurvey && locations.contains(where: { votes(for: $0) > links.count / 2 })
-                && locations.allSatisfy(\.isConfirmed)
         {
             finish()
         }
@@ -94,14 +90,7 @@ final class PrimaryLookup: NodeLinkDelegate {
         cancel()
         // A tie is broken at random, so that a retry can reach the other candidate.
         if var best = locations.shuffled().max(by: { votes(for: $0) < votes(for: $1) }) {
-            // Fewer than three Sentinels are not a whole group, so they must vouch for the others.
-            let confirmations: Int = locations.count {
-                $0.address == best.address && $0.isConfirmed && (!$0.hidesQuorum || links.count >= 3)
-            }
-            best.isConfirmed = confirmations > links.count / 2
             for other in locations { best.monitoring.merge(other.monitoring) }
-            // A Sentinel that refuses this client can still promote a replica.
-            if failures.contains(where: \.isPermanent) { best.monitoring.replicas = nil }
             return completion(.success(best))
         }
         let kind: NodeFailure.Kind = (failures.first { !$0.isPermanent } ?? failures[0]).kind

@@ -92,22 +92,27 @@ public struct RedlockConfiguration: Sendable {
     /// and an address never moves to a server that was started from a copy of the data.
     public var trustsServerUptime: Bool = false
 
-    /// Whether a server that does not show its eviction settings may vote; false by default.
+    /// Whether a server that shows neither its eviction policy nor its evictions may vote; false by default.
     ///
     /// If such a server does evict keys, two clients can hold one lock.
     public var assumesNoEviction: Bool = false
 
     /// How long a replaced primary can stay writable after a failover; nil uses the bound in the node records.
     ///
-    /// Enrolment records it for all clients. After a failover that is not proved lossless, the node has no vote for this time
-    /// plus the quarantine.
+    /// Without a bound, a vote on a server with replicas counts only when they have it. Enrolment records the bound for all
+    /// clients. After a failover that is not proved lossless, the node has no vote for this time plus the quarantine.
     public var failoverBound: Duration?
 
-    /// Whether a grant or extension on a Sentinel group or cluster counts only when a replica has it; nil follows the node records.
+    /// Set to true to have replicas acknowledge votes even under a ``failoverBound``.
     ///
-    /// Enrolment records it for all clients, and needs two replicas. An isolated or frozen primary then grants nothing, and
-    /// leases can survive its crash. A client that sets it to true refuses nodes that were enrolled without it.
+    /// A client that sets it refuses replicated nodes that were enrolled without acknowledged votes.
     public var acknowledgesVotes: Bool?
+
+    /// Whether servers vote without a quarantine, although they may have lost locks; false by default.
+    ///
+    /// An eviction, a restart or a failover can then give a lock two holders, so use it only where that merely wastes work.
+    /// Enrolment records it, and the nodes refuse clients that disagree.
+    public var isBestEffort: Bool = false
 
     /// Over how many hash slots of a Redis Cluster a new set spreads its lock names, from 1 to 16.
     ///
@@ -168,7 +173,8 @@ public struct RedlockConfiguration: Sendable {
         drift: DriftProfile? = nil,
         keyPrefix: String? = nil,
         label: String? = nil,
-        maximumQueuedAcquires: Int? = nil
+        maximumQueuedAcquires: Int? = nil,
+        isBestEffort: Bool = false
     ) {
         if let nodeTimeout { self.nodeTimeout = nodeTimeout }
         if let connectTimeout { self.connectTimeout = connectTimeout }
@@ -184,6 +190,7 @@ public struct RedlockConfiguration: Sendable {
         if let keyPrefix { self.keyPrefix = keyPrefix }
         if let label { self.label = label }
         if let maximumQueuedAcquires { self.maximumQueuedAcquires = maximumQueuedAcquires }
+        self.isBestEffort = isBestEffort
         hasExplicitOutageTolerance = outageTolerance != nil
     }
 
@@ -221,8 +228,12 @@ extension RedlockConfiguration {
             "the number of partitions must be 1 to \(NodeRecord.mostPartitions)"
         )
         try require(
-            acknowledgesVotes != true || endpoints.contains { $0.topology != .direct },
-            "acknowledged votes need a redis+sentinel:// or redis+cluster:// node"
+            acknowledgesVotes != false || failoverBound != nil || isBestEffort,
+            "to do without acknowledged votes, declare a failover bound"
+        )
+        try require(
+            !isBestEffort || acknowledgesVotes != true && failoverBound == nil,
+            "best effort excludes acknowledged votes and a failover bound"
         )
         let isPartitioned: Bool = Partitions.apply(to: endpoints, keyPrefix: keyPrefix)
         try require(

@@ -3,30 +3,29 @@
 import LockCore
 import RedisTransport
 
-/// What is guaranteed when the primary of a replicated node is replaced, and which setting is missing.
+/// What is guaranteed when the primary of a replicated node is replaced, and what a failover costs.
 struct FailoverFinding: Sendable {
     private typealias Assessment = (verdict: Diagnosis.Verdict, reason: String, remedy: String?)
-
-    private static let declare: String = "`redlock init --update --failover-bound D`"
-    private static let acknowledge: String = "`redlock init --update --acknowledged-votes`"
-    private static let standaloneRemedy: String = "if it can fail over, declare a bound with \(declare)"
 
     let group: GroupInspection
     let isAcknowledged: Bool
     /// The bound that clients apply, in milliseconds.
     let bound: Int64?
-    /// Nil for a record of a client up to 0.3.0.
-    let source: FailoverBound.Source?
+    /// How many replicas the record names.
+    let recordedCount: Int
     let maximumTTLMilliseconds: Int64
 
     /// Whether a restart is treated as a failover, however durable the server is.
-    var replacesDurability: Bool { bound != nil || group.topology != .direct }
+    var replacesDurability: Bool { bound != nil || isAcknowledged }
 
     var finding: Diagnosis.Finding {
         let (verdict, reason, remedy) = clockProblem ?? memberProblem ?? assessment
-        let addresses: [String] = group.replicas.map(\.address)
+        let addresses: [String] = status.replicas.map(\.address)
         let replicas: String =
-            addresses.isEmpty ? "no replica is visible" : "replicas: \(addresses.joined(separator: ", ").printable())"
+            status.hidesReplicas || group.facts.refusesInformation
+            ? "it does not show its replicas"
+            : addresses.isEmpty
+                ? "no replica is connected" : "replicas: \(addresses.joined(separator: ", ").printable())"
         return Diagnosis.Finding(
             assumption: .independentMaster,
             verdict: verdict,
@@ -35,142 +34,44 @@ struct FailoverFinding: Sendable {
         )
     }
 
-    private var assessment: Assessment {
-        // A declared bound is the operator's word for replicas that a provider hides.
-        if let gap = group.uninspected, isAcknowledged || bound != nil && !isDeclared {
-            return (.fail, "\(gap), and a replica that cannot be inspected can still be promoted", reconnection)
-        }
-        guard isAcknowledged else { return assessmentOfBound }
-        guard group.witnessCount > 0 else {
-            return (.unknown, "votes count only when a replica has them, and none is online", nil)
-        }
-        guard group.replicaCount > 2 || group.isCountUnknown else {
-            return (.pass, "votes count only when a replica has them, so no failover bound is needed", nil)
-        }
-        let (verdict, reason, remedy) = assessmentOfBound
-        let condition: String = group.replicaCount > 2 ? "with" : "if it has"
-        return (
-            verdict,
-            "votes are acknowledged, but \(condition) over two replicas, two primaries can each have one; \(reason)",
-            remedy
-        )
-    }
+    private var status: ReplicationStatus { group.facts.replication }
 
-    private var assessmentOfBound: Assessment {
-        guard let bound else { return assessmentWithoutBound }
-        guard group.facts.runID != nil || group.facts.replication.history != nil else {
+    private var assessment: Assessment {
+        guard !isAcknowledged else {
+            guard group.obstacleToAcknowledgements == nil else {
+                return (.unknown, "votes count only when a replica has them, or on a promoted only replica", nil)
+            }
+            return status.hidesReplicas
+                ? (
+                    .unknown, "votes count only when a replica has them, which stops a replaced primary with up to two",
+                    nil
+                )
+                : (.pass, "votes count only when a majority of its servers has them", nil)
+        }
+        guard let bound else {
+            return group.facts.refusesInformation
+                ? (.unknown, "the client that enrolled it saw none", "grant +info")
+                : (.pass, "votes are acknowledged as soon as a replica is online", nil)
+        }
+        guard group.facts.runID != nil || status.history != nil || bound == 0 else {
             return (
                 .fail, "it shows neither run_id nor master_replid, so a failover can go undetected",
                 "allow INFO, or use another endpoint"
             )
         }
-        let time: String = Self.text(bound)
-        if let enforced = group.longestBound, enforced > bound {
+        // A primary that is cut off from its cluster stops only after the node timeout.
+        if group.topology == .cluster, let timeout = group.detectionMilliseconds, timeout > bound,
+            !status.replicas.isEmpty
+        {
             return (
-                .fail,
-                "its settings leave an old primary writable for \(Self.text(enforced)), but the failover bound is \(time)",
-                isDeclared ? "raise it with \(Self.declare)" : "run `redlock init --update`"
+                .fail, "cluster-node-timeout is \(timeout) ms, but the failover bound only \(Self.text(bound))",
+                "raise the bound, or run `redlock init --update --acknowledged-votes`"
             )
-        }
-        switch group.enforcement {
-        case .bound where group.isCountUnknown:
-            return (
-                .unknown,
-                "its connected servers stay within the \(isDeclared ? "declared" : "derived") failover bound of \(time), but disconnected replicas cannot be listed",
-                enforcementRemedy
-            )
-        case .bound:
-            return (
-                .pass,
-                "the failover bound of \(time) is \(isDeclared ? "declared, and enforced by" : "derived from") the settings of its servers"
-                    + (isAcknowledged ? "" : "; it does not cover a frozen primary"), recommendation
-            )
-        case .gap(let gap) where isDeclared:
-            return (
-                .unknown,
-                "locks and tokens are safe if an old primary stops accepting writes within \(time), as declared; \(gap)",
-                recommendation ?? enforcementRemedy.map { "to enforce it, \($0)" }
-            )
-        case .gap where isStandalone:
-            return (
-                .unknown,
-                "it keeps a failover bound of \(time), which was derived for another node or for former replicas",
-                Self.standaloneRemedy
-            )
-        case .gap(let gap):
-            return (
-                .fail,
-                "the derived failover bound of \(time) does not hold, so a failover can give two holders: \(gap)",
-                alternatives(enforcementRemedy)
-            )
-        }
-    }
-
-    private var isStandalone: Bool {
-        group.topology == .direct && group.replicaCount == 0 && group.facts.formerReplicationID == nil
-    }
-
-    private var assessmentWithoutBound: Assessment {
-        if isStandalone { return (.unknown, "it recently had a replica or a backup", Self.standaloneRemedy) }
-        let reason: String =
-            group.topology == .direct
-            ? "no failover bound is known, so a failover can give two holders"
-            : "the failover bound of \(Self.text(FailoverBound.assumedMilliseconds)) is only assumed, so an old primary that stays writable for longer can give two holders"
-        guard case .gap(let gap) = group.enforcement else {
-            return (.fail, reason, "run `redlock init --update` to record the bound of its settings")
         }
         return (
-            .fail, "\(reason): \(gap)", alternatives(enforcementRemedy.map { "\($0), and run `redlock init --update`" })
-        )
-    }
-
-    /// A record that does not say is taken for derived if the timeout in the settings still explains it.
-    private var isDeclared: Bool {
-        source.map { $0 == .declared }
-            ?? (bound != FailoverBound.timeout(in: group.settings, isCluster: group.topology == .cluster))
-    }
-
-    private var recommendation: String? {
-        guard !isAcknowledged, group.topology != .direct, group.witnessCount >= 2 else { return nil }
-        return "run \(Self.acknowledge) to stop frozen primaries and keep leases through crashes"
-            + (group.mayWait ? "" : " (ACL: +wait)")
-    }
-
-    private var enforcementRemedy: String? {
-        if group.settings.isEmpty || group.replicas.contains(where: \.settings.isEmpty) {
-            return "let this client run CONFIG GET on all its servers"
-        }
-        guard group.uninspected == nil else { return reconnection }
-        guard !group.isCountUnknown else {
-            return
-                "let this client list them on every server or Sentinel (ACL: \(group.topology == .cluster ? "+cluster|nodes" : "+sentinel|master +sentinel|replicas"))"
-        }
-        guard group.topology != .cluster else { return nil }
-        // A new primary has one replica fewer.
-        guard group.replicaCount > 1 else {
-            return
-                "run two replicas (with only one, min-replicas-to-write blocks the new primary), and then require one"
-        }
-        guard FailoverBound.replicasNeeded(of: group.replicaCount) <= group.replicasOfSuccessor else {
-            return reconnection
-        }
-        return
-            "set min-replicas-to-write \(FailoverBound.replicasNeeded(of: group.replicaCount)) and min-replicas-max-lag on all its servers, with Redis 6.2.7 or later"
-    }
-
-    private var reconnection: String {
-        guard group.unreachable == nil else { return "let this client reach all replicas, with the same credentials" }
-        let forget: String =
-            group.sentinels != nil
-            ? "SENTINEL RESET on each Sentinel"
-            : group.topology == .cluster ? "CLUSTER FORGET" : "`redlock init --update`"
-        return "connect every replica directly to the primary (run \(forget) if some are retired)"
-    }
-
-    private func alternatives(_ remedy: String?) -> String {
-        let acknowledged: String? = group.replicaCount > 2 ? nil : recommendation
-        return [acknowledged, remedy, "declare the provider's bound with \(Self.declare)"].compactMap(\.self).joined(
-            separator: "; or "
+            .unknown,
+            "locks and tokens are safe if an old primary stops accepting writes within \(Self.text(bound)), as declared",
+            status.hasReplicas == .yes ? "a frozen one does not; run `redlock init --update --acknowledged-votes`" : nil
         )
     }
 
@@ -214,15 +115,14 @@ struct FailoverFinding: Sendable {
         let quarantine: String = "so a switchover costs a quarantine"
         let loss: String = "so a switchover ends the leases"
         if let unreachable = group.unreachable { notes.append("\(unreachable), \(loss)") }
-        if group.recordedCount > group.replicas.count {
-            notes.append(
-                "\(group.replicas.count) of its \(group.recordedCount) recorded replicas are connected, \(loss)"
-            )
+        if recordedCount > status.replicas.count {
+            notes.append("\(status.replicas.count) of its \(recordedCount) recorded replicas are connected, \(loss)")
         }
         if group.peers.contains(where: \.facts.replication.isWritableReplica) {
             notes.append("replica-read-only is off, \(quarantine)")
         }
-        if group.topology == .cluster, group.replicaCount > 1, group.settings["cluster-allow-replica-migration"] == 1 {
+        if group.topology == .cluster, status.replicas.count > 1, group.settings["cluster-allow-replica-migration"] == 1
+        {
             notes.append(
                 "cluster-allow-replica-migration is on, and a switchover ends the leases if a replica has just moved"
             )
@@ -234,12 +134,12 @@ struct FailoverFinding: Sendable {
             let wait: Int64 = ClockDrift.standard.millisecondsToOutlast(clockError: peer.certainClockError) ?? 0
             if wait > 1_000 { notes.append("\(clockText(peer)), which delays grants after a failover") }
         }
-        if group.replicaCount == 1, isAcknowledged || group.settings["min-replicas-to-write"] ?? 0 > 0 {
-            notes.append("with only one replica, no lock is granted while either server is down")
-        } else if let required = group.settings["min-replicas-to-write"], required > max(0, group.replicasOfSuccessor) {
+        if let required = group.settings["min-replicas-to-write"], required > max(0, status.replicas.count - 1) {
             notes.append("after a crash, too few replicas remain for min-replicas-to-write \(required)")
         }
         guard isAcknowledged else { return notes }
+        if status.replicas.count == 1 { notes.append("no lock is granted while its only replica is down") }
+        guard group.topology != .direct else { return notes + ["behind one address, a failover costs a quarantine"] }
         if group.facts.mayEvict { return notes + ["with an eviction policy, a crash costs a quarantine"] }
         guard let detection = group.detectionMilliseconds else { return notes }
         // The promotion takes up to two more seconds, and `redlock run` survives an outage of half its TTL less two.

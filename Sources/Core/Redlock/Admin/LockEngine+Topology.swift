@@ -6,69 +6,45 @@ import RedisTransport
 
 /// Read-only probes of a deployment, for `init` and `doctor`.
 extension LockEngine {
-    /// Inspects the replicas of a node; nil if it has none.
-    func inspectGroup(of node: Int, _ facts: ServerFacts, recordedCount: Int = 0) async -> GroupInspection? {
-        guard facts.hasReplicas else { return nil }
-        // WAIT 0 returns at once.
-        let commands: [[String]] =
-            (FailoverBound.settingPatterns + ["cluster-allow-replica-migration"]).map { ["CONFIG", "GET", $0] } + [
-                ["EVAL", Script.probe.text, "1", context.profile.recordKey], ["WAIT", "0", "1"],
-            ]
+    /// Inspects the replicas of a node; nil for a standalone server.
+    func inspectGroup(of node: Int, _ facts: ServerFacts) async -> GroupInspection? {
+        guard facts.hasReplicas || facts.refusesInformation || context.surroundings.topology(of: node) != .direct else {
+            return nil
+        }
+        // WAIT 0 returns at once; only hidden replicas must show themselves.
+        let wait: [String] = facts.replication.hidesReplicas ? ["WAIT", "1", "500"] : ["WAIT", "0", "1"]
+        let commands: [[String]] = [
+            ["CONFIG", "GET", "cluster-*"], ["CONFIG", "GET", "min-replicas-to-write"],
+            ["EVAL", Script.probe.text, "1", context.profile.recordKey], wait,
+        ]
         let replies: [RESPValue] = (try? await ask(node, commands.map { .plain($0) }).get()) ?? []
+        let topology: RedisEndpoint.Topology = context.surroundings.topology(of: node)
         var replicas: [GroupInspection.Replica] = []
-        var addresses: [String] = facts.replication.replicas.map(\.address)
-        while replicas.count < min(addresses.count, 16) {
-            var replica = await inspect(replica: addresses[replicas.count], of: node, settings: commands)
+        for listed in facts.replication.replicas.prefix(16)
+        where topology != .direct && !facts.replication.hidesReplicas {
+            var replica: GroupInspection.Replica = await inspect(replica: listed.address, of: node, trying: commands)
             replica.refusedCommands.subtract(Self.refused(commands, in: replies))
             replicas.append(replica)
-            let chained = (try? replica.peer.get())?.facts.replication.replicas.map(\.address) ?? []
-            addresses += chained.filter { !addresses.contains($0) }
         }
-        let settings: [String: Int32] = Self.settings(in: replies)
-        let topology: RedisEndpoint.Topology = context.surroundings.topology(of: node)
         var sentinels: SentinelMonitoring?
-        // A chained, new or foreign replica must not stand in for a missing replica.
-        let direct: ArraySlice<GroupInspection.Replica> = replicas.prefix(facts.replication.replicas.count)
-        var missing: Int?
-        var seeds: (String, String)?
         if case .sentinel = topology {
             sentinels = await withCheckedContinuation { continuation in
-                submit {
-                    $0.context.surroundings.surveySentinels(of: node) {
-                        continuation.resume(returning: $0 ?? SentinelMonitoring())
-                    }
-                }
-            }
-            missing = sentinels?.missingCount(connected: replicas, direct: direct, primary: facts)
-        } else if topology == .cluster {
-            seeds = await conflictingSeeds(of: node)
-            missing = await replicaCount(ofShard: node).map {
-                max(0, $0 - direct.count { $0.facts?.isClusterNode != false })
+                submit { $0.context.surroundings.surveySentinels(of: node) { continuation.resume(returning: $0) } }
             }
         }
         return GroupInspection(
             facts: facts,
             address: await onLoop { $0.context.surroundings.primaryAddress(of: node) },
             topology: topology,
-            settings: settings,
+            settings: Self.settings(in: replies),
             replicas: replicas,
-            replicaCount: addresses.count + (missing ?? max(0, recordedCount - direct.count)),
-            isCountUnknown: topology != .direct && missing == nil,
-            recordedCount: recordedCount,
             sentinels: sentinels,
-            conflictingSeeds: seeds,
-            mayWait: replies.last?.integer != nil
+            conflictingSeeds: topology == .cluster ? await conflictingSeeds(of: node) : nil,
+            acknowledgedCount: replies.last?.integer
         )
     }
 
-    /// The count includes disconnected replicas; nil without `CLUSTER NODES`.
-    private func replicaCount(ofShard node: Int) async -> Int? {
-        let text: String = (try? await ask(node, [.plain(["CLUSTER", "NODES"])]).get())?.first?.string ?? ""
-        let rows: [[Substring]] = text.split(separator: "\n").map { $0.split(separator: " ") }.filter { $0.count > 3 }
-        return rows.first { $0[2].hasPrefix("myself") }.map { own in rows.count { $0[3] == own[0] } }
-    }
-
-    private func inspect(replica address: String, of node: Int, settings commands: [[String]]) async
+    private func inspect(replica address: String, of node: Int, trying commands: [[String]]) async
         -> GroupInspection.Replica
     {
         await withCheckedContinuation { continuation in
@@ -78,18 +54,11 @@ extension LockEngine {
                         engine.admission.current.peer(of: node, at: address, $0.facts, clock: $0.clock)
                     }
                     guard case .success = peer else {
-                        return continuation.resume(returning: .init(address: address, peer: peer, settings: [:]))
+                        return continuation.resume(returning: .init(address: address, peer: peer))
                     }
                     engine.context.surroundings.query(peer: address, of: node, commands) { replies, _ in
-                        let settings: [String: Int32] = Self.settings(in: (try? replies.get()) ?? [])
-                        continuation.resume(
-                            returning: .init(
-                                address: address,
-                                peer: peer,
-                                settings: settings,
-                                refusedCommands: Self.refused(commands, in: (try? replies.get()) ?? [])
-                            )
-                        )
+                        let refused: Set<String> = Self.refused(commands, in: (try? replies.get()) ?? [])
+                        continuation.resume(returning: .init(address: address, peer: peer, refusedCommands: refused))
                     }
                 }
             }

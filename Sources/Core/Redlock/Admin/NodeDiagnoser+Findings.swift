@@ -13,13 +13,19 @@ extension NodeDiagnoser {
             noEviction(snapshot), independentMaster(snapshot), clockNotFast(snapshot), clockNotSlow(snapshot),
             sameConfiguration(snapshot), takesWrites(snapshot),
         ]
-        guard let kind = snapshot.kindWithoutLocks else { return findings }
+        guard let kind = snapshot.kindWithoutLocks else { return findings.map(excusedByBestEffort) }
         let (reason, remedy) = engine.admission.explain(kind, of: snapshot.node, snapshot.facts)
         return findings.map { finding in
             finding.assumption == .independentMaster
                 ? .fail(.independentMaster, reason, remedy)
                 : .unknown(finding.assumption, "not checked: \(reason)", nil)
         }
+    }
+
+    private func excusedByBestEffort(_ finding: Diagnosis.Finding) -> Diagnosis.Finding {
+        let waived: [Assumption] = [.durability, .fsyncBeforeReply, .noDeletion, .noEviction, .independentMaster]
+        guard engine.context.configuration.isBestEffort, waived.contains(finding.assumption) else { return finding }
+        return .unknown(finding.assumption, "not required for best effort, with which a lock can have two holders", nil)
     }
 
     /// What is said of an assumption where the server did not answer the question that it depends on.
@@ -71,7 +77,7 @@ extension NodeDiagnoser {
             return .fail(
                 .durability,
                 "it writes no append-only file; \(quarantine)",
-                Self.remedy(setting: "appendonly yes")
+                snapshot.remedy(setting: "appendonly yes")
             )
         }
         switch facts.suspendsFsyncDuringRewrite {
@@ -79,7 +85,7 @@ extension NodeDiagnoser {
             return .fail(
                 .durability,
                 "it does not sync while it rewrites its file; \(quarantine)",
-                Self.remedy(setting: "no-appendfsync-on-rewrite no")
+                snapshot.remedy(setting: "no-appendfsync-on-rewrite no")
             )
         case nil:
             return unknown(.durability, .settings, snapshot, consequence: "; \(quarantine)")
@@ -90,14 +96,14 @@ extension NodeDiagnoser {
             return .fail(
                 .durability,
                 "it does not sync every write; \(quarantine)",
-                Self.remedy(setting: "appendfsync always")
+                snapshot.remedy(setting: "appendfsync always")
             )
         }
         guard !facts.mayEvict else {
             return .fail(
                 .durability,
                 "a restart would hide evictions; \(quarantine)",
-                Self.remedy(setting: "maxmemory-policy noeviction")
+                Advice.stopEviction
             )
         }
         guard snapshot.record?.isDurable != false else {
@@ -111,11 +117,6 @@ extension NodeDiagnoser {
         return .pass(.durability, "append-only file, synced before every response; it keeps its vote after a restart")
     }
 
-    /// How to change a setting of a running server, and to keep it over the next restart.
-    private static func remedy(setting: String) -> String {
-        "set \(setting), with `redis-cli CONFIG SET \(setting)` and `redis-cli CONFIG REWRITE`"
-    }
-
     private func quarantineSeconds(_ snapshot: Snapshot) -> Int64 {
         let maximumTTL = engine.context.configuration.maximumTTL.milliseconds
         let length = NodeRecord.quarantineMilliseconds(
@@ -126,17 +127,17 @@ extension NodeDiagnoser {
     }
 
     private func fsyncBeforeReply(_ snapshot: Snapshot) -> Diagnosis.Finding {
-        if snapshot.failover != nil {
+        if snapshot.failover?.replacesDurability == true {
             return .pass(.fsyncBeforeReply, "not needed: a restart is treated as a failover")
         }
         guard let policy = snapshot.facts?.fsyncPolicy else {
             return unknown(.fsyncBeforeReply, .settings, snapshot)
         }
         guard snapshot.facts?.hasAppendOnlyFile != false else {
-            return .fail(.fsyncBeforeReply, "it writes no append-only file", Self.remedy(setting: "appendonly yes"))
+            return .fail(.fsyncBeforeReply, "it writes no append-only file", snapshot.remedy(setting: "appendonly yes"))
         }
         guard policy == "always" else {
-            return .fail(.fsyncBeforeReply, "appendfsync is \(policy)", Self.remedy(setting: "appendfsync always"))
+            return .fail(.fsyncBeforeReply, "appendfsync is \(policy)", snapshot.remedy(setting: "appendfsync always"))
         }
         return .pass(.fsyncBeforeReply, "appendfsync is always")
     }
@@ -154,21 +155,28 @@ extension NodeDiagnoser {
     }
 
     private func noEviction(_ snapshot: Snapshot) -> Diagnosis.Finding {
-        guard let facts = snapshot.facts, let limit = facts.memoryLimitBytes, let policy = facts.evictionPolicy else {
+        guard let facts = snapshot.facts, facts.evicts != .unknown else {
             return unknown(.noEviction, .information, snapshot)
         }
-        if facts.mayEvict {
-            return .fail(
+        guard facts.mayEvict else {
+            return .pass(
                 .noEviction,
-                "maxmemory-policy is \(policy); each eviction costs a quarantine, so a full server never votes"
-                    + (facts.evictedKeys ?? 0 > 0 ? "; it has evicted keys, and is unfit for locks" : ""),
-                Self.remedy(setting: "maxmemory-policy noeviction")
+                facts.memoryLimitBytes == 0 ? "maxmemory is not set" : "maxmemory-policy is noeviction"
             )
         }
-        return .pass(.noEviction, limit == 0 ? "maxmemory is not set" : "maxmemory-policy is noeviction")
+        return .fail(
+            .noEviction,
+            "maxmemory-policy is \((facts.evictionPolicy ?? "").printable()); each eviction costs a quarantine, so a full server never votes"
+                + (facts.evictedKeys ?? 0 > 0 ? "; it has evicted keys, and is unfit for locks" : ""),
+            "keep it from filling up, \(Advice.stopEviction); \(Advice.bestEffort)"
+        )
     }
 
     private func independentMaster(_ snapshot: Snapshot) -> Diagnosis.Finding {
+        if case .refused(let refusal) = snapshot.standing, [.votesNotAcknowledged, .replicasUnknown].contains(refusal) {
+            let (reason, remedy) = engine.admission.explain(refusal, of: snapshot.node, snapshot.facts)
+            return .fail(.independentMaster, reason, remedy)
+        }
         if let failover = snapshot.failover, snapshot.facts?.isMaster != false { return failover.finding }
         guard let isMaster = snapshot.facts?.isMaster else {
             return unknown(.independentMaster, .information, snapshot)
@@ -177,14 +185,7 @@ extension NodeDiagnoser {
             let (reason, remedy) = engine.admission.explain(.replica, of: snapshot.node, snapshot.facts)
             return .fail(.independentMaster, reason, remedy)
         }
-        guard snapshot.facts?.formerReplicationID == nil else {
-            return .fail(
-                .independentMaster,
-                "it was promoted from a replica",
-                "declare its failover bound with `redlock init --update --failover-bound D`; 0 if it never fails over again"
-            )
-        }
-        return .pass(.independentMaster, "it is a primary and has not been a replica since it started")
+        return .pass(.independentMaster, "it is a primary without replicas")
     }
 
     private func clockNotFast(_ snapshot: Snapshot) -> Diagnosis.Finding {
@@ -218,8 +219,7 @@ extension NodeDiagnoser {
             switch refusal {
             case .otherMembership where snapshot.isSetConfirmed:
                 return .fail(.sameConfiguration, snapshot.problem ?? "its record cannot be used", nil)
-            case .otherMembership, .maximumTTL, .unreadableRecord, .updateIncomplete, .otherPartitions,
-                .votesNotAcknowledged:
+            case .otherMembership, .maximumTTL, .unreadableRecord, .updateIncomplete, .otherPartitions, .otherPolicy:
                 let (reason, remedy) = engine.admission.explain(refusal, of: snapshot.node, snapshot.facts)
                 return .fail(.sameConfiguration, reason, remedy)
             default: break
@@ -299,6 +299,15 @@ extension NodeDiagnoser {
         .pass(.errorsAreDoubtful, "a lock that may have been set before an error is released"),
         .pass(.unguessableTokens, "128 bits from the system, new for every attempt"),
     ]
+}
+
+extension NodeDiagnoser.Snapshot {
+    /// How to change a setting of a running server, and to keep it over the next restart.
+    fileprivate func remedy(setting: String) -> String {
+        facts?.fsyncPolicy == nil
+            ? "set \(setting) in its configuration, or at its provider"
+            : "set \(setting), with `redis-cli CONFIG SET \(setting)` and `redis-cli CONFIG REWRITE`"
+    }
 }
 
 extension Diagnosis.Finding {

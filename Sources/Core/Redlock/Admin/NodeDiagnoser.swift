@@ -36,6 +36,14 @@ struct NodeDiagnoser {
         var isReadOnly: Bool = false
         var isStandby: Bool = false
         var failover: FailoverFinding?
+
+        /// Whether it has evicted keys since its enrolment, or was enrolled for that, so that waiting may never end.
+        var isFullCache: Bool {
+            guard let facts, facts.mayEvict, standing != .admitted, let count = facts.evictedKeys, count > 0 else {
+                return false
+            }
+            return record?.reason == .evicted || record?.evictedKeys != count
+        }
     }
 
     func diagnosis() async -> Diagnosis {
@@ -61,14 +69,15 @@ struct NodeDiagnoser {
             name: engine.context.nodeNames[node],
             server: snapshot.isConnected ? snapshot.facts?.software?.printable(limit: 100) : nil,
             hasVote: snapshot.isConnected && snapshot.standing == .admitted && snapshot.refusedWrite == nil,
-            reason: snapshot.problem ?? snapshot.refusedWrite.map { "rejects writes: \($0.reason)" },
+            reason: (snapshot.isFullCache ? "has no vote: \(Advice.fullCache)" : snapshot.problem)
+                ?? snapshot.refusedWrite.map { "rejects writes: \($0.reason)" },
             remedy: snapshot.isConnected ? nil : Self.remedy(for: snapshot.failure),
-            quarantineRemaining: snapshot.quarantineMicroseconds.map { .microseconds($0) },
+            quarantineRemaining: snapshot.isFullCache ? nil : snapshot.quarantineMicroseconds.map { .microseconds($0) },
             findings: snapshot.isConnected ? findings(of: snapshot) : [],
             quarantineCause: snapshot.quarantineMicroseconds == nil ? nil : snapshot.record?.reason,
             isReadOnly: snapshot.isReadOnly,
             isStandby: snapshot.isStandby,
-            isReplicated: snapshot.failover != nil
+            isReplicated: snapshot.failover?.replacesDurability == true
         )
     }
 
@@ -87,16 +96,16 @@ struct NodeDiagnoser {
     /// Asks a node what is asked for the diagnosis alone.
     private func question(_ node: Int, _ snapshot: inout Snapshot) async {
         await engine.onLoop { if $0.admission.machine.nodes[node].mayReadClock { $0.sender.readClocks(of: [node]) } }
-        let recordedCount: Int = snapshot.record?.group?.replicaCount ?? 0
-        if let facts = snapshot.facts,
-            let group = await engine.inspectGroup(of: node, facts, recordedCount: recordedCount)
+        if let facts = snapshot.facts, !engine.context.configuration.isBestEffort,
+            let group = await engine.inspectGroup(of: node, facts)
         {
             let machine: AdmissionStateMachine = await engine.onLoop(\.admission.current)
+            let planned: VotePolicy? = machine.nodes[node].report.map { machine.requestedPolicy(of: node, $0).votes }
             snapshot.failover = FailoverFinding(
                 group: group,
-                isAcknowledged: snapshot.record?.acknowledgesVotes ?? machine.acknowledgesVotes(node),
+                isAcknowledged: snapshot.record?.votes ?? planned == .acknowledged,
                 bound: machine.failoverBound(of: node),
-                source: machine.boundSource(of: node),
+                recordedCount: snapshot.record?.group?.replicaCount ?? 0,
                 maximumTTLMilliseconds: engine.context.configuration.maximumTTL.milliseconds
             )
         }
@@ -130,10 +139,14 @@ struct NodeDiagnoser {
             snapshot.unanswered[.statistics] = Explanation(failure.message)
             snapshot.refusedWrite = Explanation(failure.message)
         }
-        if snapshot.record?.acknowledgesVotes == true, snapshot.failover?.group.mayWait == false,
-            snapshot.refusedWrite == nil
+        if snapshot.record?.acknowledgesVotes == true, snapshot.standing == .admitted, snapshot.refusedWrite == nil,
+            let group = snapshot.failover?.group, !group.facts.replication.replicas.isEmpty,
+            let obstacle = group.obstacleToAcknowledgements, group.replica(refusing: "WAIT") == nil
         {
-            snapshot.refusedWrite = Explanation("it refuses WAIT, which acknowledged votes need", remedy: "grant +wait")
+            snapshot.refusedWrite = Explanation(
+                obstacle.reason,
+                remedy: "\(obstacle.remedy ?? ""), or \(Advice.declareBound())"
+            )
         }
         // A server that was never locked shows it by never having run a script; see `NodeInspection`.
         if snapshot.record != nil, snapshot.refusedWrite == nil { snapshot.refusedWrite = await rehearse(on: node) }

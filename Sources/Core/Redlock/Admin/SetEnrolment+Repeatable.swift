@@ -45,7 +45,7 @@ extension SetEnrolment {
     /// Nil if any node has a record of this set.
     private func candidatesWithoutRecords() async throws -> [Candidate]? {
         let candidates: [Candidate] = try await inspectAll()
-        var problems: [Int: String] = await problems(of: candidates)
+        var problems: [Int: String] = await problems(of: candidates, awaitsReplicas: true)
         for candidate in candidates {
             guard let record = candidate.record, case .refuse(let refusal) = judgement(of: record, of: candidate) else {
                 continue

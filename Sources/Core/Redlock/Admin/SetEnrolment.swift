@@ -13,7 +13,7 @@ struct SetEnrolment {
         var inspection: NodeInspection
         let membership: Membership
         let group: GroupInspection?
-        let acknowledgesVotes: Bool
+        let votes: VotePolicy
 
         var record: NodeRecord? { inspection.record.flatMap(NodeRecord.init(text:)) }
     }
@@ -71,10 +71,7 @@ struct SetEnrolment {
         }
         for node in nodes ?? engine.context.allNodes {
             do {
-                let acknowledgesVotes: Bool = await engine.onLoop {
-                    $0.context.configuration.acknowledgesVotes ?? $0.admission.current.acknowledgesVotes(node)
-                }
-                if acknowledgesVotes {
+                if engine.context.surroundings.topology(of: node) != .direct {
                     // Without a write since their synchronization, the witnesses would look as if they had left.
                     _ = await engine.ask(
                         node,
@@ -104,7 +101,9 @@ struct SetEnrolment {
                         inspection: inspection,
                         membership: await engine.onLoop { $0.admission.machine.membership(of: node) },
                         group: await engine.inspectGroup(of: node, inspection.facts),
-                        acknowledgesVotes: acknowledgesVotes
+                        votes: await engine.onLoop { [report = inspection.report] in
+                            $0.admission.current.requestedPolicy(of: node, report).votes
+                        }
                     )
                 )
             } catch {
@@ -124,12 +123,13 @@ struct SetEnrolment {
     }
 
     /// What stands against a node, whatever its record says.
-    func problems(of candidates: [Candidate]) async -> [Int: String] {
+    func problems(of candidates: [Candidate], awaitsReplicas: Bool = false) async -> [Int: String] {
         var problems: [Int: String] = [:]
         for candidate in candidates {
             guard let refusal = refusal(of: candidate, among: candidates) else {
                 problems[candidate.node] =
-                    await engine.shardingProblem(of: candidate.node) ?? obstacleToAcknowledgements(of: candidate)
+                    await engine.shardingProblem(of: candidate.node)
+                    ?? obstacleToAcknowledgements(of: candidate, awaitsReplicas: awaitsReplicas)
                 continue
             }
             let (reason, remedy) = engine.admission.explain(refusal, of: candidate.node, candidate.inspection.facts)
@@ -138,12 +138,16 @@ struct SetEnrolment {
         return problems
     }
 
-    /// A node that has acknowledged votes already may go on with one replica.
-    private func obstacleToAcknowledgements(of candidate: Candidate) -> String? {
-        guard candidate.acknowledgesVotes, candidate.record?.acknowledgesVotes != true,
-            candidate.group?.topology ?? .direct != .direct
+    /// A node that has acknowledged votes already waits for its replicas.
+    private func obstacleToAcknowledgements(of candidate: Candidate, awaitsReplicas: Bool) -> String? {
+        guard candidate.votes == .acknowledged, let group = candidate.group,
+            let obstacle = group.obstacleToAcknowledgements,
+            group.facts.replication.hidesReplicas || group.facts.refusesInformation || group.acknowledgedCount == nil
+                || !awaitsReplicas && candidate.record?.acknowledgesVotes != true
         else { return nil }
-        return candidate.group?.obstacleToAcknowledgements
+        return
+            "\(obstacle.reason); \(obstacle.remedy ?? ""), or \(Advice.declareBound(isEnrolled: candidate.record != nil)); "
+            + Advice.bestEffort
     }
 
     private func refusal(of candidate: Candidate, among candidates: [Candidate]) -> Refusal? {
@@ -151,7 +155,8 @@ struct SetEnrolment {
         if let refusal = AdmissionJudgement.refusal(
             of: inspection.facts,
             candidate.record,
-            assumesNoEviction: engine.context.configuration.assumesNoEviction
+            assumesNoEviction: engine.context.configuration.assumesNoEviction,
+            isBestEffort: candidate.membership.isBestEffort
         ) {
             return refusal
         }
@@ -192,13 +197,20 @@ struct SetEnrolment {
         }
         let isForOtherClients = judgements.contains { judgement in
             switch judgement {
-            case .refuse(.otherMembership), .refuse(.maximumTTL), .refuse(.updateIncomplete): true
+            case .refuse(.otherMembership), .refuse(.maximumTTL), .refuse(.updateIncomplete), .refuse(.otherPolicy):
+                true
             default: false
             }
         }
         if isForOtherClients {
-            return "no node was enrolled; only to change the nodes or the longest TTL for all clients, run "
+            return
+                "no node was enrolled; only to change the nodes, the longest TTL or --best-effort for all clients, run "
                 + "`redlock init --update`"
+        }
+        if let bound = engine.context.configuration.failoverBound?.milliseconds,
+            candidates.contains(where: { $0.record.map { $0.failoverBoundMilliseconds != bound } == true })
+        {
+            return "no node was enrolled; to declare a failover bound for enrolled nodes, add --update"
         }
         let records = judgements.compactMap { if case .recordStands(let record) = $0 { record } else { nil } }
         guard records.count == candidates.count else {
@@ -301,7 +313,6 @@ struct SetEnrolment {
                     let write: RecordWrite = engine.admission.current.requestedEnrolment(
                         of: candidate.node,
                         candidate.inspection.report,
-                        derivedBound: candidate.group?.boundToRecord,
                         peers: candidate.group?.peers ?? [],
                         quarantineMilliseconds: quarantineMilliseconds,
                         id: RecordID(bits: engine.context.surroundings.randomBits())

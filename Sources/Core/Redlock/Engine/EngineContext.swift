@@ -10,6 +10,8 @@ final class EngineContext: @unchecked Sendable {
     let profile: LockProfile
     /// The quorum of the latest roster; admission updates it.
     var quorum: Quorum
+    /// Why the last vote of a node was not acknowledged; a reconnection does not clear it.
+    var acknowledgementProblems: [Int: String] = [:]
     let allNodes: NodeSet
     let configuration: RedlockConfiguration
     let nodeNames: [String]

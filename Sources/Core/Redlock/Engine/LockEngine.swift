@@ -155,18 +155,6 @@ extension LockEngine: ReplyTimeoutDelegate {
     }
 }
 
-extension LockEngine: PrimaryObserver {
-    func primaryChecked(_ node: Int, _ check: PrimaryCheck) {
-        let confirmation: AdmissionNode.Confirmation =
-            switch check {
-            case .pending: .pending
-            case .unconfirmed: .missing
-            case .confirmed(let age): .at(context.now.advanced(byNanoseconds: -age.nanoseconds))
-            }
-        admission.handle(.sentinelsAsked(node, confirmation))
-    }
-}
-
 /// The consequences of admission for the other parts.
 extension LockEngine {
     var holdsLeases: Bool { keeper.count > 0 }

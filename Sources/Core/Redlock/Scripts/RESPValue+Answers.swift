@@ -77,8 +77,9 @@ extension RESPValue {
         return seconds * 1_000_000 + microseconds
     }
 
-    /// The number that a bulk string of up to 18 digits stands for.
+    /// The number that an integer, or a bulk string of up to 18 digits, stands for.
     private var decimalNumber: Int64? {
+        if case .integer(let number) = self, number >= 0 { return number }
         guard case .bulkString(let bytes) = self, (1...18).contains(bytes.count) else { return nil }
         var number: Int64 = 0
         for byte in bytes {

@@ -70,7 +70,7 @@ final class InMemoryServer {
         case "TIME": return execute(.time)
         case "INFO":
             return .text(
-                "server_name:in-memory\nrun_id:in-memory\nrole:master\nmaxmemory:0\naof_enabled:0\nevicted_keys:0\n"
+                "server_name:in-memory\nrun_id:in-memory\nrole:master\nconnected_slaves:0\nmaxmemory:0\naof_enabled:0\nevicted_keys:0\n"
             )
         case "EVAL" where words[1] == Script.probe.text: return .integer(1)
         case "SCRIPT" where words[1] == "EXISTS": return .array(words.dropFirst(2).map { _ in .integer(0) })

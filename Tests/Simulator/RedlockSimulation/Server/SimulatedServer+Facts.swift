@@ -25,7 +25,8 @@ extension SimulatedServer {
         ]
         if replicationInformation == nil {
             lines += [
-                "connected_slaves:\(hasReplicas ? 1 : 0)", "master_replid:\(runID.prefix(36))\(1_000 + promotionCount)",
+                "connected_slaves:0", "repl_backlog_active:\(hasReplicas ? 1 : 0)",
+                "master_replid:\(runID.prefix(36))\(1_000 + promotionCount)",
                 "master_replid2:\(formerReplicationID)",
             ]
         }
@@ -33,7 +34,8 @@ extension SimulatedServer {
         if skippedWriteCount > 0 {
             lines += ["unexpected_error_replies:\(skippedWriteCount)", "errorstat_NOPERM:count=\(skippedWriteCount)"]
         }
-        let new = lines.filter { !settings.hidesEviction || !$0.hasPrefix("maxmemory") }.map { $0 + "\r\n" }.joined()
+        let new = lines.filter { !settings.hidesEviction || !$0.hasPrefix("maxmemory") && !$0.hasPrefix("evicted") }.map
+        { $0 + "\r\n" }.joined()
         information = new
         return .text(new + replication)
     }

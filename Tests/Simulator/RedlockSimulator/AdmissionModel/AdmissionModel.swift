@@ -69,13 +69,13 @@ struct AdmissionModel: SearchState {
         if change == .planned { _ = machine.handle(.rosterChosen(roster(epoch: 1))) { 0 } }
         for node in primaries {
             let bound: Int64? = bounds.failovers > 0 ? 2 * Self.tickMilliseconds : nil
-            let write = machine.requestedEnrolment(
+            var write = machine.requestedEnrolment(
                 of: node,
                 report(of: node),
-                derivedBound: bound,
                 quarantineMilliseconds: 0,
                 id: RecordID(bits: 1)
             )
+            write.record.allowForFailover(bound: bound, fork: 0)
             _ = servers[node].execute(write, atMicroseconds: microseconds)
         }
         setClocks()

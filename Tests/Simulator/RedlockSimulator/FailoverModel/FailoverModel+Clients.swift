@@ -25,7 +25,9 @@ extension FailoverModel {
         (facts.isMaster, facts.hasReplicas, facts.memoryLimitBytes, facts.evictedKeys) = (
             servers[server].isPrimary, true, 0, 0
         )
-        (facts.replication, facts.address) = (ReplicationStatus(info: information(of: server)), "host:\(server + 1)")
+        (facts.replication, facts.address) = (
+            ReplicationStatus(info: information(of: server)), bounds.isBehindOneAddress ? nil : "host:\(server + 1)"
+        )
         return facts
     }
 
@@ -44,7 +46,7 @@ extension FailoverModel {
             recordText: servers[server].recordText,
             serverMicroseconds: Self.microseconds(localTick(of: server))
         )
-        return View(server: server, report: report, tick: tick, isConfirmed: server == latestPrimary)
+        return View(server: server, report: report, tick: tick)
     }
 
     /// A client that has connected, and the actions that it has yet to perform.
@@ -55,14 +57,14 @@ extension FailoverModel {
             maximumTTLMilliseconds: AdmissionModel.maximumTTLMilliseconds - 1,
             drift: ClockDrift(rate: 0, constantNanoseconds: 1_000_000)
         )
-        (configuration.replicatedNodes, configuration.sentinelNodes) = ([0], bounds.hasSentinels ? [0] : [])
-        configuration.acknowledgesVotes = bounds.isAcknowledged
+        if !bounds.isBehindOneAddress { configuration.replicatedNodes = [0] }
+        if !bounds.isAcknowledged { configuration.failoverBoundMilliseconds = 2 * AdmissionModel.tickMilliseconds }
         var machine = AdmissionStateMachine(configuration)
         (machine.environment.now, machine.environment.wallMicroseconds) = (
             Self.instant(view.tick), Self.microseconds(view.tick)
         )
         let events: [AdmissionEvent] = [
-            .sentinelsAsked(0, view.isConfirmed ? .at(Self.instant(view.tick)) : .missing), .connected(0),
+            .connected(0),
             .clockRead(0, clock(of: view.server, at: view.tick)), .votesWanted, .inspected(0, view.report),
         ]
         let actions = events.flatMap { machine.handle($0) { recordID(on: view.server) } }
@@ -85,8 +87,7 @@ extension FailoverModel {
         let write = machine.requestedEnrolment(
             of: 0,
             view.report,
-            derivedBound: bounds.hasSentinels ? nil : 2 * AdmissionModel.tickMilliseconds,
-            peers: peers,
+            peers: bounds.isBehindOneAddress ? [] : peers,
             quarantineMilliseconds: 0,
             id: RecordID(bits: 1)
         )
@@ -103,7 +104,7 @@ extension FailoverModel {
                 let peer = servers.indices.first { query.address == "host:\($0 + 1)" && $0 != unreachable }
                 event = .peerInspected(query, peer.map(facts), peer.map { clock(of: $0, at: tick) })
             case .write(let write):
-                if let check = write.acknowledgement, !isAcknowledged(check, on: server, reaching: nil) { continue }
+                if let check = write.acknowledgement, !isAcknowledged(check, on: server, reaching: []) { continue }
                 guard !pauses else {
                     bounds.pauses -= 1
                     paused = PausedWrite(server: server, write: write)
@@ -131,7 +132,7 @@ extension FailoverModel {
     }
 
     /// Acquires the lock, or extends the holder's lease; returns whether the vote counts.
-    mutating func vote(_ view: View, isHolder: Bool, reaching replica: Int?) -> Bool {
+    mutating func vote(_ view: View, isHolder: Bool, reaching replicas: [Int]) -> Bool {
         let server = view.server
         let hasKey = localTick(of: server) < servers[server].keyEnd ?? 0
         guard hasKey == (isHolder && leaseEnd != nil),
@@ -145,13 +146,14 @@ extension FailoverModel {
         guard machine.votes.acknowledged.contains(0) else {
             return machine.nodes[0].voteChecks.allSatisfy { $0.isPassed(by: information(of: server)) }
         }
-        return machine.nodes[0].acknowledgement.map { isAcknowledged($0, on: server, reaching: replica) } ?? false
+        return machine.nodes[0].acknowledgement.map { isAcknowledged($0, on: server, reaching: replicas) } ?? false
     }
 
-    private mutating func isAcknowledged(_ check: AcknowledgementCheck, on server: Int, reaching replica: Int?) -> Bool
+    private mutating func isAcknowledged(_ check: AcknowledgementCheck, on server: Int, reaching replicas: [Int])
+        -> Bool
     {
         let before = information(of: server)
-        if let replica { copy(server, to: replica) }
+        for replica in replicas { copy(server, to: replica) }
         return check.verdict(before: before, after: information(of: server)) == .acknowledged
     }
 }

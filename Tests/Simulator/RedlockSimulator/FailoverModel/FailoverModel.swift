@@ -15,7 +15,7 @@ struct FailoverModel: SearchState {
         case resume
         /// A client inspects a primary, and never does so again.
         case remember(Int)
-        case vote(on: Int, isStale: Bool, reaching: Int?)
+        case vote(on: Int, isStale: Bool, reaching: [Int])
         case replicate(to: Int)
         case disconnect(Int)
         case promote(Int)
@@ -46,7 +46,6 @@ struct FailoverModel: SearchState {
         let server: Int
         let report: NodeReport
         let tick: Int
-        let isConfirmed: Bool
     }
 
     struct PausedWrite: Hashable {
@@ -84,6 +83,13 @@ struct FailoverModel: SearchState {
 
     func replicas(of server: Int) -> [Int] { servers.indices.filter { servers[$0].source == server } }
 
+    /// The sets of replicas that a vote may reach.
+    private func receivers(of server: Int) -> [[Int]] {
+        (bounds.isAcknowledged ? replicas(of: server) : []).reduce([[]]) { sets, replica in
+            sets + sets.map { $0 + [replica] }
+        }
+    }
+
     func isWritable(_ server: Int) -> Bool { servers[server].isPrimary && tick < servers[server].forkEnd ?? .max }
 
     func localTick(of server: Int) -> Int { tick + (server == bounds.fastServer ? 1 : 0) }
@@ -97,7 +103,7 @@ struct FailoverModel: SearchState {
             if bounds.staleViews > 0 { steps.append(.remember(server)) }
             if bounds.fills > 0 { steps.append(.fillBacklogs(of: server)) }
             guard bounds.votes > 0 else { continue }
-            for replica in [nil] + (bounds.isAcknowledged ? replicas(of: server) : []) {
+            for replica in receivers(of: server) {
                 steps.append(.vote(on: server, isStale: false, reaching: replica))
                 if staleView?.server == server { steps.append(.vote(on: server, isStale: true, reaching: replica)) }
             }
@@ -175,7 +181,7 @@ struct FailoverModel: SearchState {
     func check() -> (violation: Violation?, isCalmEnd: Bool) {
         func grants(_ view: View) -> Bool {
             isWritable(view.server)
-                && ([nil] + (bounds.isAcknowledged ? replicas(of: view.server) : [])).contains { replica in
+                && receivers(of: view.server).contains { replica in
                     var next = self
                     return next.vote(view, isHolder: false, reaching: replica)
                 }

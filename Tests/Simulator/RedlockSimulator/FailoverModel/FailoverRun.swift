@@ -10,8 +10,8 @@ struct FailoverBounds: Hashable {
     var isAcknowledged: Bool = false
     /// For how long a replaced primary stays writable; the records allow for two ticks, and nil is for ever.
     var forkTicks: Int? = 2
-    /// The bound is only assumed, and clients ask the Sentinels.
-    var hasSentinels: Bool = false
+    /// Clients reach the primary through one address, and query no other server.
+    var isBehindOneAddress: Bool = false
     /// With fewer than four, only a proof lets a new primary grant the lock.
     var ticks: Int = 0
     var votes: Int = 1
@@ -62,15 +62,18 @@ struct FailoverRun {
     private static let restart = FailoverBounds(restarts: 1)
     private static let clock = FailoverBounds(servers: 2, replicas: 1, ticks: 2, follows: 1, fastServer: 1)
     private static let slot = FailoverBounds(replicas: 1, ticks: 4, promotions: 0, follows: 0, slotMoves: 1)
-    private static let sentinels = FailoverBounds(
+    private static let onlyReplica = FailoverBounds(servers: 2, replicas: 1, ticks: 3, follows: 1).acknowledged
+    private static let onlyReplicaTwice = FailoverBounds(servers: 2, replicas: 1, ticks: 2, promotions: 2).acknowledged
+    private static let oneAddress = FailoverBounds(
         servers: 2,
         replicas: 1,
-        forkTicks: nil,
-        hasSentinels: true,
-        ticks: 4,
-        follows: 0,
-        staleViews: 1
-    )
+        isBehindOneAddress: true,
+        ticks: 3,
+        follows: 1
+    ).acknowledged
+    private static let fourServers = FailoverBounds(servers: 4, replicas: 3, ticks: 2).acknowledged
+    private static let quarantine = FailoverBounds(ticks: 4).acknowledged
+    private static let droppedReplica = FailoverBounds(follows: 1, disconnections: 1).acknowledged
     private static let twoPromotions = FailoverBounds(ticks: 4, promotions: 2, follows: 1)
     private static let twoSwitchovers = FailoverBounds(servers: 2, replicas: 1, promotions: 2, follows: 2)
     private static let crash = FailoverBounds(follows: 1).acknowledged
@@ -84,13 +87,14 @@ struct FailoverRun {
         FailoverRun(name: "a primary that is demoted first", bounds: chains),
         FailoverRun(name: "an unreachable old primary", bounds: silentPrimary),
         FailoverRun(name: "a successor whose clock is ahead", bounds: clock),
-        FailoverRun(name: "an assumed bound with Sentinels", bounds: sentinels),
         FailoverRun(
             name: "an old primary that never stops",
             bounds: FailoverBounds(servers: 2, replicas: 1, forkTicks: nil, ticks: 4, follows: 0),
             isControl: true
         ),
         FailoverRun(name: "acknowledged votes", bounds: crash),
+        FailoverRun(name: "acknowledged, one replica", bounds: onlyReplica),
+        FailoverRun(name: "acknowledged, one replica behind one address", bounds: oneAddress),
     ]
 
     static let large: [FailoverRun] = [
@@ -105,7 +109,7 @@ struct FailoverRun {
         ),
         FailoverRun(name: "acknowledged, unreachable peers", bounds: switchover.acknowledged),
         FailoverRun(name: "acknowledged, a failback", bounds: failback),
-        FailoverRun(name: "acknowledged, the quarantine", bounds: FailoverBounds(ticks: 4).acknowledged),
+        FailoverRun(name: "acknowledged, the quarantine", bounds: quarantine),
         FailoverRun(name: "acknowledged, a stale client", bounds: FailoverBounds(staleViews: 1).acknowledged),
         FailoverRun(name: "acknowledged, two promotions", bounds: FailoverBounds(promotions: 2).acknowledged),
         FailoverRun(name: "acknowledged, a restart", bounds: restartedWitness),
@@ -117,10 +121,21 @@ struct FailoverRun {
         ),
         FailoverRun(name: "acknowledged, chains", bounds: FailoverBounds(hasChains: true).acknowledged),
         FailoverRun(name: "acknowledged, a fast clock", bounds: FailoverBounds(ticks: 2, fastServer: 1).acknowledged),
+        FailoverRun(name: "acknowledged, four servers", bounds: fourServers),
+        FailoverRun(name: "acknowledged, a dropped replica", bounds: droppedReplica),
+        FailoverRun(name: "acknowledged, one replica, there and back", bounds: onlyReplicaTwice),
         FailoverRun(
-            name: "acknowledged, four servers without a bound",
-            bounds: FailoverBounds(servers: 4, replicas: 3, ticks: 4, follows: 1).acknowledged,
-            isControl: true
+            name: "acknowledged, one replica, a restart, a stale client",
+            bounds: FailoverBounds(servers: 2, replicas: 1, ticks: 2, restarts: 1, staleViews: 1).acknowledged
+        ),
+        FailoverRun(
+            name: "acknowledged, one address, there and back",
+            bounds: FailoverBounds(servers: 2, replicas: 1, isBehindOneAddress: true, ticks: 3, promotions: 2)
+                .acknowledged
+        ),
+        FailoverRun(
+            name: "acknowledged, one address, two replicas, a failback",
+            bounds: FailoverBounds(isBehindOneAddress: true, ticks: 2, follows: 3).acknowledged
         ),
     ]
 
@@ -129,7 +144,9 @@ struct FailoverRun {
         (PlantedBug.formerHistoryTrusted, switchover), (.fullResynchronizationTrusted, switchover),
         (.anyFollowerTakenForOldPrimary, restart), (.restartedBacklogTrusted, chains), (.successorClockIgnored, clock),
         (.movedSlotTrusted, slot), (.unreachablePrimaryFenced, silentPrimary), (.otherReplicasIgnored, twoPromotions),
-        (.earlierQuarantineDropped, twoSwitchovers), (.confirmationNeverExpires, sentinels),
+        (.earlierQuarantineDropped, twoSwitchovers),
+        (.anyReplicaVotesAlone, quarantine), (.aloneAfterSynchronization, onlyReplicaTwice),
+        (.minorityAcknowledges, fourServers), (.allWitnessesProveSuccessor, droppedReplica),
         (.oneWitnessSuffices, crash), (.witnessProcessIgnored, restartedWitness),
         (.noReplicaAwaited, crash), (.acknowledgementSkipped, crash),
         (.returningWitnessTrusted, failback), (.newWitnessCountedAtOnce, newReplica),

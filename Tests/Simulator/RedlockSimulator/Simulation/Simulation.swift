@@ -148,6 +148,7 @@ final class Simulation: @unchecked Sendable {
         // Some clients queue nearly every command.
         if scenario.areTasksInStep, scenario.seed % 16 == 13, number == 0 { configuration.commandWindow = 4 }
         configuration.assumesNoEviction = scenario.setup == .withoutInformation
+        if scenario.setup == .withoutInformation { configuration.failoverBound = .zero }
         return configuration
     }
 
@@ -230,9 +231,8 @@ final class Simulation: @unchecked Sendable {
         let known = deployment?.nodes.map { nodes[$0] } ?? nodes(ofMember: number)
         var configuration: RedlockConfiguration = configuration(ofMember: number)
         // Clients learn the bound from the records.
-        if purpose == .enrolment { configuration.failoverBound = scenario.topology?.bound.map { .nanoseconds($0) } }
-        if purpose == .enrolment, scenario.topology?.acknowledgesVotes == true {
-            configuration.acknowledgesVotes = true
+        if purpose == .enrolment, let plan = scenario.topology, !plan.acknowledgesVotes {
+            configuration.failoverBound = plan.bound.map { .nanoseconds($0) }
         }
         if let deployment { configuration.maximumTTL = .nanoseconds(deployment.maximumTTL) }
         let client = SimulatedClient(

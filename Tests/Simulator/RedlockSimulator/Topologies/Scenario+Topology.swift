@@ -12,6 +12,7 @@ struct TopologyPlan: Sendable {
     var isCluster: Bool
     /// Above zero if the replication itself is simulated.
     var replicaCount: Int = 0
+    /// If set, no bound is declared.
     var acknowledgesVotes: Bool = false
 }
 
@@ -47,9 +48,9 @@ extension Scenario {
         let count: Int = random.pick([1, 2, 2, 2, 3])
         topology = TopologyPlan(
             bound: random.pick([1, 3, 8]) * .second,
-            isCluster: true,
+            isCluster: random.pick([true, true, false]),
             replicaCount: count,
-            acknowledgesVotes: count > 1 && random.pick([true, false])
+            acknowledgesVotes: random.pick([true, true, false])
         )
     }
 

@@ -26,9 +26,8 @@ extension Simulation {
             group.replicate(to: replica)
         }
         let index = trackRestoredLocks(on: node) { group.promote(new) }
-        // With three servers, acknowledged votes need no bound.
-        let isUnbounded = plan.acknowledgesVotes && group.members.count == 3
-        let fork = handover == .lossless ? 0 : bound * random.pick(isUnbounded ? [0, 95, 300] : [0, 30, 95]) / 100
+        let fork =
+            handover == .lossless ? 0 : bound * random.pick(plan.acknowledgesVotes ? [0, 95, 300] : [0, 30, 95]) / 100
         world.tell(
             "node \(node.number).\(index) is promoted (\(handover)); the old primary is writable for \(fork.inSeconds) s"
         )

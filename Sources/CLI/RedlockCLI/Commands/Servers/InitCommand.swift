@@ -23,9 +23,8 @@ struct InitCommand: ParsableCommand {
             To change the servers without an outage: run --prepare with the old and new servers, give all clients that \
             list, and run --online. Repeat it if it is interrupted.
 
-            A Sentinel group, cluster or managed endpoint is one node. Its --failover-bound is derived from its settings \
-            where they enforce one. With two replicas, prefer --acknowledged-votes, which needs no bound and keeps leases \
-            through crashes; add --update for an existing set.
+            A Sentinel group, cluster or managed endpoint is one node. Its replicas acknowledge each vote, unless you \
+            declare a --failover-bound. For a shared cache, see --best-effort. Add --update to change either.
 
             --update re-enrols the servers with a new list or --max-ttl. No lock is granted during the quarantine \
             that follows. Holders keep their locks only if the list is unchanged; clients with the old list lose \
@@ -56,9 +55,6 @@ struct InitCommand: ParsableCommand {
     @Flag(name: .shortAndLong, help: "Do not ask on a terminal before an update that blocks locks for over a minute.")
     var yes: Bool = false
 
-    @Flag(help: "With --update: stop acknowledging votes.")
-    var noAcknowledgedVotes: Bool = false
-
     @Flag(help: "Enrol the listed servers that are not members as standbys.")
     var prepare: Bool = false
 
@@ -86,9 +82,6 @@ struct InitCommand: ParsableCommand {
         guard !ifNeeded || modeCount == 0 else {
             throw ValidationError("--if-needed cannot be combined with --update, --prepare or --online")
         }
-        guard !noAcknowledgedVotes || update && !connection.client.acknowledgedVotes else {
-            throw ValidationError("--no-acknowledged-votes requires --update, and excludes --acknowledged-votes")
-        }
         guard online || remove.isEmpty else { throw ValidationError("--remove requires --online") }
         guard partitions == nil || modeCount == 0 else {
             throw ValidationError("--partitions applies only to a new set; for another number, enrol another --prefix")
@@ -96,8 +89,7 @@ struct InitCommand: ParsableCommand {
     }
 
     func run() throws {
-        let choice = PartialSettings(acknowledgesVotes: noAcknowledgedVotes ? false : nil)
-        let options = choice.or(connection.partialSettings).or(profile.partialSettings)
+        let options = connection.partialSettings.or(profile.partialSettings)
         let reporter = output.reporter(resource: nil)
         try InterruptibleOperation.run {
             let settings = try await Settings.resolve(options: options, configurationPath: connection.config)

@@ -11,7 +11,9 @@ extension ReplicaGroup {
     }
 
     init?(_ fields: RecordFields) {
-        guard let history = fields.text("history"), let count = fields.number("replicas") else { return nil }
+        guard let history = fields.text("history"), let count = fields.number("replicas"), count < 1 << 16 else {
+            return nil
+        }
         self.init(
             history: history,
             address: fields.text("address"),
@@ -24,17 +26,16 @@ extension ReplicaGroup {
 
 extension ReplicaGroup.Shortage {
     fileprivate var text: String {
-        ([serverMicroseconds, Int64(onlineCount)] + (syncs.map { [$0.full, $0.partial] } ?? [])).map { "\($0)" }
-            .joined(separator: "/")
+        "\(serverMicroseconds)/\(onlineCount)/\(syncs.full)/\(syncs.partial)"
     }
 
     fileprivate init?(text: String) {
         let numbers: [Int64] = text.split(separator: "/").map { Int64($0) ?? -1 }
-        guard [2, 4].contains(numbers.count), numbers.allSatisfy({ (0...1 << 60).contains($0) }) else { return nil }
+        guard numbers.count == 4, numbers.allSatisfy({ (0...1 << 60).contains($0) }) else { return nil }
         self.init(
             serverMicroseconds: numbers[0],
             onlineCount: Int(numbers[1]),
-            syncs: numbers.count == 4 ? ReplicationStatus.SyncCounts(full: numbers[2], partial: numbers[3]) : nil
+            syncs: ReplicationStatus.SyncCounts(full: numbers[2], partial: numbers[3])
         )
     }
 }
@@ -43,32 +44,32 @@ extension WitnessList {
     fileprivate var fields: [(String, String)] {
         let list: [String] = members.map { member in
             let error: String = member.clockErrorMicroseconds.map { "\($0)" } ?? "-"
-            return "\(member.runID)/\(member.isCounted ? "counted" : "new")/\(error)/\(member.address)"
+            return "\(member.runID ?? "-")/\(member.isCounted ? "counted" : "new")/\(error)/\(member.address)"
         }
         return [
-            ("witnesses", NodeRecord.list(list)), ("full-syncs", "\(syncs.full)"),
-            ("partial-syncs", "\(syncs.partial)"), ("offset", "\(offset)"), ("other-replicas", "\(otherCount)"),
+            ("witnesses", list.isEmpty ? "none" : NodeRecord.list(list)), ("full-syncs", "\(syncs.full)"),
+            ("partial-syncs", "\(syncs.partial)"), ("offset", "\(offset)"),
         ] + (mayEvict ? [("may-evict", "yes")] : [])
     }
 
     fileprivate init?(_ fields: RecordFields) {
-        let entries: [[Substring]] = fields.list("witnesses")?.map { $0.split(separator: "/", maxSplits: 3) } ?? []
-        guard entries.allSatisfy({ $0.count == 4 }), entries.contains(where: { $0[1] == "counted" }),
+        guard let list = fields.list("witnesses") else { return nil }
+        let entries: [[Substring]] = list == ["none"] ? [] : list.map { $0.split(separator: "/", maxSplits: 3) }
+        guard entries.allSatisfy({ $0.count == 4 }), entries.isEmpty || entries.contains(where: { $0[1] == "counted" }),
             let full = fields.number("full-syncs"), let partial = fields.number("partial-syncs"),
-            let offset = fields.number("offset"), let otherCount = fields.number("other-replicas")
+            let offset = fields.number("offset")
         else { return nil }
         self.init(
             members: entries.map { entry in
                 Member(
                     address: String(entry[3]),
-                    runID: String(entry[0]),
+                    runID: entry[0] == "-" ? nil : String(entry[0]),
                     clockErrorMicroseconds: Int64(entry[2]).flatMap { (0...1 << 51).contains($0) ? $0 : nil },
                     isCounted: entry[1] == "counted"
                 )
             },
             syncs: ReplicationStatus.SyncCounts(full: full, partial: partial),
             offset: offset,
-            otherCount: Int(otherCount),
             mayEvict: fields.text("may-evict") != nil
         )
     }

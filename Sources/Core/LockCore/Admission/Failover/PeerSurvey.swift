@@ -13,7 +13,7 @@ struct PeerSurvey: Hashable, Sendable {
     /// The reports are valid while this stays: the primary's history, and the connections of its replicas.
     struct Subject: Hashable, Sendable {
         let history: String?
-        let syncs: ReplicationStatus.SyncCounts?
+        let syncs: ReplicationStatus.SyncCounts
 
         init(_ primary: ServerFacts) { (history, syncs) = (primary.replication.history, primary.replication.syncs) }
     }

@@ -25,7 +25,8 @@ extension Predecessor {
             {
                 return .complete(clockError: oldPrimary.clockError)
             }
-            if !direct.isEmpty, direct.count(where: { $0 != oldPrimary }) >= group.replicaCount - 1,
+            if !direct.isEmpty || group.isOnlyReplica(successor),
+                direct.count(where: { $0 != oldPrimary }) >= group.replicaCount - 1,
                 let evidence = evidence(ofWitnessesAmong: survivors)
             {
                 return evidence
@@ -44,7 +45,9 @@ extension Predecessor {
     /// Every vote is on some witness, so a successor that has the history of each has all votes.
     private func evidence(ofWitnessesAmong survivors: [Peer]) -> Evidence? {
         let found: [(WitnessList.Member, Peer)] = witnesses(among: survivors)
-        guard let list = group.witnesses, !list.mayEvict, found.count == list.members.count else { return nil }
+        guard let list = group.witnesses, !list.mayEvict, !found.isEmpty, found.count == list.members.count else {
+            return nil
+        }
         // The old primary's clock is gone. Each witness relates it to the successor's, unless its own has changed since.
         let errors: [Int64] = found.compactMap { member, peer in
             member.clockErrorMicroseconds.flatMap { recorded in peer.clockError.map { recorded * 1_000 + $0 } }
@@ -56,6 +59,7 @@ extension Predecessor {
     private func witnesses(among survivors: [Peer]) -> [(WitnessList.Member, Peer)] {
         guard let list = group.witnesses else { return [] }
         return list.members.compactMap { member in
+            guard member.runID != nil else { return nil }
             guard let peer = survivors.first(where: { $0.facts.runID == member.runID }) else { return nil }
             let status: ReplicationStatus = peer.facts.replication
             let isIntact: Bool =

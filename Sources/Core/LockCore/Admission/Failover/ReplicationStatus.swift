@@ -8,6 +8,8 @@ package struct ReplicationStatus: Hashable, Sendable {
         /// False during a full synchronization.
         package let isOnline: Bool
         let acknowledgedOffset: Int64
+        /// Whether it has reported within the last seconds; a primary lists a replica that is gone for up to a minute.
+        var isResponsive: Bool = true
     }
 
     /// How often replicas have connected to this process; while the counts stay, so do the connections.
@@ -30,18 +32,37 @@ package struct ReplicationStatus: Hashable, Sendable {
     package private(set) var isWritableReplica: Bool = false
     private var backlogLength: Int64 = 0
     private var backlogLimit: Int64 = 0
-    private var fullSyncs: Int64?
-    private var partialSyncs: Int64?
+    private var fullSyncs: Int64 = 0
+    private var partialSyncs: Int64 = 0
+    /// `connected_slaves`, which includes backup tools.
+    private var connectedCount: Int64?
+    private var backupCount: Int64 = 0
+    /// Whether the server has replicas, or may have, whose addresses and offsets it does not show.
+    package private(set) var hidesReplicas: Bool = false
 
-    package init(info: [UInt8] = []) {
+    /// Whether a replica is connected.
+    package var hasReplicas: Fact {
+        guard connectedCount != nil || !hidesReplicas else { return .unknown }
+        return replicas.isEmpty ? .no : .yes
+    }
+
+    /// A server without replicas.
+    package init() {}
+
+    package init(info: [UInt8]) {
         for line in info.split(separator: UInt8(ascii: "\n")) {
             // Most lines are of no interest, and this runs after each acknowledged write.
-            guard line.first == UInt8(ascii: "m") || line.first == UInt8(ascii: "r") || line.first == UInt8(ascii: "s"),
+            guard let first = line.first, "cmrs".utf8.contains(first),
                 let colon = line.firstIndex(of: UInt8(ascii: ":"))
             else { continue }
             let value = line[(colon + 1)...].prefix { $0 != UInt8(ascii: "\r") }
             read(line[..<colon], String(decoding: value, as: UTF8.self))
         }
+        guard replicas.isEmpty else { return }
+        // A server that does not say is taken to have one replica.
+        let hidden: Range<Int64> = 0..<min(16, max(0, (connectedCount ?? 1) - backupCount))
+        replicas = hidden.map { Replica(address: "hidden-\($0)", isOnline: true, acknowledgedOffset: -1) }
+        hidesReplicas = !replicas.isEmpty
     }
 
     private mutating func read(_ name: ArraySlice<UInt8>, _ value: String) {
@@ -55,8 +76,9 @@ package struct ReplicationStatus: Hashable, Sendable {
         case "master_link_status": isLinkUp = value == "up"
         case "master_sync_in_progress": isSyncing = value != "0"
         case "slave_read_only": isWritableReplica = value == "0"
-        case "sync_full": fullSyncs = Self.number(value)
-        case "sync_partial_ok": partialSyncs = Self.number(value)
+        case "sync_full": fullSyncs = Self.number(value) ?? 0
+        case "sync_partial_ok": partialSyncs = Self.number(value) ?? 0
+        case "connected_slaves": connectedCount = Self.number(value)
         case _ where name.starts(with: "slave".utf8) && value.utf8.starts(with: "ip=".utf8): readReplica(value)
         default: break
         }
@@ -68,13 +90,14 @@ package struct ReplicationStatus: Hashable, Sendable {
             fields.first { $0.starts(with: name.utf8) }.flatMap { String($0.dropFirst(name.utf8.count)) } ?? ""
         }
         let (host, port) = (field("ip="), field("port="))
-        // Backup tools replicate without listening.
-        guard port != "0" else { return }
+        // Backup tools replicate without listening. Redis Cloud shows its replica so too, but without a host.
+        guard port != "0" else { return backupCount += host == "0.0.0.0" ? 0 : 1 }
         replicas.append(
             Replica(
                 address: host.utf8.contains(UInt8(ascii: ":")) ? "[\(host)]:\(port)" : "\(host):\(port)",
                 isOnline: field("state=") == "online",
-                acknowledgedOffset: Self.number(field("offset=")) ?? -1
+                acknowledgedOffset: Self.number(field("offset=")) ?? -1,
+                isResponsive: Self.number(field("lag=")) ?? 0 < 3
             )
         )
     }
@@ -86,9 +109,11 @@ package struct ReplicationStatus: Hashable, Sendable {
 
     package var onlineAddresses: [String] { replicas.filter(\.isOnline).map(\.address) }
 
-    package var syncs: SyncCounts? {
-        guard let fullSyncs, let partialSyncs else { return nil }
-        return SyncCounts(full: max(0, fullSyncs - Int64(replicas.count { !$0.isOnline })), partial: partialSyncs)
+    /// Zero if the server does not show them.
+    package var syncs: SyncCounts {
+        // With two channels, a replica is listed twice.
+        let running: Set<String> = Set(replicas.filter { !$0.isOnline }.map(\.address))
+        return SyncCounts(full: max(0, fullSyncs - Int64(running.count)), partial: partialSyncs)
     }
 
     /// Whether the backlogs are on their way past an offset, after which they cannot prove that a replica stayed.

@@ -27,8 +27,6 @@ package enum AdmissionEvent: Hashable, Sendable {
 
     /// Without facts, the peer has not responded.
     indirect case peerInspected(PeerQuery, ServerFacts?, ClockSample?)
-    /// The Sentinels were asked for the primary; it precedes `connected`.
-    case sentinelsAsked(Int, AdmissionNode.Confirmation)
 
     case clockRead(Int, ClockSample)
     /// The remaining TTL of a key shows a deviation.

@@ -36,12 +36,6 @@ package struct AdmissionNode: Hashable, Sendable {
         var pollingSince: Instant?
     }
 
-    /// When a majority of the Sentinels last named the server behind the connection.
-    package enum Confirmation: Hashable, Sendable {
-        case pending, missing
-        case at(Instant)
-    }
-
     enum Inspection: Hashable, Sendable {
         case idle, handshake, reading
         indirect case probingMarker(NodeReport)
@@ -81,10 +75,8 @@ package struct AdmissionNode: Hashable, Sendable {
     var clockJump: ClockJump?
     /// Outlasts the loss of the record.
     private(set) var recordedFailoverBound: Int64?
-    private(set) var recordedBoundSource: FailoverBound.Source?
     /// Outlasts the loss of the record.
-    private(set) var acknowledgedVotes: Bool?
-    var confirmation: Confirmation = .missing
+    private(set) var acknowledgedVotes: Bool = false
     private var latest: Incarnation?
     /// Recent records that this client saw replaced; a record that returns was loaded from an old file.
     private var superseded: [Incarnation] = []
@@ -124,10 +116,9 @@ package struct AdmissionNode: Hashable, Sendable {
             latest = incarnation
         }
         report = new
-        if let bound = writtenRecord?.failoverBoundMilliseconds {
-            (recordedFailoverBound, recordedBoundSource) = (bound, writtenRecord?.boundSource)
+        if let record = writtenRecord {
+            (recordedFailoverBound, acknowledgedVotes) = (record.failoverBoundMilliseconds, record.acknowledgesVotes)
         }
-        acknowledgedVotes = writtenRecord?.acknowledgesVotes ?? acknowledgedVotes
         connection?.survey.primaryReported(new.facts)
         connection?.maySurvey = true
         conclude(.current)

@@ -14,10 +14,8 @@ package enum AdmissionState: Hashable, Sendable {
     case enrolling(EnrolmentReason)
     /// It lost no lease, but its record must be updated before it grants another.
     case refreshing
-    /// Its votes must be acknowledged, and no replica can do that.
+    /// Its votes must be acknowledged, and too few replicas are online.
     case unacknowledged
-    /// No majority of its Sentinels names it, and nothing else stops a replaced primary.
-    case unconfirmed
     /// It is listed, but is neither a current nor a future member.
     case standby
     /// Its record could not be read or written.
@@ -32,7 +30,7 @@ package enum AdmissionState: Hashable, Sendable {
         switch self {
         case .admitted, .quarantined, .refreshing: true
         case .standby, .unknown, .notEnrolled, .enrolling, .enrolmentFailed, .refused, .membersDisagree,
-            .unacknowledged, .unconfirmed:
+            .unacknowledged:
             false
         }
     }
@@ -41,8 +39,7 @@ package enum AdmissionState: Hashable, Sendable {
     var isTemporary: Bool {
         switch self {
         case .quarantined, .enrolling, .refreshing: true
-        case .standby, .unknown, .admitted, .notEnrolled, .enrolmentFailed, .refused, .membersDisagree, .unacknowledged,
-            .unconfirmed:
+        case .standby, .unknown, .admitted, .notEnrolled, .enrolmentFailed, .refused, .membersDisagree, .unacknowledged:
             false
         }
     }
@@ -52,7 +49,7 @@ package enum AdmissionState: Hashable, Sendable {
         switch self {
         case .refused, .membersDisagree: true
         case .standby, .unknown, .admitted, .quarantined, .notEnrolled, .enrolling, .refreshing, .enrolmentFailed,
-            .unacknowledged, .unconfirmed:
+            .unacknowledged:
             false
         }
     }

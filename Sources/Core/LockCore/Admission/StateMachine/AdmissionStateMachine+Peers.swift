@@ -4,6 +4,9 @@
 extension AdmissionStateMachine {
     private static let pollNanoseconds: ClosedRange<Int64> = 100_000_000...1_000_000_000
 
+    /// How long a replica must be missing before it no longer counts.
+    private static let absenceMilliseconds: Int64 = 30_000
+
     /// The servers that have responded, with their clocks compared with the primary's.
     func peers(of node: Int) -> [Peer] {
         nodes[node].connection?.survey.peers(primaryClock: clocks.offsets[node], at: environment.now) ?? []
@@ -29,6 +32,10 @@ extension AdmissionStateMachine {
             nodes[node].connection?.maySurvey == true
         else { return }
         nodes[node].connection?.maySurvey = false
+        // Behind one address, the listed ones belong to the provider's network.
+        guard configuration.replicatedNodes.contains(node) || !record.acknowledgesVotes,
+            !facts.replication.hidesReplicas
+        else { return }
         let previous: String? = awaitsProof(node) ? record.predecessor?.group.address : nil
         let addresses: [String] = (previous.map { [$0] } ?? []) + facts.replication.onlineAddresses
         for address in nodes[node].connection?.survey.begin(addresses) ?? [] {
@@ -65,43 +72,53 @@ extension AdmissionStateMachine {
     }
 
     /// The group of a new record, without witnesses; replicas that have not followed yet still count.
-    func group(of node: Int, _ facts: ServerFacts) -> ReplicaGroup? {
-        guard facts.hasReplicas, let history = facts.replication.history else { return nil }
-        let recorded: Int = nodes[node].writtenRecord?.group?.replicaCount ?? 0
+    func group(of node: Int, _ facts: ServerFacts, votes: VotePolicy, bound: Int64?) -> ReplicaGroup? {
+        guard votes == .acknowledged || votes == .direct && bound != nil && facts.replication.history != nil else {
+            return nil
+        }
+        let known: ReplicaGroup? = nodes[node].writtenRecord?.group
+        let recorded: Int = max(known?.replicaCount ?? 0, known?.witnesses?.members.count ?? 0)
         return ReplicaGroup(
-            history: history,
+            history: facts.replication.history ?? "",
             address: facts.address,
             replicaCount: max(recorded, facts.replication.onlineAddresses.count)
         )
     }
 
     func refreshedGroup(of node: Int, _ record: NodeRecord, _ facts: ServerFacts) -> ReplicaGroup? {
-        guard var new = group(of: node, facts) else { return facts.refusesInformation ? record.group : nil }
+        guard !facts.refusesInformation else { return record.group }
+        guard var new = group(of: node, facts, votes: record.votes, bound: failoverBound(of: node)) else { return nil }
         // Clients may reach one server under different addresses.
         new.address = record.group?.address ?? new.address
-        if !awaitsProof(node) { forgetMissingReplicas(in: &new, after: record.group?.shortage, of: node, facts) }
-        guard record.acknowledgesVotes else { return new }
-        guard case .continuous(let list) = witnessRevision(of: node) else { return record.group }
-        new.witnesses = list
+        if record.acknowledgesVotes, let known = record.group {
+            guard case .continuous(let list) = witnessRevision(of: node) else { return known }
+            // A new replica raises the quorum only when it counts.
+            (new.witnesses, new.replicaCount) = (list, max(known.replicaCount, list.members.count(where: \.isCounted)))
+        }
+        if !awaitsProof(node) { forgetMissingReplica(in: &new, after: record.group?.shortage, of: node, facts) }
         return new
     }
 
-    /// Had a replica been promoted that has been missing for the bound, this primary would no longer accept the write.
-    private func forgetMissingReplicas(
+    /// Had a replica been promoted that has been missing for so long, this primary would no longer vote.
+    ///
+    /// One at a time, so that a majority of the smaller group overlaps every majority of the larger one.
+    private func forgetMissingReplica(
         in group: inout ReplicaGroup,
         after known: ReplicaGroup.Shortage?,
         of node: Int,
         _ facts: ServerFacts
     ) {
         let (online, syncs) = (facts.replication.onlineAddresses.count, facts.replication.syncs)
-        guard online < group.replicaCount, let now = nodes[node].report?.serverMicroseconds else { return }
+        guard online < group.replicaCount, group.witnesses == nil || online >= group.quorum,
+            group.replicaCount > 1 || failoverBound(of: node) != 0,
+            let now = nodes[node].report?.serverMicroseconds
+        else { return }
         guard let known, known.syncs == syncs, online <= known.onlineCount else {
             group.shortage = ReplicaGroup.Shortage(serverMicroseconds: now, onlineCount: online, syncs: syncs)
             return
         }
-        let bound: Int64 = max(failoverBound(of: node) ?? 0, FailoverBound.assumedMilliseconds)
-        if now - known.serverMicroseconds > bound * 1_000 {
-            group.replicaCount = known.onlineCount
+        if now - known.serverMicroseconds > max(failoverBound(of: node) ?? 0, Self.absenceMilliseconds) * 1_000 {
+            group.replicaCount -= 1
         } else {
             group.shortage = known
         }

@@ -17,6 +17,9 @@ extension AdmissionStateMachine {
 
     /// The quarantine of an operator's update, which outlasts the leases and quarantines under the given records.
     package func quarantineMilliseconds(replacing records: [(node: Int, record: NodeRecord)]) -> Int64 {
+        guard !configuration.isBestEffort || records.contains(where: { $0.record.votes != .bestEffort }) else {
+            return 0
+        }
         let ttl: Int64 = records.map(\.record.maximumTTLMilliseconds).reduce(configuration.maximumTTLMilliseconds, max)
         return records.map { milliseconds(until: endToCarry(of: $1, on: $0)) }.reduce(
             quarantineMilliseconds(.requested, ttl: ttl),
@@ -37,6 +40,7 @@ extension AdmissionStateMachine {
     // MARK: The terms
 
     func quarantineMilliseconds(_ reason: EnrolmentReason, ttl: Int64? = nil, credit: Int64 = 0) -> Int64 {
+        guard !configuration.isBestEffort || reason == .requested else { return 0 }
         let surcharge: Int64 =
             switch reason {
             // Clients with another list go on renewing until they see the new records.
@@ -79,8 +83,7 @@ extension AdmissionStateMachine {
         {
             return 0
         }
-        return failoverBound(of: node)
-            ?? (configuration.replicatedNodes.contains(node) ? FailoverBound.assumedMilliseconds : 0)
+        return failoverBound(of: node) ?? 0
     }
 
     /// The declared or recorded bound; a node that lost its record inherits the longest of the set.
@@ -90,16 +93,6 @@ extension AdmissionStateMachine {
             recorded = (nodes + (environment.firstPartition ?? [])).compactMap(\.recordedFailoverBound).max()
         }
         return configuration.failoverBoundMilliseconds.map { max($0, recorded ?? 0) } ?? recorded
-    }
-
-    package func boundSource(of node: Int) -> FailoverBound.Source? {
-        let isDeclared: Bool = configuration.failoverBoundMilliseconds.map { $0 == failoverBound(of: node) } ?? false
-        guard !isDeclared else { return .declared }
-        guard nodes[node].recordedFailoverBound == nil, let inherited = failoverBound(of: node) else {
-            return nodes[node].recordedBoundSource
-        }
-        return (nodes + (environment.firstPartition ?? [])).first { $0.recordedFailoverBound == inherited }?
-            .recordedBoundSource
     }
 
     /// Remembers what the node's judgement means for later quarantines.

@@ -7,6 +7,7 @@ extension AdmissionStateMachine {
         let ttl: Int64 = configuration.maximumTTLMilliseconds
         var membership = Membership(node: configuration.nodeNames[node], members: [], maximumTTLMilliseconds: ttl)
         (membership.roster, membership.partitionCount) = (roster, partitionCount)
+        membership.isBestEffort = configuration.isBestEffort
         return membership
     }
 
@@ -50,7 +51,6 @@ extension AdmissionStateMachine {
     func updated(_ record: NodeRecord, to roster: Roster, on node: Int, id: RecordID) -> NodeRecord {
         var record: NodeRecord = record
         record.adopt(roster, id: id)
-        record.peersAcknowledgeVotes = peersAcknowledgeVotes(node)
         if remainingMicroseconds(of: record, on: node) == 0,
             let now = clocks.microseconds(of: node, at: environment.now)
         {

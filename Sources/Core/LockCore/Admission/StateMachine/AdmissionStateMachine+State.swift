@@ -38,8 +38,10 @@ extension AdmissionStateMachine {
         case .refuse(let refusal): return .refused(refusal)
         case .enrol(let reason): return enrolsNodes ? .enrolling(reason) : .notEnrolled(reason)
         case .recordStands(let record):
-            if enrolsNodes, record.mustBeRefreshed(for: facts) || isOutdated(record, on: node) { return .refreshing }
-            guard isConfirmed(node) else { return .unconfirmed }
+            if enrolsNodes, record.mustBeRefreshed(for: facts) || isOutdated(record, on: node) || hasGainedReplica(node)
+            {
+                return .refreshing
+            }
             guard endOfWait(of: node) <= environment.now else { return .quarantined(record.reason) }
             return record.acknowledgesVotes && nodes[node].acknowledgement == nil
                 ? stateWithoutWitness(of: node, facts) : .admitted
@@ -49,23 +51,26 @@ extension AdmissionStateMachine {
     /// The part of the state that follows from the node's report and history; nil without a current report.
     func judgement(of node: Int) -> AdmissionJudgement? {
         guard nodes[node].connection?.evidence == .current, let report = nodes[node].report else { return nil }
-        // A user without INFO can replace a lost record in a set that was enrolled before.
-        let isVouchedFor: Bool = report.facts.refusesInformation && (hadQuorum || hasRecords)
         let judgement: AdmissionJudgement = .judge(
             report.facts,
             report.place,
             expecting: membership(of: node),
-            assumesNoEviction: configuration.assumesNoEviction || isVouchedFor
+            assumesNoEviction: configuration.assumesNoEviction || isVouchedFor(report.facts)
         )
-        guard case .recordStands(let record) = judgement else { return judgement }
-        if configuration.acknowledgesVotes == true, configuration.replicatedNodes.contains(node),
-            !record.acknowledgesVotes
-        {
+        if case .refuse = judgement { return judgement }
+        if report.facts.refusesInformation, votePolicy(of: node, report.facts) == .acknowledged {
+            return .refuse(.replicasUnknown)
+        }
+        if let record = report.place.record, lacksAcknowledgements(record, on: node) {
             return .refuse(.votesNotAcknowledged)
         }
+        guard case .recordStands(let record) = judgement else { return judgement }
         if nodes[node].hasSuperseded(record) { return .enrol(.restarted) }
         return nodes[node].clockJump?.voids(record) == true ? .enrol(.clockJumped) : judgement
     }
+
+    /// A user without INFO can replace a lost record in a set that was enrolled before.
+    func isVouchedFor(_ facts: ServerFacts) -> Bool { facts.refusesInformation && (hadQuorum || hasRecords) }
 
     var currentVotes: Votes {
         var votes: Votes = Votes(untried: untriedNodes, recordIDs: votes.recordIDs)
@@ -90,22 +95,10 @@ extension AdmissionStateMachine {
     /// Whether a vote counts, given what was observed while it was in flight.
     package func countsVote(of node: Int, under record: RecordID) -> Bool {
         votes.granting.contains(node) && votes.recordIDs[node] == record && !clocks.isSuspected(node)
-            && isConfirmed(node)
     }
 
     package func countsExtension(of node: Int) -> Bool {
-        votes.extending.contains(node) && !clocks.isSuspected(node) && isConfirmed(node)
-    }
-
-    /// Whether the node needs no confirmation, or has a recent one.
-    ///
-    /// Where the bound is only assumed, an isolated primary accepts writes for ever, and only its clients can stop.
-    private func isConfirmed(_ node: Int) -> Bool {
-        guard configuration.sentinelNodes.contains(node), failoverBound(of: node) == nil,
-            nodes[node].writtenRecord?.acknowledgesVotes != true
-        else { return true }
-        guard case .at(let time) = nodes[node].confirmation else { return false }
-        return time.nanoseconds(until: environment.now) < FailoverBound.confirmationMilliseconds * 1_000_000
+        votes.extending.contains(node) && !clocks.isSuspected(node)
     }
 
     /// Another connected address of the same server.
@@ -116,9 +109,7 @@ extension AdmissionStateMachine {
 
     package var hasRecords: Bool { nodes.contains { $0.writtenRecord != nil } }
 
-    package var isRefreshing: Bool {
-        nodes.contains { $0.state == .refreshing || $0.state == .unconfirmed && $0.confirmation == .pending }
-    }
+    package var isRefreshing: Bool { nodes.contains { $0.state == .refreshing } }
 
     /// Whether a few round trips may change the votes; a short-lived client must not exit before it has enrolled its nodes.
     package var isQuorumNear: Bool {

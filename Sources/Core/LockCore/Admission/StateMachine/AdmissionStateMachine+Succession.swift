@@ -9,7 +9,9 @@ extension AdmissionStateMachine {
     func predecessor(of node: Int, replacedBecause reason: EnrolmentReason) -> Predecessor? {
         guard reason == .restarted || reason == .promoted, nodes[node].clockJump == nil,
             let record = nodes[node].writtenRecord, !nodes[node].hasSuperseded(record), let runID = record.runID,
-            let group = record.group
+            let group = record.group,
+            // Behind one address, no replica is identified.
+            configuration.replicatedNodes.contains(node) || !record.acknowledgesVotes
         else { return nil }
         return Predecessor(
             runID: runID,

@@ -60,7 +60,6 @@ extension AdmissionStateMachine {
     package func requestedEnrolment(
         of node: Int,
         _ report: NodeReport,
-        derivedBound: Int64?,
         peers: [Peer] = [],
         quarantineMilliseconds: Int64,
         id: RecordID
@@ -69,25 +68,15 @@ extension AdmissionStateMachine {
         var write: RecordWrite = enrolment(of: node, .requested, report.facts, id: id)
         (write.expectedText, write.record.quarantineMilliseconds) = (report.recordText, quarantineMilliseconds)
         if isUpdate { write.record.maximumTTLMilliseconds = configuration.maximumTTLMilliseconds }
-        let known: Int64? = [report.place.record?.failoverBoundMilliseconds, derivedBound].compactMap(\.self).max()
-        write.record.allowForFailover(
-            bound: configuration.failoverBoundMilliseconds ?? known,
-            fork: isUpdate ? forkMilliseconds(of: node, report.facts) : 0
-        )
-        if configuration.failoverBoundMilliseconds != nil {
-            write.record.boundSource = .declared
-        } else if known != report.place.record?.failoverBoundMilliseconds {
-            write.record.boundSource = .derived
-        }
-        if configuration.acknowledgesVotes == false {
-            (write.record.acknowledgesVotes, write.record.peersAcknowledgeVotes) = (false, false)
-        }
+        let (votes, bound): (VotePolicy, Int64?) = requestedPolicy(of: node, report)
+        write.record.votes = votes
+        write.record.allowForFailover(bound: bound, fork: isUpdate ? forkMilliseconds(of: node, report.facts) : 0)
+        write.record.group = group(of: node, report.facts, votes: votes, bound: bound)
         // An operator's enrolment forgets the replicas that are gone.
         write.record.group?.replicaCount = report.facts.replication.onlineAddresses.count
-        if write.record.acknowledgesVotes {
-            let current: NodeRecord? = report.place.record.flatMap { $0.runID == report.facts.runID ? $0 : nil }
-            write.record.group?.witnesses =
-                WitnessList.revision(of: current?.group?.witnesses, primary: report.facts, peers: peers).list
+        if votes == .acknowledged, var group = write.record.group {
+            group.witnesses = report.place.record.flatMap { $0.runID == report.facts.runID ? $0.group?.witnesses : nil }
+            write.record.group?.witnesses = WitnessList.revision(of: group, primary: report.facts, peers: peers).list
         }
         return write
     }
@@ -104,10 +93,9 @@ extension AdmissionStateMachine {
             membership: membership(of: node)
         )
         record.maximumTTLMilliseconds = longestTTLMilliseconds
-        record.boundSource = boundSource(of: node)
-        record.acknowledgesVotes = acknowledgesVotes(node)
-        record.peersAcknowledgeVotes = peersAcknowledgeVotes(node, isRequested: reason == .requested)
-        record.group = group(of: node, facts)
+        record.votes = votePolicy(of: node, facts)
+        record.group = group(of: node, facts, votes: record.votes, bound: failoverBound(of: node))
+        record.group?.witnesses = emptyWitnessList(of: node, facts)
         return write(.enrolment, of: record, on: node, fences: quorum.members)
     }
 
@@ -118,7 +106,7 @@ extension AdmissionStateMachine {
             let record = nodes[node].record, let facts = nodes[node].report?.facts
         else { return nil }
         let isOutdated: Bool = isOutdated(record, on: node)
-        guard isOutdated || nodes[node].connection?.mayRefresh == true else { return nil }
+        guard isOutdated || hasGainedReplica(node) || nodes[node].connection?.mayRefresh == true else { return nil }
         let base: NodeRecord =
             isOutdated ? updated(record, to: roster, on: node, id: RecordID(bits: randomBits())) : record
         var new: NodeRecord = base.refreshed(
@@ -128,6 +116,15 @@ extension AdmissionStateMachine {
             wallMicroseconds: environment.wallMicroseconds
         )
         new.group = refreshedGroup(of: node, record, facts)
+        if hasGainedReplica(node) {
+            // A new id stops the acquires of clients that would not wait for the replica.
+            (new.id, new.votes, new.failoverBoundMilliseconds) = (RecordID(bits: randomBits()), .acknowledged, nil)
+            new.group = group(of: node, facts, votes: .acknowledged, bound: nil)
+            let members: [WitnessList.Member] = facts.replication.onlineAddresses.sorted().map {
+                WitnessList.Member(address: $0, isCounted: true)
+            }
+            new.group?.witnesses = WitnessList(of: facts, members)
+        }
         if new != record { return write(.refresh, of: new, on: node, fences: new.runID == record.runID ? nil : [node]) }
         if let write = dueAdmissionOfWitnesses(to: record, on: node) { return write }
         return record.dueReplayProbe(for: facts).map {

@@ -12,12 +12,13 @@ package struct AdmissionStateMachine: Hashable, Sendable {
         /// False in the compatible profile, where every connected node votes.
         package var isGuarding: Bool = true
         package var votesWanted: Int?
-        /// The Sentinel groups and clusters.
+        /// The Sentinel groups and clusters, whose replicas may be queried.
         package var replicatedNodes: NodeSet = []
         package var sentinelNodes: NodeSet = []
         package var failoverBoundMilliseconds: Int64?
-        /// Nil follows the records.
-        package var acknowledgesVotes: Bool?
+        /// Whether replicas must acknowledge votes even under a failover bound.
+        package var acknowledgesVotes: Bool = false
+        package var isBestEffort: Bool = false
         package var trustsServerUptime: Bool = false
         package var assumesNoEviction: Bool = false
 
@@ -89,7 +90,7 @@ package struct AdmissionStateMachine: Hashable, Sendable {
             return false
         case .disconnected(let node):
             nodes[node].abandonProbe()
-            (nodes[node].connection, nodes[node].confirmation) = (nil, .missing)
+            nodes[node].connection = nil
             nodes[node].disconnectCount += 1
             clocks.offsets[node] = ClockOffset()
         case .heartbeat(let holdsLeases):
@@ -125,12 +126,6 @@ package struct AdmissionStateMachine: Hashable, Sendable {
 
         case .peerInspected(let query, let facts, let clock):
             return peerInspected(query, facts, clock)
-        case .sentinelsAsked(let node, let confirmation):
-            // An earlier confirmation lasts until it expires.
-            if case .at = nodes[node].confirmation, confirmation == .missing { return false }
-            nodes[node].confirmation = confirmation
-            return nodes[node].isConnected
-
         case .clockRead where !configuration.isGuarding, .clockDeviated where !configuration.isGuarding:
             return false
         case .clockRead(let node, let sample):
@@ -170,7 +165,8 @@ package struct AdmissionStateMachine: Hashable, Sendable {
             let isAcknowledged: Bool = nodes[node].writtenRecord?.acknowledgesVotes == true
             if failoverBound(of: node) != nil || isAcknowledged { nodes[node].report?.facts.hasReplicas = true }
             nodes[node].voteChecks =
-                nodes[node].report.map { VoteCheck.all(for: $0.facts, isAcknowledged: isAcknowledged) } ?? []
+                configuration.isBestEffort
+                ? [] : nodes[node].report.map { VoteCheck.all(for: $0.facts, isAcknowledged: isAcknowledged) } ?? []
             nodes[node].judgement = judgement(of: node)
             nodes[node].acknowledgement = acknowledgementCheck(of: node)
             if nodes[node].record != nil { nodes[node].clockJump = nil }
@@ -181,7 +177,7 @@ package struct AdmissionStateMachine: Hashable, Sendable {
         let agreement: MembershipAgreement = agreement
         var hasChanged: Bool = votes.untried != untriedNodes || !configuration.isGuarding
         // Whether a quorum is near then depends on more than the states.
-        if nodes.contains(where: { $0.connection?.pollingSince != nil || $0.state == .unconfirmed }) {
+        if nodes.contains(where: { $0.connection?.pollingSince != nil }) {
             hasChanged = true
         }
         for node in nodes.indices {

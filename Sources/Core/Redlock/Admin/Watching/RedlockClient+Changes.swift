@@ -153,7 +153,7 @@ extension LockEngine {
         case .unknown, .refreshing: return nil
         case .admitted: return .voting
         case .standby, .quarantined, .notEnrolled, .enrolling, .enrolmentFailed, .refused, .membersDisagree,
-            .unacknowledged, .unconfirmed:
+            .unacknowledged:
             return .withoutVote(reason: admission.problem(of: node).printable(limit: 300))
         }
     }

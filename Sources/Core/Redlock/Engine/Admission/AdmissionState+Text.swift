@@ -22,7 +22,9 @@ extension EnrolmentReason {
 
 extension Refusal {
     /// Whether the server is of a kind that no lock can be on, so that nothing else about it matters.
-    var isKindOfServer: Bool { self == .clusterNode || self == .sentinel }
+    var isKindOfServer: Bool {
+        if case .unsupported = self { true } else { self == .clusterNode || self == .sentinel }
+    }
 
     /// Why the node has no vote, and what to do, as it is told.
     func text(nodeNames: [String], endpoint: RedisEndpoint? = nil, services: [String] = []) -> (
@@ -34,9 +36,26 @@ extension Refusal {
             return ("it is a replica", "wait for the failover to end")
         case .votesNotAcknowledged:
             return (
-                "it was enrolled without acknowledged votes, which this client requires",
-                "run `redlock init --update --acknowledged-votes`"
+                "it may have replicas, and was enrolled without acknowledged votes",
+                "run `redlock init --update` with the options of this client"
             )
+        case .replicasUnknown:
+            return (
+                "it refuses INFO, so it may have replicas that cannot be checked",
+                "allow INFO (ACL: +info), or \(Advice.declareBound())"
+            )
+        case .otherPolicy(isBestEffort: true):
+            return (
+                "it was enrolled for best effort, and does not guarantee one holder",
+                "accept that with --best-effort (isBestEffort), or change it for all clients with `redlock init --update`"
+            )
+        case .otherPolicy:
+            return (
+                "it was enrolled to guarantee one holder, which --best-effort would break",
+                "omit that option, use another --prefix, or change it for all clients with `redlock init --update --best-effort`"
+            )
+        case .unsupported(let product):
+            return ("it is \(product), which is not supported", "use Redis or Valkey")
         case .replica:
             return ("it is a replica", "use the address of its primary, or a redis+sentinel:// URL")
         case .clusterNode:
@@ -49,7 +68,7 @@ extension Refusal {
         case .evicting(let policy):
             return (
                 "it may evict keys (maxmemory-policy \(policy)), and does not report evicted_keys",
-                "set maxmemory-policy noeviction, or allow INFO"
+                "\(Advice.stopEviction); \(Advice.bestEffort)"
             )
         case .otherPartitions(let count):
             return (
@@ -58,8 +77,9 @@ extension Refusal {
             )
         case .evictionUnknown:
             return (
-                "it does not show maxmemory and maxmemory-policy, so it may evict locks",
-                "allow INFO or CONFIG GET (ACL: +info), or, if it never evicts, set --assume-no-eviction (assumesNoEviction)"
+                "it shows neither its eviction policy nor evicted_keys, so it may evict locks undetected",
+                "allow INFO or CONFIG GET (ACL: +info), or, if it never evicts, set --assume-no-eviction (assumesNoEviction); "
+                    + Advice.bestEffort
             )
         case .appendOnlyDisabled:
             return (
@@ -94,7 +114,7 @@ extension Refusal {
         case .restartsUnknown:
             return (
                 "a restart could not be detected: that needs INFO, or SCRIPT LOAD on Redis 7.0 or later",
-                "allow INFO to the client's user (ACL: +info), and do not rename it"
+                "allow INFO to the client's user (ACL: +info), and do not rename it; \(Advice.bestEffort)"
             )
         case .listedTwice(let other):
             return ("it is the same server as \(nodeNames[other])", "list every server once")
@@ -116,6 +136,9 @@ extension Refusal {
         switch self {
         case .replica: "replica"
         case .votesNotAcknowledged: "votes_not_acknowledged"
+        case .replicasUnknown: "replicas_unknown"
+        case .otherPolicy: "other_policy"
+        case .unsupported: "unsupported"
         case .clusterNode: "cluster_node"
         case .sentinel: "sentinel"
         case .evicting: "evicting"
@@ -137,7 +160,8 @@ extension Refusal {
 extension AdmissionState {
     /// Each `code` that is reported as a lost vote, so that its counter can start at zero.
     static let codesWithoutVote: [String] = [
-        "unacknowledged", "unconfirmed", "quarantined", "not_enrolled", "enrolling", "enrolment_failed",
+        "unacknowledged", "replicas_unknown", "other_policy", "unsupported", "quarantined", "not_enrolled", "enrolling",
+        "enrolment_failed",
         "members_disagree", "replica", "votes_not_acknowledged", "cluster_node", "sentinel", "evicting",
         "eviction_unknown", "append_only_disabled", "update_incomplete", "other_membership", "maximum_ttl",
         "other_partitions", "unreadable_record", "restarts_unknown", "listed_twice", "clock_apart", "clock_unknown",
@@ -150,7 +174,6 @@ extension AdmissionState {
         case .admitted: "admitted"
         case .standby: "standby"
         case .unacknowledged: "unacknowledged"
-        case .unconfirmed: "unconfirmed"
         case .quarantined: "quarantined"
         case .notEnrolled: "not_enrolled"
         case .enrolling, .refreshing: "enrolling"

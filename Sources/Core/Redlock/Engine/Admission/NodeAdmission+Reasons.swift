@@ -19,7 +19,8 @@ extension NodeAdmission {
         let seconds: Int64 = (waitMilliseconds(of: node) + 999) / 1_000
         let enrolment = "the next lock request enrols it, and its vote counts \(seconds) s later"
         let proof: String =
-            machine.nodes[node].writtenRecord?.group == nil ? "" : ", or at once if a failover is proved lossless"
+            machine.nodes[node].writtenRecord?.group?.address == nil
+            ? "" : ", or at once if a failover is proved lossless"
         let event = reason == .noRecord ? "it has no record: it is new, was flushed, or lost its data" : reason.text
         guard machine.hasRecords else {
             return "has no vote: \(event); if none of the servers ever granted a lock, `redlock init` lets "
@@ -37,20 +38,13 @@ extension NodeAdmission {
         case .unknown: return "not queried yet"
         case .refreshing: return "its record is being refreshed"
         case .quarantined where evictions.unfitNodes.contains(node):
-            return
-                "has no vote: it is a full cache, and each eviction restarts its quarantine; use another server, or set maxmemory-policy noeviction"
+            return "has no vote: \(Advice.fullCache)"
         case .quarantined(let reason):
             return "in quarantine for another \((waitMilliseconds(of: node) + 999) / 1_000) s: \(reason.text)"
-        case .unacknowledged where machine.nodes[node].report?.facts.replication.onlineAddresses.isEmpty == false:
-            return
-                "has no vote: its votes need a replica's acknowledgement, and its replicas were all restarted or cannot be identified; "
-                + "if this lasts, let this client reach the addresses in INFO replication, with the same credentials"
         case .unacknowledged:
-            return "has no vote: its votes need a replica's acknowledgement, and no replica is online; start one"
-        case .unconfirmed:
             return
-                "has no vote: no majority of the Sentinels confirms this primary, and no failover bound is known; restore them, "
-                + "list all in the URL, allow SENTINEL CKQUORUM, or run SENTINEL RESET if some are retired"
+                "has no vote: too few replicas are online to acknowledge it; start them, or, once every other server of this "
+                + "node is stopped for good, run `redlock init --update --failover-bound 0s`"
         case .notEnrolled(let reason): return notEnrolledText(reason, node)
         case .enrolling(let reason): return "about to be enrolled: \(reason.text)"
         case .enrolmentFailed(let problem): return "could not be enrolled: \(problem)"

@@ -37,7 +37,8 @@ final class NodeAdmission {
         configuration.sentinelNodes = NodeSet(
             configuration.replicatedNodes.filter { context.surroundings.topology(of: $0) != .cluster }
         )
-        configuration.acknowledgesVotes = client.acknowledgesVotes
+        configuration.acknowledgesVotes = client.acknowledgesVotes == true
+        configuration.isBestEffort = client.isBestEffort
         configuration.failoverBoundMilliseconds = client.failoverBound?.milliseconds
         configuration.trustsServerUptime = client.trustsServerUptime
         configuration.assumesNoEviction = client.assumesNoEviction
@@ -70,6 +71,8 @@ final class NodeAdmission {
     private func perform(_ action: AdmissionAction) {
         switch action {
         case .inspect(let node):
+            // A replaced primary closes no connection.
+            if machine.nodes[node].state == .unacknowledged { context.surroundings.seekSuccessor(of: node) }
             query(node, NodeInspection.commands(context.profile)) {
                 self.event(of: node, inspection: $0)
             }

@@ -27,6 +27,7 @@ struct NodeInspection {
             ["TIME"],
             ["CONFIG", "GET", "dir"],
             ["CONFIG", "GET", "maxmemory*"],
+            ["CONFIG", "GET", "dual-channel-replication-enabled"],
         ]
     }
 
@@ -63,7 +64,7 @@ struct NodeInspection {
     ///
     /// - Throws: `NodeFailure` if not even the record can be read, of a server that could have one.
     init(replies: [RESPValue], topology: RedisEndpoint.Topology = .direct, address: String? = nil) throws(NodeFailure) {
-        var facts = replies[0].string.map(Self.facts(inInfo:)) ?? ServerFacts()
+        var facts = replies[0].string.map(ServerFacts.init(info:)) ?? ServerFacts()
         facts.refusesInformation = replies[0].string == nil
         Self.readPersistence(replies[1], into: &facts)
         if let folder = Self.setting("dir", in: replies[4]), let file = Self.setting("appendfilename", in: replies[1]) {
@@ -74,7 +75,8 @@ struct NodeInspection {
         facts.evictionPolicy = facts.evictionPolicy ?? Self.setting("maxmemory-policy", in: replies[5])
         if replies[2].isFromClusterNode { facts.isClusterNode = true }
         if topology == .cluster { facts.isClusterNode = false }
-        if topology != .direct { facts.hasReplicas = true }
+        if case .sentinel = topology { facts.hasReplicas = true }
+        facts.hasDualChannel = Self.setting("dual-channel-replication-enabled", in: replies[6]) == "yes"
         facts.address = address
         self.facts = facts
         var unanswered: [Question: Explanation] = [:]
@@ -102,68 +104,6 @@ struct NodeInspection {
         guard case .array(let parts) = reply else { return nil }
         let place = stride(from: 0, to: parts.count - 1, by: 2).first { parts[$0].string == name }
         return place.flatMap { parts[$0 + 1].string }
-    }
-
-    /// What INFO says of the server; see https://redis.io/docs/latest/commands/info/.
-    static func facts(inInfo text: String) -> ServerFacts {
-        var facts = ServerFacts()
-        var (name, versions) = (String?.none, [String: String]())
-        var (unexpectedErrors, hasPermissionErrors): (Int64?, Bool) = (nil, false)
-        let bytes: [UInt8] = Array(text.utf8)
-        facts.replication = ReplicationStatus(info: bytes)
-        var rest = bytes[...]
-        while !rest.isEmpty {
-            let line = rest.prefix { $0 != UInt8(ascii: "\n") }
-            rest = rest[line.endIndex...].dropFirst()
-            guard let colon = line.firstIndex(of: UInt8(ascii: ":")) else { continue }
-            let end = line.last == UInt8(ascii: "\r") ? line.endIndex - 1 : line.endIndex
-            let value = String(decoding: line[(colon + 1)..<end], as: UTF8.self)
-            let field = String(decoding: line[..<colon], as: UTF8.self)
-            switch field {
-            case "server_name": name = value
-            case "redis_version", "valkey_version", "dragonfly_version":
-                if !value.isEmpty { versions[String(field.prefix { $0 != "_" })] = value }
-            case "run_id": facts.runID = value.isEmpty ? nil : value
-            case "role": facts.isMaster = value == "master"
-            // All zeros: the server never was a replica that became a master.
-            case "master_replid2":
-                facts.formerReplicationID = value.utf8.allSatisfy { $0 == UInt8(ascii: "0") } ? nil : value
-            case "redis_mode", "server_mode": facts.isSentinel = value == "sentinel"
-            case "cluster_enabled": facts.isClusterNode = value == "1"
-            case "aof_enabled": facts.hasAppendOnlyFile = value == "1"
-            case "aof_rewrite_in_progress", "aof_rewrite_scheduled": if value != "0" { facts.isRewritePending = true }
-            case "aof_rewrites": facts.rewriteCount = UInt32(value).map { Int64($0) }
-            case "unexpected_error_replies": unexpectedErrors = Int64(value)
-            case "errorstat_NOPERM": hasPermissionErrors = true
-            case "aof_last_bgrewrite_status": if value != "ok" { facts.isRewritePending = true }
-            case "connected_slaves", "repl_backlog_active": if value != "0" { facts.hasReplicas = true }
-            case "uptime_in_seconds": facts.uptimeSeconds = Int32(value).map { Int64($0) }
-            case "maxmemory": facts.memoryLimitBytes = Int64(value)
-            case "maxmemory_policy": facts.evictionPolicy = value
-            case "evicted_keys": facts.evictedKeys = Int64(value)
-            case _ where value.hasPrefix("name=") && field.hasPrefix("master"):
-                facts.services.append(String(value.dropFirst(5).prefix { $0 != "," }))
-            default: break
-            }
-        }
-        facts.version = versions["redis"]
-        facts.software = software(name, versions)
-        facts.hasSkippedWrites = SkippedWrites.areReported(
-            unexpectedErrorReplies: unexpectedErrors,
-            hasPermissionErrors: hasPermissionErrors
-        )
-        return facts
-    }
-
-    /// What a server calls itself: "Redis 7.0.15", or "valkey 8.0.1 (redis_version 7.2.4)".
-    ///
-    /// Servers that speak the protocol of Redis give the version of Redis that they follow, and their own beside it.
-    private static func software(_ name: String?, _ versions: [String: String]) -> String? {
-        let own = name ?? versions.keys.first { $0 != "redis" }
-        let followed = versions["redis"]
-        guard let own, own.lowercased() != "redis" else { return followed.map { "Redis \($0)" } ?? own }
-        let version = versions[own.lowercased()].map { " \($0)" } ?? ""
-        return own + version + (followed.map { " (redis_version \($0))" } ?? "")
     }
 }
 

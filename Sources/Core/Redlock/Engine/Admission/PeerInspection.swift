@@ -18,7 +18,7 @@ extension EngineContext {
     ) {
         surroundings.query(peer: address, of: node, [["INFO"]]) { [self] result, _ in
             let facts: Result<ServerFacts, NodeFailure> = result.flatMap { replies in
-                replies[0].string.map { .success(NodeInspection.facts(inInfo: $0)) }
+                replies[0].string.map { .success(ServerFacts(info: $0)) }
                     ?? .failure(NodeFailure(.permission, Question.information.refused(with: replies[0]).reason))
             }
             guard case .success(let facts) = facts else {

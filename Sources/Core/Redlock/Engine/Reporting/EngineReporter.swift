@@ -138,8 +138,7 @@ final class EngineReporter: Sendable {
             metrics.admitted()
             events.tell(.nodeAdmitted(node: nodeNames[node]))
             logger.debug("node has a vote", metadata: of(node))
-        case .quarantined, .notEnrolled, .enrolling, .enrolmentFailed, .refused, .membersDisagree, .unacknowledged,
-            .unconfirmed:
+        case .quarantined, .notEnrolled, .enrolling, .enrolmentFailed, .refused, .membersDisagree, .unacknowledged:
             let reason = (reason ?? standing.code).printable(limit: 300)
             metrics.refused(standing)
             events.tell(.nodeRefused(node: nodeNames[node], reason: reason))

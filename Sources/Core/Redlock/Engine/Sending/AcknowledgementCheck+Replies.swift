@@ -18,13 +18,21 @@ extension AcknowledgementCheck {
     ///
     /// The write may fail, as on a full server that still extends leases; the offsets decide.
     func failure(in replies: [RESPValue]) -> NodeFailure? {
-        if replies[2].isDenied { return NodeFailure(.permission, "acknowledged votes need WAIT (ACL: +wait)") }
-        guard replies[2].integer != nil, case .bulkString(let before) = replies[0],
+        if replies[2].isDenied || replies[2].error?.hasPrefix("ERR unknown command") == true {
+            return NodeFailure(.permission, "it refuses WAIT (ACL: +wait); allow that, or \(Advice.declareBound())")
+        }
+        guard let count = replies[2].integer, case .bulkString(let before) = replies[0],
             case .bulkString(let after) = replies[3], case .bulkString(let statistics) = replies[4]
         else { return Self.replicasChanged }
-        switch verdict(before: before, after: after + statistics) {
+        switch verdict(
+            before: before,
+            after: after + statistics,
+            confirmedCount: replies[1].error == nil ? Int(count) : 0
+        ) {
         case .acknowledged: return nil
-        case .missing: return NodeFailure(.notServing, "no recorded replica acknowledged the write")
+        case .missing:
+            let advice: String = areReplicasHidden ? "; if it has none, \(Advice.declareBound())" : ""
+            return NodeFailure(.notServing, "too few of its replicas acknowledged the write\(advice)")
         case .replicasChanged: return Self.replicasChanged
         }
     }

@@ -46,7 +46,6 @@ final class NIOSurroundings: Surroundings {
             handshakeCommands: profile.handshakeCommands
         )
         linkConfiguration.adaptsToLatency = configuration.awaitsNeededReplies
-        linkConfiguration.confirmsPrimary = profile.isStandard
         linkConfiguration.hashSlot = HashSlot.of(profile.recordKey)
         linkConfiguration.replyTimeoutHint = " (\(configuration.optionNames.nodeTimeout))"
         linkConfiguration.connectTimeoutHint = " (\(configuration.optionNames.connectTimeout))"
@@ -138,6 +137,8 @@ final class NIOSurroundings: Surroundings {
     func endpoint(of node: Int) -> RedisEndpoint? { endpoints[node] }
 
     func primaryAddress(of node: Int) -> String? { links[node].primaryAddress }
+
+    func seekSuccessor(of node: Int) { links[node].seekSuccessor() }
 
     func surveySentinels(of node: Int, completion: @escaping (SentinelMonitoring?) -> Void) {
         links[node].surveySentinels(completion)

@@ -210,10 +210,11 @@ final class NodeSender: CommandSending {
         // Without a check, any reply marks the end of the votes that are void.
         let commands: [NodeCommand] = check?.commands(in: context) ?? [.time]
         let collector = ReplyCollector(replyCount: commands.count) { [self] result in
-            guard let replies = try? result.get(),
-                let failure = check.map({ $0.failure(in: replies) }) ?? AcknowledgementCheck.replicasChanged
-            else { return }
+            guard let replies = try? result.get() else { return }
+            let failure: NodeFailure? = check.map { $0.failure(in: replies) } ?? AcknowledgementCheck.replicasChanged
             let isOutdated: Bool = failure == AcknowledgementCheck.replicasChanged
+            context.acknowledgementProblems[node] = isOutdated ? nil : failure?.message
+            guard let failure else { return }
             if isOutdated, check != nil, check == auditor?.acknowledgement(of: node) {
                 auditor?.voteCheckFailed(at: node)
             }

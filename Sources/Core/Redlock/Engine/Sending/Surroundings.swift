@@ -27,6 +27,9 @@ package protocol Surroundings: AnyObject {
     /// What all the Sentinels of a node report; nil if none responds.
     func surveySentinels(of node: Int, completion: @escaping (SentinelMonitoring?) -> Void)
 
+    /// Checks whether another server has replaced the connected primary, and reconnects if so.
+    func seekSuccessor(of node: Int)
+
     /// Sends commands to another server of a replicated node; completes later, with the instant at which they were sent.
     func query(peer address: String, of node: Int, _ commands: [[String]], completion: @escaping PeerCompletion)
 
@@ -101,6 +104,7 @@ package protocol LoopTimer: AnyObject {
 extension Surroundings {
     package func endpoint(of node: Int) -> RedisEndpoint? { nil }
     package func primaryAddress(of node: Int) -> String? { nil }
+    package func seekSuccessor(of node: Int) {}
     package func surveySentinels(of node: Int, completion: @escaping (SentinelMonitoring?) -> Void) { completion(nil) }
     package func reconnect(to node: Int, afterNanoseconds interval: Int64) {}
     package func replyDelayNanoseconds(of node: Int) -> Int64 { 0 }

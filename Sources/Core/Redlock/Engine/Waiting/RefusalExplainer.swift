@@ -88,6 +88,7 @@ struct RefusalExplainer {
         let voting = nodes.electorate.votingNodes
         var problems = obstacle.findings.problems
         if problems.isEmpty { problems = nodes.electorate.problems(of: nodes.context.allNodes.subtracting(voting)) }
+        for node in voting { problems[node] = nodes.context.acknowledgementProblems[node] ?? problems[node] }
         var message =
             obstacle.reason == .tooSlow
             ? "the nodes granted \"\(lock.resource)\" too slowly: less than half the TTL was left"
