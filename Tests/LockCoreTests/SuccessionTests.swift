@@ -133,6 +133,15 @@ struct SuccessionTests {
     }
 
     @Test
+    func aReplicaThatWasPromotedWithoutARecordNeedsAnOperator() {
+        var harness = AdmissionHarness()
+        harness.machine = AdmissionStateMachine(harness.machine.configuration)
+        harness.records = [nil, nil, nil]
+        connect(&harness, to: GroupMember("b", GroupMember.primary))
+        #expect(harness.state == .refused(.promotedWithoutRecord))
+    }
+
+    @Test
     func aPromotedOnlyReplicaVotesAloneAfterTheQuarantine() {
         var harness = acknowledgingHarness()
         connect(&harness, to: GroupMember("b", GroupMember.primary))

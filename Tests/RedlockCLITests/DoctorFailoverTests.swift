@@ -45,10 +45,10 @@ struct DoctorFailoverTests {
     func aReplicaThatLeftForGoodNeedsAnUpdate() async throws {
         try await withLocalRedis(nodes: 1, options: LocalRedisOptions()) { redis in
             try await withLocalRedis(nodes: 1) { replica in
-                try await redis[0].send("CONFIG", "SET", "repl-diskless-sync-delay", "0")
+                try await redis[0].send("CONFIG", "SET", "repl-diskless-sync-delay", "2")
                 try await replica[0].send("REPLICAOF", "127.0.0.1", "\(redis[0].port)")
                 try await eventually {
-                    try await redis[0].send("INFO", "replication")?.contains("state=online") == true
+                    try await redis[0].send("INFO", "replication")?.contains("slave0:") == true
                 }
                 try await expect(0, "a majority of its servers", "init", on: redis)
                 try await expect(0, "ran", "run -n job -- echo ran", on: redis)

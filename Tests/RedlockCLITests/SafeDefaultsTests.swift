@@ -85,6 +85,17 @@ struct SafeDefaultsTests {
     }
 
     @Test
+    func aStepThatDiesOfAReloadEndsItsLine() async throws {
+        let result = try await shell(
+            """
+            $REDLOCK elect -q job -c 'sh -c "touch leading; exec sleep 60"; echo next' & a=$!
+            await test -e leading; kill -HUP $a; wait $a; echo $?
+            """
+        )
+        #expect(result.output == "129\n", "\(result)")
+    }
+
+    @Test
     func acquireTakesTheOptionsOfRun() async throws {
         let result = try await shell(
             """

@@ -81,6 +81,9 @@ extension StoreDiagnosis {
         }
         let absent: [String] = keys.map { redis.connection.keyTag + $0 + "-absent" }
         do {
+            if try await redis.isShardedByMistake() {
+                return .fail(.primary, "it does not spread keys over shards", RedisDataServer.unshardingRemedy)
+            }
             for key in absent {
                 let probe: [String] = ["EVAL", "return 1", "2", key, key + "-too"]
                 if try await redis.connection.ask(probe, isRead: true).error?.hasPrefix("CROSSSLOT") == true {

@@ -145,6 +145,7 @@ package final class RedisDataServer: RedisScriptRunner {
         )
     }
 
+    static let unshardingRemedy: String = "remove sharded=true from the URL"
     static let shardingRemedy: String = "it spreads keys over shards: add ?sharded=true to the URL"
 
     /// What a server answers that cannot serve now, and may do so later; nothing was written then.
@@ -166,16 +167,19 @@ package final class RedisDataServer: RedisScriptRunner {
             if facts.isMaster == false { connection.reconnect() }
             throw StorageError(.refused, "\(connection.endpoint) cannot store \(contents): \(problem)")
         }
-        // The option renames every key, so by mistake it would start an empty store.
-        if connection.endpoint.isSharded, connection.endpoint.topology != .cluster,
-            try await connection.ask(["EVAL", "return 1", "2", "a", "b"], isRead: true) == .integer(1)
-        {
+        if try await isShardedByMistake() {
             throw StorageError(
                 .refused,
-                "\(connection.endpoint) does not spread keys over shards: remove sharded=true from the URL"
+                "\(connection.endpoint) does not spread keys over shards: \(Self.unshardingRemedy)"
             )
         }
         examination.withLock { $0 = (connectionNumber, hasKeysThatExpire) }
+    }
+
+    /// The option renames every key, so by mistake it would start an empty store.
+    func isShardedByMistake() async throws -> Bool {
+        guard connection.endpoint.isSharded, connection.endpoint.topology != .cluster else { return false }
+        return try await connection.ask(["EVAL", "return 1", "2", "a", "b"], isRead: true) == .integer(1)
     }
 
     private var connectionNumber: Int { connection.connectionCount.load(ordering: .relaxed) }

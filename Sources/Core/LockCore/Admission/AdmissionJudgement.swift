@@ -26,6 +26,8 @@ package enum Refusal: Hashable, Sendable {
     case votesNotAcknowledged
     /// Its votes must be acknowledged, which a user without `INFO` cannot check.
     case replicasUnknown
+    /// The server was a replica, and nothing shows whether its former primary can still vote.
+    case promotedWithoutRecord
     /// The set and the client disagree on best effort; the value is that of the set.
     case otherPolicy(isBestEffort: Bool)
     /// The server is neither Redis nor Valkey.

@@ -173,7 +173,9 @@ extension NodeDiagnoser {
     }
 
     private func independentMaster(_ snapshot: Snapshot) -> Diagnosis.Finding {
-        if case .refused(let refusal) = snapshot.standing, [.votesNotAcknowledged, .replicasUnknown].contains(refusal) {
+        if case .refused(let refusal) = snapshot.standing,
+            [.votesNotAcknowledged, .replicasUnknown, .promotedWithoutRecord].contains(refusal)
+        {
             let (reason, remedy) = engine.admission.explain(refusal, of: snapshot.node, snapshot.facts)
             return .fail(.independentMaster, reason, remedy)
         }

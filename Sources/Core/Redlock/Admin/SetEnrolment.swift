@@ -60,7 +60,22 @@ struct SetEnrolment {
 
     // MARK: Looking
 
+    /// Waits up to ten seconds for a first replica that is still synchronizing.
     func inspectAll(_ nodes: NodeSet? = nil) async throws -> [Candidate] {
+        for _ in 0..<50 {
+            let candidates: [Candidate] = try await inspectOnce(nodes)
+            let statuses: [ReplicationStatus] = candidates.filter { $0.votes == .acknowledged }.map(
+                \.inspection.facts.replication
+            )
+            guard statuses.contains(where: { !$0.replicas.isEmpty && $0.onlineAddresses.isEmpty }) else {
+                return candidates
+            }
+            try await Task.sleep(for: .milliseconds(200))
+        }
+        return try await inspectOnce(nodes)
+    }
+
+    private func inspectOnce(_ nodes: NodeSet?) async throws -> [Candidate] {
         try await engine.waitUntilConnected()
         // A quorum is enough to lock, but not to found a set.
         await engine.waitForStragglers()

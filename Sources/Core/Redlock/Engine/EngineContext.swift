@@ -79,7 +79,7 @@ final class EngineContext: @unchecked Sendable {
     /// Every node with its problem, or with what is said of the nodes without one.
     func report(_ problems: [Int: String], otherwise outcome: String = "no response") -> [RedlockError.NodeReport] {
         nodeNames.indices.map { node in
-            RedlockError.NodeReport(node: nodeNames[node], outcome: (problems[node] ?? outcome).printable(limit: 300))
+            RedlockError.NodeReport(node: nodeNames[node], outcome: (problems[node] ?? outcome).printable(limit: 500))
         }
     }
 }

@@ -16,8 +16,8 @@ extension JobPlan {
         reloadsOnHangUp: Bool = false,
         _ reporter: Reporter
     ) {
-        // The shell must survive a reload of its program. Unlike an ignored signal, a trap is not inherited.
-        let line: String? = child.shellLine.map { reloadsOnHangUp ? "trap : HUP; \($0)" : $0 }
+        // The shell survives HUP if its program does. Unlike an ignored signal, a trap is not inherited.
+        let line: String? = child.shellLine.map { reloadsOnHangUp ? "trap '[ $? != 129 ] || exit 129' HUP; \($0)" : $0 }
         self.init(
             names: names,
             arguments: CommandArguments.command(shellLine: line),

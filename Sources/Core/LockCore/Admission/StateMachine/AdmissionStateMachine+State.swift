@@ -61,6 +61,11 @@ extension AdmissionStateMachine {
         if report.facts.refusesInformation, votePolicy(of: node, report.facts) == .acknowledged {
             return .refuse(.replicasUnknown)
         }
+        if report.facts.formerReplicationID != nil, !hasRecords, !hadQuorum, failoverBound(of: node) == nil,
+            votePolicy(of: node, report.facts) == .direct
+        {
+            return .refuse(.promotedWithoutRecord)
+        }
         if let record = report.place.record, lacksAcknowledgements(record, on: node) {
             return .refuse(.votesNotAcknowledged)
         }

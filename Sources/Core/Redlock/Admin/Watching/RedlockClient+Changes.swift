@@ -154,7 +154,7 @@ extension LockEngine {
         case .admitted: return .voting
         case .standby, .quarantined, .notEnrolled, .enrolling, .enrolmentFailed, .refused, .membersDisagree,
             .unacknowledged:
-            return .withoutVote(reason: admission.problem(of: node).printable(limit: 300))
+            return .withoutVote(reason: admission.problem(of: node).printable(limit: 500))
         }
     }
 }

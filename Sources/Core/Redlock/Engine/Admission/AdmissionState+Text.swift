@@ -44,6 +44,11 @@ extension Refusal {
                 "it refuses INFO, so it may have replicas that cannot be checked",
                 "allow INFO (ACL: +info), or \(Advice.declareBound())"
             )
+        case .promotedWithoutRecord:
+            return (
+                "it was promoted from a replica without a record, so its former primary may still grant locks",
+                "stop that server, and run `redlock init --update`"
+            )
         case .otherPolicy(isBestEffort: true):
             return (
                 "it was enrolled for best effort, and does not guarantee one holder",
@@ -137,6 +142,7 @@ extension Refusal {
         case .replica: "replica"
         case .votesNotAcknowledged: "votes_not_acknowledged"
         case .replicasUnknown: "replicas_unknown"
+        case .promotedWithoutRecord: "promoted_without_record"
         case .otherPolicy: "other_policy"
         case .unsupported: "unsupported"
         case .clusterNode: "cluster_node"
@@ -160,7 +166,8 @@ extension Refusal {
 extension AdmissionState {
     /// Each `code` that is reported as a lost vote, so that its counter can start at zero.
     static let codesWithoutVote: [String] = [
-        "unacknowledged", "replicas_unknown", "other_policy", "unsupported", "quarantined", "not_enrolled", "enrolling",
+        "unacknowledged", "replicas_unknown", "promoted_without_record", "other_policy", "unsupported", "quarantined",
+        "not_enrolled", "enrolling",
         "enrolment_failed",
         "members_disagree", "replica", "votes_not_acknowledged", "cluster_node", "sentinel", "evicting",
         "eviction_unknown", "append_only_disabled", "update_incomplete", "other_membership", "maximum_ttl",

@@ -43,8 +43,8 @@ extension NodeAdmission {
             return "in quarantine for another \((waitMilliseconds(of: node) + 999) / 1_000) s: \(reason.text)"
         case .unacknowledged:
             return
-                "has no vote: too few replicas are online to acknowledge it; start them, or, once every other server of this "
-                + "node is stopped for good, run `redlock init --update --failover-bound 0s`"
+                "has no vote: too few replicas are online to acknowledge it; make the node's other servers follow it, or, "
+                + "once they are stopped for good, add a replica or run `redlock init --update --failover-bound 0s`"
         case .notEnrolled(let reason): return notEnrolledText(reason, node)
         case .enrolling(let reason): return "about to be enrolled: \(reason.text)"
         case .enrolmentFailed(let problem): return "could not be enrolled: \(problem)"

@@ -139,7 +139,7 @@ final class EngineReporter: Sendable {
             events.tell(.nodeAdmitted(node: nodeNames[node]))
             logger.debug("node has a vote", metadata: of(node))
         case .quarantined, .notEnrolled, .enrolling, .enrolmentFailed, .refused, .membersDisagree, .unacknowledged:
-            let reason = (reason ?? standing.code).printable(limit: 300)
+            let reason = (reason ?? standing.code).printable(limit: 500)
             metrics.refused(standing)
             events.tell(.nodeRefused(node: nodeNames[node], reason: reason))
             logger.warning("node has no vote", metadata: of(node, ["reason": "\(reason)"]))

@@ -31,7 +31,7 @@ extension AcknowledgementCheck {
         ) {
         case .acknowledged: return nil
         case .missing:
-            let advice: String = areReplicasHidden ? "; if it has none, \(Advice.declareBound())" : ""
+            let advice: String = areReplicasHidden ? "; start one, or \(Advice.declareBound())" : ""
             return NodeFailure(.notServing, "too few of its replicas acknowledged the write\(advice)")
         case .replicasChanged: return Self.replicasChanged
         }
