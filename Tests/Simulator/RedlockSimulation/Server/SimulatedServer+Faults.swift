@@ -68,7 +68,12 @@ extension SimulatedServer {
         formerReplicationID = Self.noReplicationID
         evictedKeys = 0
         flushes = 0
-        (singleWrites, rewriteCount, skippedWriteCount) = (nil, 0, 0)
+        // Until a file is rewritten or replaced, each start skips the same writes.
+        switch memory {
+        case .everything where rewriteCount == 0, .allButTheLast where rewriteCount == 0: break
+        default: skippedWriteCount = 0
+        }
+        (singleWrites, rewriteCount) = (nil, 0)
         acceptAgain()
     }
 
