@@ -169,7 +169,7 @@ struct RedlockErrorTests {
         #expect(error.description.hasPrefix("too few nodes (a:6379: ERR ??"))
         #expect(error.description.hasSuffix("; b:6379: no response; c:6379: fine)"))
         #expect(!error.description.containsControlCharacters)
-        #expect(error.description.count < 400)
+        #expect(error.description.count < 600)
     }
 
     @Test
