@@ -100,7 +100,7 @@ struct AdmissionStateMachineTests {
         },
         Transition("its retry", (.enrolling(.noRecord), .enrolment)) {
             $0.flush()
-            $0.finishWrite(.fencesNotRestored("OOM"))
+            $0.finishWrite(.tokensNotRestored("OOM"))
             $0.wait(2_000)
         },
         Transition("a replaced record that returns", (.enrolling(.restarted), .enrolment)) {

@@ -248,7 +248,7 @@ struct RandomSteps {
                     lifeMilliseconds: turn.isFair ? 20_000 : TokenCounter.lifeMilliseconds,
                     isAutomatic: turn.isFair
                 ),
-                tokenCount: one(of: TokenCounter.tokensPerGrant, TokenCounter.tokensPerGrant, 64, 256),
+                tokenCount: one(of: TokenBuckets.tokensPerGrant, TokenBuckets.tokensPerGrant, 64, 256),
                 turn: keys.lock.isForOneHolder && chance(70) ? nil : turn,
                 firstSlot: one(of: 0, 0, 0, 1, 2)
             )

@@ -83,6 +83,14 @@ package struct CommandEncoder: ~Copyable {
         bytes.appendLineEnd()
     }
 
+    /// Adds one argument that is made of bytes and a text.
+    package mutating func append(_ start: [UInt8], _ end: String) {
+        beginArgument(byteCount: start.count + end.utf8.count)
+        start.withUnsafeBytes { bytes.append($0) }
+        bytes.append(end)
+        bytes.appendLineEnd()
+    }
+
     /// Adds one argument that is made of four numbers and a text, with spaces between.
     package mutating func append(_ first: Int64, _ second: Int64, _ third: Int64, _ fourth: Int64, _ text: String) {
         let digitCount =

@@ -73,7 +73,7 @@ package struct AcquireRound: Hashable, Sendable {
     ///
     /// Clients that ask at the same moment may each get some nodes, and none of them a quorum. Each of these has at least
     /// one grant, and so knows that the lock may be free after all.
-    private let looksForSplitVotes: Bool
+    package var looksForSplitVotes: Bool
 
     private var tally: VoteTally
     private var held: NodeSet = []

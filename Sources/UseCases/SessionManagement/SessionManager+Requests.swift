@@ -153,9 +153,7 @@ extension SessionManager {
             wait: turn.wait > .zero ? .atMost(turn.wait) : .never,
             // A note has 256 bytes at most.
             note: turn.route.isEmpty ? nil : String(turn.route.unicodeScalars.prefix(64)),
-            isFair: true,
-            // There are many sessions. A counter that has ended begins again above what it was.
-            counterLife: max(.seconds(3_600), redlock?.shortestCounterLife ?? .zero)
+            isFair: true
         )
     }
 

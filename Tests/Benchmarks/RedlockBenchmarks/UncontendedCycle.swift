@@ -20,11 +20,9 @@ struct UncontendedCycle {
             identity: .ofThisProcess,
             wallMilliseconds: WallClock.microseconds / 1_000
         )
-        let seeding = TokenCounter.Seeding(
-            proposedMicroseconds: WallClock.microseconds,
-            toleranceMicroseconds: configuration.nodeTimeout.nanoseconds / 1_000,
-            lifeMilliseconds: configuration.automaticCounterLifeMilliseconds,
-            isAutomatic: true
+        let proposal = TokenBuckets.Proposal(
+            microseconds: WallClock.microseconds,
+            toleranceMicroseconds: configuration.nodeTimeout.nanoseconds / 1_000
         )
         acquire = .acquire(
             Acquire(
@@ -32,7 +30,7 @@ struct UncontendedCycle {
                 ownerToken: ownerToken,
                 ttlMilliseconds: ttlMilliseconds,
                 recordIDs: [],
-                seeding: seeding
+                proposal: proposal
             )
         )
         let turnMilliseconds = max(1, configuration.nodeTimeout.nanoseconds / 2_000_000)

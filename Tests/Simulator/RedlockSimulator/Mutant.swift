@@ -364,7 +364,7 @@ extension Mutant {
         script(.extendRecreatesMissingKey, [.flush, .restart, .nodeStop]),
         script(.extendShortensLife),
         script(.acquireIgnoresRecord, [.flush]),
-        script(.acquireDoesNotSeedLostCounter, [.counterLoss, .flush]),
+        script(.acquireIgnoresBucket),
         script(.acquireAnswersCounterWithoutRaising),
         script(.acquireIgnoresHeldKey),
         script(.raiseAnswersWithoutRaising, [.counterLoss, .stall, .nodeStop]),
@@ -387,7 +387,7 @@ extension Mutant {
         script(.slotIgnoresHeldKey) { $0.isForSlots() },
         script(.slotIgnoresAgreement) { $0.isForSlots() },
         script(.acquireSeveralLooksAtFirst) { $0.isForSeveral() },
-        script(.acquireSeveralRaisesHighestOnly) { $0.isForSeveral() },
+        script(.acquireSeveralRaisesFirstOnly) { $0.isForSeveral() },
         script(.onlyFirstOfSeveralExtended) { $0.isForSeveral() },
         script(.onlyFirstOfSeveralReleased, [.wallClock]) { scenario in
             scenario.isForSeveral()

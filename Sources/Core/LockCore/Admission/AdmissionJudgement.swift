@@ -16,6 +16,8 @@ package enum Refusal: Hashable, Sendable {
     case appendOnlyDisabled
     /// An update of the set retired the record, and has not written the new one.
     case updateIncomplete
+    /// The set has a fencing counter for each name, which only an update converts.
+    case olderFormat
     /// The record names other members than the client was given, or another node.
     case otherMembership(node: String, members: [String])
     /// The client may ask for a longer TTL than the nodes were enrolled for.
@@ -65,6 +67,8 @@ package enum EnrolmentReason: String, Hashable, Sendable {
     case writesSkipped = "writes_skipped"
     /// No replica that acknowledged its votes has stayed with it, so another primary may have voted.
     case witnessesLost = "witnesses_lost"
+    /// It missed the update that converted the set to token buckets.
+    case olderFormat = "older_format"
     /// An operator asked for it.
     case requested
 }
@@ -143,6 +147,7 @@ package enum AdmissionJudgement: Hashable, Sendable {
         guard record.partitionCount == membership.partitionCount ?? record.partitionCount else {
             return .refuse(.otherPartitions(count: record.partitionCount))
         }
+        guard record.hasTokenBuckets else { return .refuse(.olderFormat) }
         let isWithinMaximumTTL = membership.maximumTTLMilliseconds <= record.maximumTTLMilliseconds
         guard isWithinMaximumTTL else {
             return .refuse(.maximumTTL(enrolledMilliseconds: record.maximumTTLMilliseconds))

@@ -20,7 +20,8 @@ package struct MembershipAgreement: Hashable, Sendable {
                 consentingCount += 1
                 if record.isConfirmed { confirmedCount += 1 }
             case .enrol: consentingCount += 1
-            case .refuse(.otherMembership), .refuse(.updateIncomplete), .refuse(.otherPartitions):
+            case .refuse(.otherMembership), .refuse(.updateIncomplete), .refuse(.otherPartitions),
+                .refuse(.olderFormat):
                 firstDissenter = firstDissenter ?? node
             case .refuse, nil: break
             }

@@ -62,7 +62,6 @@ extension NodeRecord {
         record.runID = facts.runID ?? runID
         guard predatesRestart(of: facts) else { return record }
         record.evictedKeys = 0
-        // An old copy of the files looks like a durable restart. Reseeding the counters keeps its tokens from repeating.
         // The earlier clock counts: a machine that has just booted may be far ahead.
         if quarantineRemainingMicroseconds(serverMicroseconds: serverMicroseconds, wallMicroseconds: wallMicroseconds)
             == 0
@@ -75,10 +74,8 @@ extension NodeRecord {
 
     // MARK: Failover and membership
 
-    /// Ends a quarantine that has passed, and makes every counter restart from the clock.
-    ///
-    /// A counter that lags behind another primary or an earlier quorum looks current otherwise.
-    package mutating func reseedCounters(serverMicroseconds now: Int64) {
+    /// Ends a quarantine that has passed.
+    package mutating func endQuarantine(serverMicroseconds now: Int64) {
         serverMicroseconds = max(serverMicroseconds, now)
         (quarantineMilliseconds, forkMilliseconds) = (0, 0)
     }

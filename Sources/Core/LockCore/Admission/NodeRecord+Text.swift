@@ -4,10 +4,10 @@ extension NodeRecord {
     /// How many digits the server's time has in the text.
     package static let timeDigitCount = 16
 
-    /// Listed among the members during a change, so that clients that know no joint quorum refuse the record.
+    /// What 0.3.0 and 0.4.0 listed among the members during a change.
     private static let changeMarker: String = "(set is changing: upgrade this client)"
 
-    /// Stands in `node` unless votes are direct, so that clients that know no other policy refuse the record.
+    /// Stands in `node`, so that clients which know no `format` refuse the record.
     private static let upgradeNotice: String = "(upgrade this client)"
     /// How 0.4.0 recorded acknowledged votes in `node`.
     private static let acknowledgementSuffix: String = " (acknowledged votes: upgrade this client)"
@@ -17,7 +17,7 @@ extension NodeRecord {
     /// The text without the server's time, which the node fills in: what stands before it and what stands behind it.
     package var textAroundServerTime: (before: String, after: String) {
         // Released versions ignore unknown fields, but reject unknown reasons.
-        let isNewReason: Bool = [.durabilityLost, .writesSkipped, .witnessesLost].contains(reason)
+        let isNewReason: Bool = [.durabilityLost, .writesSkipped, .witnessesLost, .olderFormat].contains(reason)
         var values: [(String, String)] = [
             ("reason", (isNewReason ? .restarted : reason).rawValue),
             ("wall", "\(wallMicroseconds)"),
@@ -28,9 +28,11 @@ extension NodeRecord {
             ("former-history", formerReplicationID.map(Self.escaped) ?? "-"),
             ("durable", isDurable ? "yes" : "no"),
             ("evicted", "\(evictedKeys)"),
-            ("node", Self.escaped(votes == .direct ? node : Self.upgradeNotice)),
-            ("members", Self.list(members + (roster.joining == nil ? [] : [Self.changeMarker]))),
+            ("node", Self.escaped(Self.upgradeNotice)),
+            ("members", Self.list(members)),
+            ("name", Self.escaped(node)),
         ]
+        if hasTokenBuckets { values.append(("format", "2")) }
         if isNewReason { values.append(("cause", reason.rawValue)) }
         if let filesID { values.append(("files", Self.escaped(filesID))) }
         if hasConfirmation { values.append(("confirmed", "yes")) }
@@ -41,7 +43,7 @@ extension NodeRecord {
             values += [("failover-bound", "\(failoverBoundMilliseconds)"), ("bound-source", "declared")]
         }
         if forkMilliseconds > 0 { values.append(("fork", "\(forkMilliseconds)")) }
-        if votes != .direct { values += [("votes", votes.rawValue), ("name", Self.escaped(node))] }
+        if votes != .direct { values.append(("votes", votes.rawValue)) }
         values += (group?.fields ?? []) + (predecessor?.fields ?? [])
         return (id.description, values.map { "\($0)=\($1)" }.joined(separator: " "))
     }
@@ -103,6 +105,8 @@ extension NodeRecord {
             return nil
         }
         self.votes = votes
+        guard [nil, "2"].contains(fields.text("format")) else { return nil }
+        self.hasTokenBuckets = value("format") != nil
         self.roster = Roster(
             epoch: number("epoch") ?? 0,
             members: members.filter { $0 != Self.changeMarker },

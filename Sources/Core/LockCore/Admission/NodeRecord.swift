@@ -85,7 +85,7 @@ package struct NodeRecord: Hashable, Sendable {
     /// Why the node was enrolled.
     package var reason: EnrolmentReason
 
-    /// The server's clock at the enrolment or the last durable restart, in microseconds since 1970; lower counters are reseeded.
+    /// The server's clock at the enrolment or the last durable restart, in microseconds since 1970.
     package var serverMicroseconds: Int64
 
     /// The enroller's wall clock at the enrolment, in microseconds since 1970.
@@ -129,6 +129,8 @@ package struct NodeRecord: Hashable, Sendable {
     /// Whether the record has a bound that may have been declared or derived, as in the format of 0.3.0.
     var hasAmbiguousBound: Bool = false
 
+    /// False for a record of a release that kept a fencing counter for each name.
+    package var hasTokenBuckets: Bool = true
     package var votes: VotePolicy = .direct
 
     package var acknowledgesVotes: Bool { votes == .acknowledged }

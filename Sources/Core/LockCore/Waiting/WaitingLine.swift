@@ -157,9 +157,9 @@ package struct WaitingLine: Hashable, Sendable {
     /// What the event at hand has called for so far.
     var actions: [Action] = []
 
-    /// A line that its first waiter is about to join.
-    package init(rules: Rules) {
-        self.rules = rules
+    /// A line that its first waiter is about to join, or that takes over an attempt or a lease.
+    package init(rules: Rules, phase: Phase = .idle) {
+        (self.rules, self.phase) = (rules, phase)
     }
 
     /// Why the waiters have not got the lock yet; nil if that is not known.

@@ -71,7 +71,7 @@ public final class Lease<Fencing: LeaseFencing>: LeaseOfAnyKind {
         }
         // A process that has the token may end the lease without this client: the waiters of this client ask the nodes.
         let held = self.held
-        held.context.inbox.submit { held.line.leaseEnded(held) }
+        held.context.inbox.submit { held.room.leaseEnded(held) }
         return held.ownerToken
     }
 

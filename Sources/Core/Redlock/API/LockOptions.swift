@@ -80,9 +80,8 @@ public struct LockOptions: Sendable {
 
     /// Whether the lock may go from one task of this client to the next without the nodes being asked; true by default.
     ///
-    /// For that, a grant reserves 16 fencing tokens or more. Without it a grant reserves its own only, so that
-    /// ``LockStatus/holderFencingToken`` is the token of the holder, and the tokens of a resource have no gaps but those of
-    /// attempts that failed. Its counter then stays for 7 days, unless ``counterLife`` is shorter.
+    /// For that, a grant reserves 16 fencing tokens or more. Without it a grant reserves its own only, and
+    /// ``LockStatus/holderFencingToken`` shows that token.
     public var allowsHandOver: Bool
 
     /// The priority among the waiters that wait in order (``isFair``), from -100 to 100: the highest goes first; 0 by
@@ -99,18 +98,6 @@ public struct LockOptions: Sendable {
     /// at the beginning and the end of each lease, on every node that can be asked; no caller waits for that. The
     /// option is for one name, to be had alone; a client of the compatible profile refuses it.
     public var recordedGrants: Int
-
-    /// How long the nodes keep the fencing counter of a name, from its creation.
-    ///
-    /// Unless this is set, or ``allowsHandOver`` is false, a counter expires about five minutes after its last use, and this
-    /// returns the maximum of 7 days. Tokens increase regardless: an expired counter restarts from the time of the nodes.
-    ///
-    /// The minimum is the quarantine plus a minute. Shared locks and the compatible profile have no counters.
-    public var counterLife: Duration {
-        get { explicitCounterLife ?? .milliseconds(TokenCounter.lifeMilliseconds) }
-        set { explicitCounterLife = newValue }
-    }
-    var explicitCounterLife: Duration?
 
     /// Whether a release waits for the servers; true by default.
     ///
@@ -134,8 +121,7 @@ public struct LockOptions: Sendable {
         isFair: Bool = false,
         allowsHandOver: Bool = true,
         priority: Int = 0,
-        recordedGrants: Int = 0,
-        counterLife: Duration? = nil
+        recordedGrants: Int = 0
     ) {
         self.ttl = ttl
         self.wait = wait
@@ -149,7 +135,6 @@ public struct LockOptions: Sendable {
         self.allowsHandOver = allowsHandOver
         self.priority = priority
         self.recordedGrants = recordedGrants
-        explicitCounterLife = counterLife
     }
 
 }

@@ -91,17 +91,12 @@ public struct LockStatus: Hashable, Sendable {
     /// The holders of a shared lock, each as a quorum of nodes agrees; each node reports 32 of them at most.
     public let sharers: [Holder]
 
-    /// The highest fencing token that any node has reserved, as far as the nodes that answered know; nil if none was, and
-    /// in the compatible profile.
+    /// An upper bound of the lock's fencing tokens, as far as the nodes that answered know; nil in the compatible profile.
     ///
-    /// A grant reserves 16, or up to 256 where no other client waits: the first is its own, and the others are for tasks of
-    /// the same client that it is handed over to.
+    /// Names share their counters, so it also grows with the grants of other names. It is nil if none of them was granted.
     public let lastFencingToken: FencingToken?
 
-    /// The counter of a quorum of the nodes that show the holder, or else their highest; nil if no client has the lock alone.
-    ///
-    /// It does not change while the lock is held, as failed attempts do not raise it on these nodes.
-    /// With ``LockOptions/allowsHandOver`` set to false, the token of the holder.
+    /// The token of the holder, if it set ``LockOptions/allowsHandOver`` to false; otherwise nil.
     public let holderFencingToken: FencingToken?
 
     /// How many clients wait for the lock in the queues, on the node that knows of most; each may have many tasks that do.
@@ -139,7 +134,7 @@ public struct LockStatus: Hashable, Sendable {
     /// Whether enough nodes answered for any statement.
     public let isQuorumReachable: Bool
 
-    /// Why the lock cannot be granted, and what to do, if too many nodes have foreign data in place of its counter.
+    /// Why the lock cannot be granted, and what to do, if too many nodes have foreign data in place of their tokens.
     public internal(set) var counterProblem: String?
 }
 

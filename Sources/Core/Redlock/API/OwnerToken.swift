@@ -46,8 +46,8 @@ public struct OwnerToken: Hashable, Sendable {
         // A number of 64 bits has 20 digits at most.
         secretText = String(unsafeUninitializedCapacity: Self.digitCount + 1 + length + 20) { text in
             var writer = TokenWriter(text: text)
-            writer.append(highBits.hexadecimalText)
-            writer.append(lowBits.hexadecimalText)
+            highBits.writeHexadecimalDigits { writer.append($0) }
+            lowBits.writeHexadecimalDigits { writer.append($0) }
             writer.append(separator)
             writer.append(label)
             writer.append(noteOpening)
@@ -72,6 +72,9 @@ public struct OwnerToken: Hashable, Sendable {
         else { return value }
         return [digits[digit ^ 8]] + value.dropFirst()
     }
+
+    /// Stands in the template of a batch, whose members have tokens of their own.
+    static let placeholder: OwnerToken = OwnerToken(highBits: 0, lowBits: 0, label: "")
 
     /// 128 bits in hexadecimal digits.
     private static let digitCount = 32

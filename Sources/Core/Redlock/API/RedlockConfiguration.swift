@@ -147,9 +147,6 @@ public struct RedlockConfiguration: Sendable {
     /// Whether commands of one tick share the call of a script.
     package var sendsBatches = true
 
-    /// Replaces the automatic life of counters, which is longer than most simulations.
-    package var simulatedCounterLifeMilliseconds: Int64?
-
     /// For how many tasks one more write to one node is worth its cost; five nodes need five times as many.
     ///
     /// The simulator lowers it for some clients, as they have few tasks.

@@ -85,7 +85,7 @@ extension LockEngine {
     /// Detects a sharding proxy that looks like a single server.
     func shardingProblem(of node: Int) async -> String? {
         let command: [String] = [
-            "EVAL", Script.probe.text, "2", context.profile.recordKey, context.profile.raisedFencesKey,
+            "EVAL", Script.probe.text, "2", context.profile.recordKey, context.profile.tokensKey,
         ]
         guard case .success(let replies) = await ask(node, [.plain(command)]), replies[0].error != nil,
             !replies[0].isDenied

@@ -264,21 +264,14 @@ extension NodeDiagnoser {
     }
 
     private func takesWrites(_ snapshot: Snapshot) -> Diagnosis.Finding {
-        let retention: Explanation? = snapshot.isReadOnly ? nil : snapshot.longRetention
         if snapshot.refusedWrite == nil, let shortage = snapshot.memoryShortage {
-            let advice: [String?] = [MemoryShortage.remedy, retention?.reason, retention?.remedy]
-            return .fail(.takesWrites, shortage.reason, advice.compactMap(\.self).joined(separator: "; "))
+            return .fail(.takesWrites, shortage.reason, MemoryShortage.remedy)
         }
         if snapshot.isReadOnly, snapshot.refusedWrite == nil {
             return .unknown(.takesWrites, "this Redis user is read-only", "check with the user that takes locks")
         }
         guard let problem = snapshot.refusedWrite else {
-            return Diagnosis.Finding(
-                assumption: .takesWrites,
-                verdict: .pass,
-                reason: retention?.reason ?? "it accepts writes; none was made",
-                remedy: retention?.remedy
-            )
+            return .pass(.takesWrites, "it accepts writes; none was made")
         }
         return .fail(.takesWrites, problem.reason, problem.remedy)
     }

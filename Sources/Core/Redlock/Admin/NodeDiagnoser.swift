@@ -32,7 +32,6 @@ struct NodeDiagnoser {
         /// Why the server did not take a write; nil if it did.
         var refusedWrite: Explanation?
         var memoryShortage: MemoryShortage?
-        var longRetention: Explanation?
         var isReadOnly: Bool = false
         var isStandby: Bool = false
         var failover: FailoverFinding?
@@ -112,17 +111,12 @@ struct NodeDiagnoser {
         switch await engine.ask(
             node,
             [
-                .plain(["INFO", "commandstats"]), .plain(Self.writeWithoutEffect(on: nameless[.lock])),
-                .plain(["INFO", "memory"]), .plain(["GET", engine.context.profile.highWaterKey]), .plain(["TIME"]),
+                .plain(["INFO", "commandstats"]), .plain(Self.writeWithoutEffect(on: engine.unusedKeys[.lock])),
+                .plain(["INFO", "memory"]),
             ]
         ) {
         case .success(let replies):
             snapshot.memoryShortage = replies[2].string.flatMap(MemoryShortage.init)
-            snapshot.longRetention = LongRetention.cause(
-                mark: replies[3],
-                time: replies[4],
-                profile: engine.context.profile
-            )
             snapshot.deletions = replies[0].string.map(Self.deletions(inCommandStatistics:))
             if snapshot.deletions == nil {
                 snapshot.unanswered[.statistics] = Question.statistics.refused(with: replies[0])
@@ -133,7 +127,7 @@ struct NodeDiagnoser {
                 return
             }
             if let error = replies[1].error, !error.contains("syntax error") {
-                snapshot.refusedWrite = Self.refusedWrite(replies[1])
+                snapshot.refusedWrite = Explanation(refusedWrite: replies[1])
             }
         case .failure(let failure):
             snapshot.unanswered[.statistics] = Explanation(failure.message)
@@ -162,15 +156,9 @@ struct NodeDiagnoser {
     private func probeWrites(on node: Int) async -> Explanation? {
         switch await engine.ask(node, [.plain(WriteProbe.command(key: engine.context.profile.recordKey))]) {
         case .success(let replies):
-            replies[0].error.map(WriteProbe.isRefusal) == true ? Self.refusedWrite(replies[0]) : nil
+            replies[0].error.map(WriteProbe.isRefusal) == true ? Explanation(refusedWrite: replies[0]) : nil
         case .failure(let failure): Explanation(failure.message)
         }
-    }
-
-    /// The keys of a lock that no client has: its name is 128 random bits.
-    private var nameless: LockKeys {
-        let name = String(UInt64.random(in: 0 ... .max), radix: 16) + String(UInt64.random(in: 0 ... .max), radix: 16)
-        return engine.context.profile.keys(of: .exclusive(ResourceName(name)))
     }
 
     /// A command that a server refuses which takes no writes, and that any other takes for a mistake in its words.
@@ -185,35 +173,12 @@ struct NodeDiagnoser {
             else { continue }
             return Explanation("\(check.failure), or \(check.command.joined(separator: " ")) differs from INFO")
         }
-        let (key, rehearsal) = (nameless[.lock], CommandScript.rehearse.script)
-        for (command, script) in [("EVALSHA", rehearsal.digest), ("EVAL", rehearsal.text)] {
-            guard case .success(let replies) = await engine.ask(node, [.plain([command, script, "1", key])]) else {
-                return nil
-            }
-            if command == "EVALSHA", replies[0].isScriptMissing { continue }
-            if let refused = replies[0].string { return Self.refusedWrite(.error(refused)) }
-            return replies[0].error == nil ? nil : Self.refusedWrite(replies[0])
+        let probe: [String] = ["EVALSHA", Script.probe.digest, "1", engine.context.profile.recordKey]
+        if let reply = try? await engine.ask(node, [.plain(probe)]).get()[0], reply.isDenied {
+            return Explanation(refusedWrite: reply)
         }
-        return nil
+        return await engine.rehearse(on: node)
     }
-
-    /// What stands against a write, by the code of the error.
-    private static func refusedWrite(_ reply: RESPValue) -> Explanation {
-        let remedy: String? =
-            // A script names the command first, and some servers write a dash before the code.
-            switch reply.error?.split(whereSeparator: { " :-".contains($0) }).first(where: Self.writeErrors.contains) {
-            case "OOM": "give it more memory"
-            case "MISCONF": "Redis cannot persist data: check disk space, permissions and its log"
-            case "NOPERM", "can't": "grant its user the ACL permissions for locks"
-            case "READONLY": "it is a replica now; if that lasts, check how clients find the primary"
-            case "NOREPLICAS": "reconnect its replicas, or lower min-replicas-to-write"
-            default: nil
-            }
-        return Explanation(reply.problem.printable(), remedy: remedy)
-    }
-
-    /// By which code or word an error tells what is wrong: older servers say in scripts that the user "can't run this command".
-    private static let writeErrors: Set<Substring> = ["OOM", "MISCONF", "NOPERM", "can't", "READONLY", "NOREPLICAS"]
 
     /// A node that is being enrolled at this moment is in quarantine in the next, and then it can be told for how long.
     private func waitForEnrolments() async {

@@ -138,6 +138,7 @@ extension RedlockClient {
     /// Raises the fence of a resource by hand: every token that is granted from now on is higher than the number.
     ///
     /// For a store that has seen higher tokens than the nodes remember, for example after all of them were replaced.
+    /// Names share their counters, so about one in 4,096 other names gets the higher tokens too.
     ///
     /// - Returns: the highest token that the nodes have granted or must not grant any more.
     /// - Throws: `RedlockError` with `quorumUnavailable` if too few nodes answered.
@@ -146,26 +147,25 @@ extension RedlockClient {
     }
 
     func raiseFence(of lock: LockKind, toAtLeast token: FencingToken) async throws -> FencingToken {
-        guard (1...FencingToken.highest).contains(token.rawValue) else {
-            throw RedlockError(.invalidArgument, "a fencing token must be between 1 and \(FencingToken.highest)")
+        guard (1...TokenBuckets.highestFence).contains(token.rawValue) else {
+            throw RedlockError(.invalidArgument, "a fencing token must be between 1 and \(TokenBuckets.highestFence)")
         }
+        return try await raiseBucket(of: lock, to: token)
+    }
+
+    func raiseBucket(of lock: LockKind, to token: FencingToken) async throws -> FencingToken {
         let engine: LockEngine = try await core.engine(for: lock, founding: true)
         engine.submit { $0.admission.votesAreWanted() }
         try await engine.waitUntilConnected()
-        let (voting, quarantined, now) = await engine.onLoop { engine in
+        let (voting, quarantined) = await engine.onLoop { engine in
             engine.waitingRoom.discardReservedTokens(of: lock)
             let admission: NodeAdmission = engine.admission
-            return (
-                admission.votingNodes, admission.extendingNodes.subtracting(admission.votingNodes),
-                admission.medianMicroseconds ?? engine.context.surroundings.wallMicroseconds
-            )
+            return (admission.votingNodes, admission.extendingNodes.subtracting(admission.votingNodes))
         }
-
-        let command = NodeCommand.raiseByHand(
-            engine.context.raise(
-                engine.context.profile.keys(of: lock)[.fence],
-                to: token.rawValue,
-                nowMicroseconds: now
+        let command = NodeCommand.raiseBuckets(
+            RaiseBuckets(
+                key: engine.context.profile.tokensKey,
+                fields: [("\(lock.bucket)", token.rawValue), (TokenBuckets.floorField, 0)]
             )
         )
         var problems = await engine.onLoop { $0.nodes.problems(ofNodesOutside: voting) }

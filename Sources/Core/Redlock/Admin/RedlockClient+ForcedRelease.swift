@@ -24,7 +24,7 @@ extension RedlockClient {
         async throws -> Bool
     {
         guard status.isQuorumReachable else { throw RedlockError.noQuorum(status.resource, "release", status.reports) }
-        if let last = status.lastFencingToken { _ = try await raiseFence(of: status.lock, toAtLeast: last) }
+        if let last = status.lastFencingToken { _ = try await raiseBucket(of: status.lock, to: last) }
         let label: String = requester ?? core.engine.context.configuration.label
         let request: StopRequest = StopRequest(requester: label, isImmediate: immediately)
         var wasHeld: Bool = try await removeForeignKeys(of: status)

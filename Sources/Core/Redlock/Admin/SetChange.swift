@@ -84,7 +84,7 @@ struct SetChange {
                     "too many nodes failed over, lost data or refused writes during the change; repeat the command"
                 )
             }
-            for node in wanted { try await copyRaisedFences(to: node) }
+            for node in wanted { try await copyTokens(to: node) }
             let final: Roster = try await replace(joint, with: Roster(epoch: joint.epoch + 1, members: target))
             _ = try await waitForRecords(of: final, including: wanted)
         } catch let error as RedlockError {
@@ -173,14 +173,12 @@ struct SetChange {
         return await engine.quorum.isReached(by: unchanged)
     }
 
-    private func copyRaisedFences(to node: Int) async throws {
+    private func copyTokens(to node: Int) async throws {
         let failure: NodeFailure? = await withCheckedContinuation { continuation in
             engine.submit { engine in
-                let now: Int64 = engine.admission.medianMicroseconds ?? engine.context.surroundings.wallMicroseconds
-                FenceRestoration(
+                TokenRestoration(
                     of: node,
-                    nowMicroseconds: now,
-                    firstVoteMicroseconds: now,
+                    nowMicroseconds: engine.admission.medianMicroseconds,
                     context: engine.context,
                     sender: engine.sender
                 ) {
@@ -188,7 +186,7 @@ struct SetChange {
                 }.start(from: engine.context.quorum.members)
             }
         }
-        if let failure { throw await refusal("raised fences could not be copied (\(failure)); repeat the command") }
+        if let failure { throw await refusal("the tokens could not be copied (\(failure)); repeat the command") }
     }
 
     /// Waits until a quorum and the given nodes have the roster and are out of quarantine; returns the ids of their records.

@@ -37,8 +37,10 @@ struct SetEnrolment {
     }
 
     func updateSet(confirm: (Duration) throws -> Void = { _ in }) async throws -> Duration {
-        let candidates = try await inspectAll()
+        let candidates = try await candidatesOfUpdate()
         try refuse(await problems(of: candidates), "no node was re-enrolled")
+        let conversion: CounterConversion = CounterConversion(engine: engine, candidates: candidates)
+        try refuse(await conversion.missingRights(), "no node was re-enrolled")
         try refuseToLeaveOldQuorum(candidates)
         let quarantine: Int64 = await engine.onLoop(\.admission.current).quarantineMilliseconds(
             replacing: candidates.compactMap { candidate in candidate.record.map { (candidate.node, $0) } }
@@ -54,11 +56,33 @@ struct SetEnrolment {
             return candidates.map { engine.admission.current.forkMilliseconds(of: $0.node, $0.inspection.facts) }.max()
                 ?? 0
         }
-        try await write(retireOldList(candidates), quarantineMilliseconds: quarantine)
+        let retired: [Candidate] = try await retireOldList(candidates)
+        let counters: [Int: [String]] = try await conversion.fillBuckets(quarantineMilliseconds: quarantine + fork)
+        try await write(retired, quarantineMilliseconds: quarantine)
+        await conversion.delete(counters)
         return .milliseconds(quarantine + fork)
     }
 
     // MARK: Looking
+
+    /// All nodes; a conversion of the counters can do without a minority, which clients enrol when it returns.
+    private func candidatesOfUpdate() async throws -> [Candidate] {
+        try await engine.waitUntilConnected()
+        await engine.waitForStragglers()
+        let (connected, names): (NodeSet, [String]) = (
+            await engine.onLoop(\.sender.connectedNodes), engine.context.nodeNames
+        )
+        let candidates: [Candidate] = try await inspectAll(connected)
+        guard candidates.count < names.count else { return candidates }
+        let records: [NodeRecord] = candidates.compactMap(\.record)
+        let isSameSet: Bool = candidates.allSatisfy { candidate in
+            candidate.record.map {
+                $0.memberName == names[candidate.node] && $0.roster == Roster(epoch: $0.roster.epoch, members: names)
+            } ?? true
+        }
+        let isConversion: Bool = isSameSet && records.count > names.count / 2 && !records.allSatisfy(\.hasTokenBuckets)
+        return isConversion ? candidates : try await inspectAll()
+    }
 
     /// Waits up to ten seconds for a first replica that is still synchronizing.
     func inspectAll(_ nodes: NodeSet? = nil) async throws -> [Candidate] {
@@ -145,6 +169,11 @@ struct SetEnrolment {
                 problems[candidate.node] =
                     await engine.shardingProblem(of: candidate.node)
                     ?? obstacleToAcknowledgements(of: candidate, awaitsReplicas: awaitsReplicas)
+                if problems[candidate.node] == nil, let missing = await engine.rehearse(on: candidate.node) {
+                    problems[candidate.node] = [missing.reason, missing.remedy].compactMap(\.self).joined(
+                        separator: "; "
+                    )
+                }
                 continue
             }
             let (reason, remedy) = engine.admission.explain(refusal, of: candidate.node, candidate.inspection.facts)
@@ -216,6 +245,9 @@ struct SetEnrolment {
                 true
             default: false
             }
+        }
+        if judgements.contains(.refuse(.olderFormat)) {
+            return "no node was enrolled; to upgrade the set, run `redlock init --update`"
         }
         if isForOtherClients {
             return
@@ -299,7 +331,8 @@ struct SetEnrolment {
         var candidates: [Candidate] = candidates
         for (index, candidate) in candidates.enumerated() {
             let expected: Membership = await engine.onLoop { $0.admission.machine.membership(of: candidate.node) }
-            guard let record = candidate.record, record.roster != expected.roster || record.node != expected.node
+            guard let record = candidate.record,
+                record.roster != expected.roster || record.node != expected.node || !record.hasTokenBuckets
             else { continue }
             let retired: String = await engine.onLoop {
                 record.retired(id: RecordID(bits: $0.context.surroundings.randomBits())).text
@@ -339,7 +372,7 @@ struct SetEnrolment {
         }
     }
 
-    private func incomplete(_ node: Int, _ problem: String, isUpdate: Bool) -> RedlockError {
+    func incomplete(_ node: Int, _ problem: String, isUpdate: Bool) -> RedlockError {
         RedlockError(
             .enrolmentRefused,
             isUpdate

@@ -2,7 +2,7 @@
 
 import LockCore
 
-/// One call to acquire: it waits in the line of its lock until there is a lease, an error, or no more time.
+/// One call to acquire: it waits until there is a lease, an error, or no more time.
 ///
 /// `@unchecked Sendable`: the caller makes it; from then on, only the loop touches it.
 final class AcquireOperation: @unchecked Sendable {
@@ -31,6 +31,14 @@ final class AcquireOperation: @unchecked Sendable {
     var deadlineTimer: (any LoopTimer)?
     /// Where it waits; nil before and afterwards.
     var line: LineDriver?
+    /// Whether it waits without a line, or has got its lease so; see `WaitingRoom.claim`.
+    var isClaim: Bool = false
+    /// Its place in a batch, while a joint round decides it.
+    var member: (batch: BatchExchange<Acquire>, index: Int)?
+    /// What its joint round has asked for.
+    var footprint: Footprint?
+    /// The lease of a claim, until the claim ends.
+    var lease: HeldLease?
     /// When it came, by the clocks of the nodes; nil until that was needed and they were known.
     var arrivalMicroseconds: Int64?
 
@@ -61,7 +69,7 @@ final class AcquireOperation: @unchecked Sendable {
     func start(resuming caller: Completion) {
         guard let engine else { preconditionFailure("an operation was started without an engine") }
         completion = caller
-        engine.context.inbox.submit { engine.begin(self) }
+        engine.context.inbox.submit(.acquire(self))
     }
 
     func cancel() { engine?.submit { $0.waitingRoom.cancel(self) } }

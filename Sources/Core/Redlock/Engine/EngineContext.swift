@@ -76,6 +76,19 @@ final class EngineContext: @unchecked Sendable {
         surroundings.schedule(at: now.advanced(byNanoseconds: delay), work)
     }
 
+    /// A fresh owner token for an attempt that begins at this time.
+    func ownerToken(for operation: AcquireOperation, wallMilliseconds: Int64) -> OwnerToken {
+        OwnerToken(
+            highBits: surroundings.randomBits(),
+            lowBits: surroundings.randomBits(),
+            label: operation.terms.label,
+            note: operation.terms.note,
+            identity: surroundings.identity,
+            wallMilliseconds: wallMilliseconds,
+            keptUntilMilliseconds: operation.terms.minimumHoldNanoseconds.map { wallMilliseconds + $0 / 1_000_000 }
+        )
+    }
+
     /// Every node with its problem, or with what is said of the nodes without one.
     func report(_ problems: [Int: String], otherwise outcome: String = "no response") -> [RedlockError.NodeReport] {
         nodeNames.indices.map { node in

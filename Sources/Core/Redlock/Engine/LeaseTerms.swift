@@ -20,9 +20,6 @@ struct LeaseTerms: Sendable {
     let priority: Int
     /// How many of the last grants the nodes keep a record of.
     let recordedGrantCount: Int
-    /// How long the nodes keep a counter that is not raised.
-    let counterLifeMilliseconds: Int64
-    let hasAutomaticCounterLife: Bool
     let stallMonitor: StallMonitor?
 
     init(
@@ -35,14 +32,6 @@ struct LeaseTerms: Sendable {
             throw RedlockError(.invalidArgument, "the maximum hold must be longer than 0")
         }
         try Self.validateMinimumHold(of: options, configuration: configuration)
-        // Tokens without hand-over are promised to be consecutive, which a refresh or an early expiry would end.
-        let isAutomatic: Bool = options.explicitCounterLife == nil && options.allowsHandOver
-        counterLifeMilliseconds =
-            isAutomatic ? configuration.automaticCounterLifeMilliseconds : options.counterLife.milliseconds
-        hasAutomaticCounterLife = isAutomatic && counterLifeMilliseconds < TokenCounter.lifeMilliseconds
-        if !isAutomatic, counterLifeMilliseconds != TokenCounter.lifeMilliseconds {
-            try Self.validate(counterLife: options.counterLife, configuration: configuration)
-        }
         let margin = options.cancellationMargin?.nanoseconds
         if let margin, margin < 0 || margin > timing.ttlNanoseconds / 2 {
             throw RedlockError(.invalidArgument, "the cancellation margin must be between 0 and half the TTL")
@@ -97,29 +86,8 @@ struct LeaseTerms: Sendable {
         }
     }
 
-    private static func validate(
-        counterLife: Duration,
-        configuration: RedlockConfiguration
-    ) throws(RedlockError) {
-        let longest = TokenCounter.lifeMilliseconds
-        let shortest = shortestCounterLife(configuration)
-        guard (shortest...longest).contains(counterLife.milliseconds) else {
-            throw RedlockError(
-                .invalidArgument,
-                "counterLife must be \(Duration.milliseconds(shortest).briefText) to 7 days, not "
-                    + counterLife.briefText
-            )
-        }
-    }
-
-    /// Counters outlive every lock that a node may have forgotten; in milliseconds.
-    fileprivate static func shortestCounterLife(_ configuration: RedlockConfiguration) -> Int64 {
-        let quarantine = NodeRecord.quarantineMilliseconds(
-            maximumTTLMilliseconds: configuration.maximumTTL.milliseconds,
-            drift: configuration.drift.lockCore
-        )
-        return min(quarantine + 60_000, TokenCounter.lifeMilliseconds)
-    }
+    /// How many tokens the first grant of one name takes.
+    var tokenCount: Int64 { allowsHandOver ? TokenBuckets.tokensPerGrant : 1 }
 
     /// Until when a lock stays at least that is granted now; nil without a minimum hold.
     func minimumHoldEnd(grantedAt surroundings: any Surroundings) -> Instant? {
@@ -180,8 +148,4 @@ extension LockClient {
         }
     }
 
-    /// The least that `LockOptions.counterLife` may be for this client.
-    package var shortestCounterLife: Duration {
-        .milliseconds(LeaseTerms.shortestCounterLife(engine.context.configuration))
-    }
 }

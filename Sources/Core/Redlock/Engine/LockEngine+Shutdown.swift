@@ -48,6 +48,7 @@ extension LockEngine {
         context.surroundings.disconnect()
         if admission.root == nil { context.reporter.events.close() }
         keeper.unfinished.unconfirmed = []
+        keeper.openRelease = nil
         sender.auditor = nil
         admission.observer = nil
         isDisconnected.store(true, ordering: .releasing)

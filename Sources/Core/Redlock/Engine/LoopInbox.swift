@@ -9,7 +9,21 @@ import Synchronization
 /// One wake-up of the loop serves all that is handed in until the loop comes round. `@unchecked Sendable`: what callers
 /// touch is guarded by the mutex, and the rest belongs to the loop.
 final class LoopInbox: @unchecked Sendable {
-    typealias Work = @Sendable () -> Void
+    /// The two steps of a lock cycle are cases of their own, because a closure would take an allocation.
+    enum Work {
+        case acquire(AcquireOperation)
+        case release(HeldLease, endsBody: Bool, UnsafeContinuation<Void, Never>?)
+        case call(@Sendable () -> Void)
+
+        fileprivate func callAsFunction() {
+            switch self {
+            case .acquire(let operation): operation.engine?.begin(operation)
+            case .release(let lease, let endsBody, let caller):
+                lease.keeper.release(lease, endsBody: endsBody, resuming: caller)
+            case .call(let work): work()
+            }
+        }
+    }
 
     private struct State {
         var work: [Work] = []
@@ -20,7 +34,7 @@ final class LoopInbox: @unchecked Sendable {
     private let throttle: CommandThrottle
     private let state = Mutex(State())
     private var workAtHand: [Work] = []
-    private var lastWork: Work?
+    private var lastWork: (@Sendable () -> Void)?
     /// The rest of a burst, which runs in slices.
     private var backlog: Deque<Work> = []
     private var isSliceScheduled: Bool = false
@@ -37,7 +51,9 @@ final class LoopInbox: @unchecked Sendable {
     }
 
     /// Runs the work on the loop, in the order in which it is submitted.
-    func submit(_ work: @escaping Work) {
+    func submit(_ work: @escaping @Sendable () -> Void) { submit(.call(work)) }
+
+    func submit(_ work: Work) {
         let wasWoken = state.withLock { state in
             state.work.append(work)
             return exchange(&state.isLoopWoken, with: true)
@@ -91,7 +107,7 @@ final class LoopInbox: @unchecked Sendable {
     }
 
     /// Runs the work when all that is at hand has run; on the loop.
-    func runLast(_ work: @escaping Work) {
+    func runLast(_ work: @escaping @Sendable () -> Void) {
         if workAtHand.isEmpty || lastWork != nil { surroundings.runOnLoop(work) } else { lastWork = work }
     }
 

@@ -8,6 +8,8 @@ final class NodeAccess {
     let context: EngineContext
     let sender: any CommandSending
     let electorate: any Electorate
+    /// Who waits for the restoration of each node's buckets.
+    var restorationWaiters: [Int: [(NodeFailure?) -> Void]] = [:]
 
     init(context: EngineContext, sender: any CommandSending, electorate: any Electorate) {
         self.context = context
@@ -30,9 +32,4 @@ final class NodeAccess {
         }
     }
 
-    /// How long a counter lives that is raised to a token now.
-    func counterLifeMilliseconds(raisedTo token: Int64, life: Int64 = TokenCounter.lifeMilliseconds) -> Int64 {
-        let now = electorate.nodeMicroseconds ?? context.surroundings.wallMicroseconds
-        return TokenCounter.lifeMilliseconds(raisedTo: token, at: now, life: life)
-    }
 }

@@ -121,13 +121,6 @@ struct ScriptParameter<Command>: Sendable {
         encoded(name) { $1.append(value($0)) }
     }
 
-    /// The same, sent only if it is not the default.
-    static func number(_ name: String, default usual: Int64, _ value: @escaping @Sendable (Command) -> Int64) -> Self {
-        Self(binding: .optional(name, default: "\(usual)"), count: { value($0) == usual ? 0 : 1 }) {
-            $1.append(value($0))
-        }
-    }
-
     /// Lua gets '1' or '0'.
     static func flag(_ name: String, _ value: @escaping @Sendable (Command) -> Bool) -> Self {
         number(name) { value($0) ? 1 : 0 }

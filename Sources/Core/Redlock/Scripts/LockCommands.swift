@@ -3,7 +3,7 @@
 import Hiredis
 package import LockCore
 
-/// Set the lock and take the next tokens of its counter, if the lock is free and the node's record is the admitted one.
+/// Set the lock and take the next tokens of its bucket, if the lock is free and the node's record is the admitted one.
 package struct Acquire: OwnerCommand {
     /// Where a client stands among the waiters.
     package struct Turn: Sendable {
@@ -21,26 +21,32 @@ package struct Acquire: OwnerCommand {
     package var ttlMilliseconds: Int64
     /// The id of the admitted record, for each node.
     package var recordIDs: [RecordID]
-    package var seeding: TokenCounter.Seeding
+    package var proposal: TokenBuckets.Proposal
     /// How many tokens the grant takes; only one name that is locked alone can take another number than always.
-    package var tokenCount = TokenCounter.tokensPerGrant
+    package var tokenCount = TokenBuckets.tokensPerGrant
     /// Nil for a client that neither has a place in the queue nor respects the places of others.
     package var turn: Turn?
     /// The slot with which a node begins to look for a free one.
     package var firstSlot = 0
     /// Whether to declare the keys of every possible slot, because the holders may have agreed on more than this client.
     package var declaresAllSlots: Bool = false
+    /// How long a node remembers the number of slots.
+    package var agreementMilliseconds: Int64 = 300_000
+
+    /// Whether the token is stored beside the lock: a block of one token has only one holder.
+    package var notesToken: Bool { tokenCount == 1 }
 
     /// Nil in the compatible profile, which needs none.
     var script: CommandScript<Acquire>? { turn == nil ? keys.scripts?.acquire : keys.scripts?.acquireInTurn }
 }
 
-/// Raise the counters to the end of a block of tokens, if the locks are still held.
+/// Raise the buckets to the end of a block of tokens, if the locks are still held.
 package struct Raise: OwnerCommand {
     package var keys: LockKeys
     package var ownerToken: OwnerToken
     package var blockEnd: Int64
-    package var counterLifeMilliseconds: Int64
+    /// If set, the block has one token, which is stored beside the lock for this time.
+    package var noteMilliseconds: Int64?
 }
 
 /// Raise the life of a lock to the TTL if it is held; never create it, never shorten its life.
@@ -50,14 +56,15 @@ package struct Extend: OwnerCommand {
     package var ttlMilliseconds: Int64
 }
 
-/// Set a lock again where it is missing, and raise its counter to the end of the lease's block.
+/// Set a lock again where it is missing, and raise its bucket to the end of the lease's block.
 package struct Repair: OwnerCommand {
     package var keys: LockKeys
     package var ownerToken: OwnerToken
     package var ttlMilliseconds: Int64
-    /// Of no account for a share, which has no counter.
+    /// Of no account for a share, which has no token.
     package var blockEnd: Int64
-    package var counterLifeMilliseconds: Int64
+    /// How long a node remembers the number of slots.
+    package var agreementMilliseconds: Int64 = 300_000
 }
 
 /// Set the life of a lock that is held to exactly the rest of its minimum hold, and have the first waiters look then.
@@ -102,20 +109,24 @@ package struct LeaveQueue: LockCommand {
 extension ScriptParameter<Acquire> {
     static let ttl = number("ttl") { $0.ttlMilliseconds }
 
-    /// What `Lua.prepareCounters` and `Lua.computeSeed` take, and at the end the id of the admitted record.
+    /// What `Lua.propose` takes, and at the end the id of the admitted record.
     static let admission = encoded("admission") { command, encoder in
-        let seeding = command.seeding
+        let first: Int64 = max(1, command.proposal.microseconds)
         encoder.append(
-            seeding.refreshBelowMicroseconds,
-            max(0, seeding.proposedMicroseconds),
-            seeding.toleranceMicroseconds,
-            seeding.lifeMilliseconds,
+            first,
+            first + command.tokenCount - 1,
+            command.proposal.toleranceMicroseconds,
+            command.tokenCount,
             CommandEncoder.recordIDBlank
         )
         encoder.markBlank()
     }
 
-    static let optionalTokenCount = number("tokenCount", default: TokenCounter.tokensPerGrant) { $0.tokenCount }
+    static let optionalHolderToken: Self = Self(
+        binding: .optional("holderToken", default: ""),
+        count: { $0.notesToken ? 1 : 0 },
+        encode: { if $0.notesToken { $0.keys.append(.holderToken, to: &$1) } }
+    )
 
     static let turn: [Self] = [
         text("member") { $0.turn?.member.text ?? "" },

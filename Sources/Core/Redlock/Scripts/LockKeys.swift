@@ -13,8 +13,8 @@ package struct LockKeys: Sendable {
         case lock
         /// Holds the owner tokens of the readers, each with the time at which its share ends.
         case readers
-        /// Counts the grants to holders that had the lock alone.
-        case fence
+        /// Holds the fencing token of a holder that does not hand the lock over.
+        case holderToken
         /// Holds the waiting clients, by their tickets.
         case queue
         /// Holds the same clients, by when they are taken for gone.
@@ -34,7 +34,10 @@ package struct LockKeys: Sendable {
     package let lock: LockKind
 
     /// One key; of several names, that of the first.
-    package subscript(role: Role) -> String { profile.keyPrefix + infix(of: role) + lock.firstName.text }
+    package subscript(role: Role) -> String { start(of: role) + lock.firstName.text }
+
+    /// What precedes the name in a key.
+    func start(of role: Role) -> String { profile.keyPrefix + infix(of: role) }
 
     /// Adds a key to a command, without putting its parts together first.
     func append(_ role: Role, to encoder: inout CommandEncoder) {
@@ -76,7 +79,7 @@ extension LockKeys.Role {
         switch self {
         case .lock: "lock:"
         case .readers: "readers:"
-        case .fence: "fence:"
+        case .holderToken: "token:"
         case .queue: "queue:"
         case .queueExpiry: "queue-expiry:"
         case .turn: "turn:"
@@ -94,7 +97,7 @@ extension LockKeys.Role {
     }
 
     /// Whether each slot has such a key, and not all slots of a name one together.
-    fileprivate var isOfOneSlot: Bool { self == .lock || self == .readers || self == .fence }
+    fileprivate var isOfOneSlot: Bool { self == .lock || self == .readers }
 }
 
 // MARK: Finding locks by their keys

@@ -23,13 +23,10 @@ package enum LockProfile: Hashable, Sendable {
     /// The key of a node's own record, in the standard profile.
     var recordKey: String { keyPrefix + LockKeys.recordInfix }
 
-    static let raisedFencesInfix: String = "raised-fences"
+    static let tokensInfix: String = "tokens"
 
-    /// The key that lists the counters which are ahead of the clock, each with its lead in microseconds.
-    package var raisedFencesKey: String { keyPrefix + Self.raisedFencesInfix }
-
-    static let highWaterInfix: String = "high-water"
-    var highWaterKey: String { keyPrefix + Self.highWaterInfix }
+    /// The key of the ``TokenBuckets``.
+    package var tokensKey: String { keyPrefix + Self.tokensInfix }
 
     /// The key that is written before each wait for an acknowledgement.
     var acknowledgementKey: String { keyPrefix + "acknowledged" }

@@ -17,13 +17,15 @@ package enum NodeCommand {
     case releaseBatch(Batch<Release>)
     case enqueue(Enqueue)
     case leaveQueue(LeaveQueue)
-    /// Read the lock and, where there are such, its counter, its readers and the number of waiters.
+    /// Read the lock and, where there are such, its bucket, its readers and the number of waiters.
     case read(LockKeys)
     /// The same with EVAL_RO, for a user that may not write; it needs Redis 7.0.
     case readOnly(LockKeys)
     /// Delete what lies in place of a lock and is none.
     case removeForeign(LockKeys)
-    case raiseByHand(RaiseByHand)
+    case raiseBuckets(RaiseBuckets)
+    case readBuckets(ReadBuckets)
+    case rehearse(Rehearse)
     case enrol(Enrol)
     case replaceRecord(ReplaceRecord)
     /// Tell the time.
@@ -64,7 +66,7 @@ package enum NodeCommand {
     package var recordIDs: [RecordID]? {
         switch self {
         case .acquire(let command) where command.keys.profile.isStandard: command.recordIDs
-        case .acquireBatch(let batch): batch.commands[0].recordIDs
+        case .acquireBatch(let batch): batch.template.recordIDs
         default: nil
         }
     }
@@ -94,7 +96,9 @@ package enum NodeCommand {
             let script: CommandScript<LockKeys> = keys.profile.isStandard ? .read : .readPlain
             script.encode(keys, isWhole: wholeScript, isReadOnly: true, into: &encoder)
         case .removeForeign(let keys): call(.removeForeign, keys)
-        case .raiseByHand(let command): call(.raiseByHand, command)
+        case .raiseBuckets(let command): call(.raiseBuckets, command)
+        case .readBuckets(let command): call(.readBuckets, command)
+        case .rehearse(let command): call(.rehearse, command)
         case .enrol(let command): call(.enrol, command)
         case .replaceRecord(let command): call(.replaceRecord, command)
         case .time: encoder.append("TIME")

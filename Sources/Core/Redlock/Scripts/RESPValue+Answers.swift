@@ -13,7 +13,10 @@ extension RESPValue {
     /// - Parameter rights: what the access control list must grant for the command, told if that is what is missing.
     func problem(rights: String?) -> String {
         guard let error else { return "an unexpected response" }
-        if let foreign = Self.foreignValue(in: error) { return foreign }
+        guard !isOfWrongType else {
+            return "a key below the prefix holds data of another type (WRONGTYPE); if it is in "
+                + "place of the lock, `redlock release --force NAME` deletes it; delete any other by hand"
+        }
         let text = error.withoutEchoedArguments
         if let rights, error.hasPrefix("NOPERM ") { return "\(text); grant \(rights)" }
         guard isFromClusterNode else { return text }
@@ -39,26 +42,6 @@ extension RESPValue {
 
     /// Whether a key holds data of another type than the command or script is for.
     var isOfWrongType: Bool { error?.contains("WRONGTYPE") == true }
-
-    /// Whether the error is caused by a value that this package never writes.
-    var isAboutForeignData: Bool { error.flatMap(Self.foreignValue) != nil }
-
-    /// What an error says of a key of this package that holds what this package never writes, and what to do about it; nil
-    /// for every other error.
-    private static func foreignValue(in error: String) -> String? {
-        if error.contains("WRONGTYPE") {
-            return "one of the keys of this name below the prefix holds data of another type (WRONGTYPE); if it is in "
-                + "place of the lock, `redlock release --force NAME` deletes it; delete any other by hand"
-        }
-        // By INCRBY and by Lua, for a counter that is no number.
-        let isOfCounter = ["value is not an integer", "decrement would overflow", "attempt to compare"].contains {
-            error.contains($0)
-        }
-        guard isOfCounter else { return nil }
-        return
-            "its counter of fencing tokens is not a number; delete that key (fence:NAME, or slot-fence:NUMBER:NAME, below the prefix) on this "
-            + "node, then run `redlock fence NAME --at-least N` with the highest token that your store has seen"
-    }
 
     /// Whether only a node of a cluster gives this reply: it keeps some of the keys, and others keep the rest.
     ///

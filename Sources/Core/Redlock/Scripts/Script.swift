@@ -34,7 +34,7 @@ package struct Script: Sendable {
     package static let all: [Script] = {
         let ofOperators = [
             CommandScript.enrol.script, CommandScript.replaceRecord.script, CommandScript.removeForeign.script,
-            CommandScript.raiseByHand.script, CommandScript.rehearse.script,
+            CommandScript.raiseBuckets.script, CommandScript.readBuckets.script, CommandScript.rehearse.script,
         ]
         let ofLocks = LockScripts.all.flatMap(\.scripts) + [CommandScript.acquireBatch.script]
         var digests: Set<String> = []

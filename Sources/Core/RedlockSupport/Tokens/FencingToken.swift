@@ -5,10 +5,9 @@
 /// The store keeps the highest token that it saw for the resource and refuses a lower one, in the same step as the
 /// write. Then a holder that was paused, and writes after another client was granted the lock, changes nothing.
 ///
-/// Tokens of one resource are unique and increase in the order of the grants, whatever the clocks do, while the counters
-/// on the nodes survive. A node that lost its counter goes on from the time, which is that of the nodes, so tokens still
-/// increase as long as the clocks of the nodes agree within their quarantine. Tokens of different resources have nothing
-/// to do with each other, nor have those of different slots under one name.
+/// Tokens of one resource are unique and increase in the order of the grants. They can decrease only if a majority of the
+/// nodes loses its data at once, and the tokens are ahead of the clocks. Tokens of different resources or slots are not
+/// comparable.
 public struct FencingToken: Hashable, Sendable, Comparable {
     /// The number, from 1 to 2^53.
     public let rawValue: Int64

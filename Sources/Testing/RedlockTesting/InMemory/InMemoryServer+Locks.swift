@@ -31,12 +31,12 @@ extension InMemoryServer {
             keys.lockCount == 1 && keys.lock.slotCount == nil
                 ? .integer(code) : .array([.integer(code), .integer(Int64(number))])
         }
-        if let count = keys.lock.slotCount, let agreed = number(at: keys[.agreement]), agreed != count,
-            keys.profile.keys(of: .slot(keys.lock.names[0], count: Int(agreed))).slots.contains(where: {
+        if let count = keys.lock.slotCount, let agreed = slotCounts[Key(keys[.agreement])], agreed != count,
+            keys.profile.keys(of: .slot(keys.lock.names[0], count: agreed)).slots.contains(where: {
                 life(of: $0.holding) != nil
             })
         {
-            return .integer(agreed)
+            return .integer(Int64(agreed))
         }
         for index in keys.lock.names.indices {
             if let life = exclusion(of: keys.part(index)) {
@@ -53,14 +53,14 @@ extension InMemoryServer {
         }
         let granted: [LockKeys] = slot.map { [slots[$0]] } ?? keys.parts
         if let count = keys.lock.slotCount {
-            numbers[Key(keys[.agreement])] = (Int64(count), now + TokenCounter.lifeMilliseconds)
+            slotCounts[Key(keys[.agreement])] = count
         }
         for part in granted {
             removeExpiredOwners(of: part)
             holders[part.holding, default: [:]][command.ownerToken] = now + command.ttlMilliseconds
         }
         guard !keys.lock.isShared else { return .integer(1) }
-        return reply(takeTokens(from: granted.map { $0[.fence] }, for: command), slot ?? 0)
+        return reply(takeTokens(of: granted, for: command), slot ?? 0)
     }
 
     func extend(_ command: Extend) -> Int64 {
@@ -75,14 +75,8 @@ extension InMemoryServer {
         return shortest
     }
 
-    /// A single node is raised only to restart the life of its counters.
-    func refreshCounters(_ command: Raise) -> Int64 {
-        guard command.keys.parts.allSatisfy({ owners(of: $0)[command.ownerToken] != nil }) else { return 0 }
-        for key in command.keys.parts.map({ Key($0[.fence]) }) {
-            guard let expiry = numbers[key]?.expiry, expiry >= now else { continue }
-            numbers[key]?.expiry = max(expiry, now + command.counterLifeMilliseconds)
-        }
-        return 1
+    func isHeld(_ keys: LockKeys, by owner: OwnerToken) -> Bool {
+        keys.parts.allSatisfy { owners(of: $0)[owner] != nil }
     }
 
     func keep(_ command: Keep) -> Int64 {
@@ -131,8 +125,9 @@ extension InMemoryServer {
             }
         return .array([
             .text(owner?.secretText), .integer(lockLife ?? -2),
-            .text(number(at: keys[.fence]).map { "\($0)" }),
+            buckets["\(keys.lock.bucket)"].map(RESPValue.integer) ?? .null,
             .integer(Int64(self[keys].tickets.count)), .array(shares),
+            holderTokens[Key(keys[.lock])].flatMap { $0.owner == owner ? RESPValue.integer($0.token) : nil } ?? .null,
         ])
     }
 }

@@ -16,8 +16,9 @@ final class InMemoryServer {
     var publish: (_ channel: String, _ message: String) -> Bool = { _, _ in false }
     /// The expiry of each owner of a lock or a share, in milliseconds.
     var holders: [Key: [OwnerToken: Int64]] = [:]
-    var numbers: [Key: (value: Int64, expiry: Int64)] = [:]
-    private(set) var enrolmentTime: Int64 = 0
+    var slotCounts: [Key: Int] = [:]
+    var buckets: [String: Int64] = [:]
+    var holderTokens: [Key: (token: Int64, owner: OwnerToken)] = [:]
     var queues: [Key: Queue] = [:]
     private var records: [Key: String] = [:]
     private var lists: [Key: [String]] = [:]
@@ -30,25 +31,26 @@ final class InMemoryServer {
     func execute(_ command: NodeCommand) -> RESPValue {
         switch command {
         case .acquire(let command): return acquire(command)
-        case .acquireBatch(let batch): return .array(batch.commands.map(acquire))
+        case .acquireBatch(let batch): return .batch(batch.commands.map(acquire))
         case .extend(let command):
             let request: String? = records[Key(command.keys.profile.stopKey(for: command.ownerToken))]
             return request.map(RESPValue.text) ?? .integer(extend(command))
         case .keep(let command): return .integer(keep(command))
         case .release(let command): return .integer(release(command))
-        case .releaseBatch(let batch): return .array(batch.commands.map { .integer(release($0)) })
+        case .releaseBatch(let batch): return .batch(batch.commands.map { .integer(release($0)) })
         case .enqueue(let command): return enqueue(command)
         case .leaveQueue(let command): return .integer(leaveQueue(command) ? 1 : 0)
         case .read(let keys), .readOnly(let keys): return read(keys)
-        case .raise(let command): return .integer(refreshCounters(command))
+        case .raise(let command): return .integer(isHeld(command.keys, by: command.ownerToken) ? 1 : 0)
         // A single node never lags behind a quorum, and this one has no foreign data.
         case .repair, .removeForeign: return .integer(0)
-        case .raiseByHand(let command): return .integer(raise(command))
+        case .raiseBuckets(let command): return .integer(raise(command))
+        case .readBuckets: return .array([.integer(0), .integer(clock())])
+        case .rehearse: return .array([])
         case .enrol(let command):
             let key: Key = Key(command.recordKey)
             if records[key] ?? "" == command.expected {
-                enrolmentTime = clock()
-                records[key] = "\(command.before) \(enrolmentTime) \(command.after)"
+                records[key] = "\(command.before) \(clock()) \(command.after)"
             }
             return .text(records[key])
         case .replaceRecord(let command):
@@ -75,8 +77,8 @@ final class InMemoryServer {
         case "EVAL" where words[1] == Script.probe.text: return .integer(1)
         case "SCRIPT" where words[1] == "EXISTS": return .array(words.dropFirst(2).map { _ in .integer(0) })
         case "PTTL": return .integer(life(of: key) ?? -2)
-        case "CONFIG", "ZRANGE": return .array([])
-        case "GET": return .text(records[key] ?? number(at: key.text).map { "\($0)" })
+        case "CONFIG": return .array([])
+        case "GET": return .text(records[key] ?? slotCounts[key].map { "\($0)" })
         case "LRANGE": return .array(tail.map(RESPValue.text))
         case "SCAN":
             let keys: [String] = holders.keys.filter { life(of: $0) != nil }.map(\.text)
@@ -93,5 +95,10 @@ final class InMemoryServer {
 }
 
 extension RESPValue {
+    /// Lists every answer as an exception.
+    fileprivate static func batch(_ answers: [RESPValue]) -> RESPValue {
+        .array([.null] + answers.enumerated().flatMap { [.integer(Int64($0 + 1)), $1] })
+    }
+
     static func text(_ text: String?) -> RESPValue { text.map { .bulkString(Array($0.utf8)) } ?? .null }
 }

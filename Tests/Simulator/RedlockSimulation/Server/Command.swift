@@ -24,7 +24,10 @@ package enum Command: String, CaseIterable, Sendable {
     case range = "ZRANGE"
     case rank = "ZRANK"
     case delete = "DEL"
-    case incrementBy = "INCRBY"
+    case getFields = "HMGET"
+    case setFields = "HSET"
+    case getSeveral = "MGET"
+    case getAllFields = "HGETALL"
     case publish = "PUBLISH"
     case score = "ZSCORE"
     case countScores = "ZCARD"
@@ -82,14 +85,14 @@ package enum Command: String, CaseIterable, Sendable {
     func admits(wordCount: Int) -> Bool {
         switch self {
         case .time: wordCount == 1
-        case .get, .remainingLife, .countScores: wordCount == 2
-        case .incrementBy, .loadScript, .publish, .rank, .score, .wait: wordCount == 3
-        case .findScripts: wordCount >= 3
+        case .get, .getAllFields, .remainingLife, .countScores: wordCount == 2
+        case .loadScript, .publish, .rank, .score, .wait: wordCount == 3
+        case .findScripts, .getFields: wordCount >= 3
         case .removeRangeByScore: wordCount == 4
         case .information, .ping: wordCount >= 1
-        case .delete, .exists, .scan, .subscribe: wordCount >= 2
+        case .delete, .exists, .getSeveral, .scan, .subscribe: wordCount >= 2
         case .evaluate, .evaluateDigest, .getConfiguration, .set, .setEnd, .setLife, .removeMember: wordCount >= 3
-        case .addScore, .range, .rangeByScore: wordCount >= 4
+        case .addScore, .range, .rangeByScore, .setFields: wordCount >= 4
         }
     }
 
@@ -112,7 +115,7 @@ package enum Command: String, CaseIterable, Sendable {
     /// Whether it may change keys.
     var isWrite: Bool {
         switch self {
-        case .addScore, .delete, .incrementBy, .removeMember, .removeRangeByScore, .set, .setEnd, .setLife: true
+        case .addScore, .delete, .setFields, .removeMember, .removeRangeByScore, .set, .setEnd, .setLife: true
         default: false
         }
     }
@@ -120,7 +123,7 @@ package enum Command: String, CaseIterable, Sendable {
     /// Whether it may need memory.
     var isGrowing: Bool {
         switch self {
-        case .addScore, .incrementBy, .set: true
+        case .addScore, .setFields, .set: true
         default: false
         }
     }

@@ -76,10 +76,11 @@ extension ScriptDefect {
     /// Every mistake that shows in the answers of a server, each alone.
     package static let all = [
         releaseDeletesForeignKey, extendRecreatesMissingKey, extendShortensLife, acquireIgnoresRecord,
-        acquireDoesNotSeedLostCounter, acquireAnswersCounterWithoutRaising, acquireIgnoresHeldKey, raiseIgnoresOwner,
+        acquireIgnoresBucket, batchIgnoresBuckets, acquireIgnoresLostBuckets, acquireAnswersCounterWithoutRaising,
+        acquireIgnoresHeldKey, raiseIgnoresOwner,
         raiseAnswersWithoutRaising, repairOverwritesForeignKey, repairDoesNotRaiseCounter, acquireSetsKeyWithoutTTL,
         enrolOverwritesForeignRecord, releaseWakesNoWaiter, acquireIgnoresReaders, sharerIgnoresHeldKey,
-        oneSharerReleasesAll, acquireSeveralLooksAtFirst, acquireSeveralRaisesHighestOnly, slotIgnoresHeldKey,
+        oneSharerReleasesAll, acquireSeveralLooksAtFirst, acquireSeveralRaisesFirstOnly, slotIgnoresHeldKey,
         slotIgnoresAgreement, keepIgnoresOwner, onlyFirstOfSeveralExtended, onlyFirstOfSeveralReleased,
         batchIgnoresHolders, batchIgnoresReaders, batchReleasesForeignKey, batchDeletesOneLock,
     ]
@@ -92,17 +93,18 @@ extension ScriptDefect {
 
     package static let batchIgnoresHolders = ScriptDefect(
         "a batch takes all its locks for free",
-        Patch(.acquireBatch, piece: "if not areFree or isAsked[lock] then", by: "if false then")
+        Patch(.acquireBatch, piece: "ownerToken, 'NX', 'PX', ttl", by: "ownerToken, 'PX', ttl")
     )
 
     package static let batchIgnoresReaders = ScriptDefect(
         "a batch does not look for readers",
-        Patch(.acquireBatch, piece: "holding[2 * number] = lock, readers", by: "holding[2 * number] = lock, lock")
+        Patch(.acquireBatch, piece: "elseif not (hasReaders and", by: "elseif not (false and")
     )
 
     package static let batchReleasesForeignKey = ScriptDefect(
         "a batch releases the locks of others",
-        Patch(.releaseBatch, .releasePlainBatch, piece: "if owner == ownerToken then", by: "if owner then")
+        Patch(.releaseBatch, piece: "== ARGV[1 + number] then", by: "then"),
+        Patch(.releasePlainBatch, piece: "== ARGV[0 + number] then", by: "then")
     )
 
     package static let batchDeletesOneLock = ScriptDefect(
@@ -139,27 +141,39 @@ extension ScriptDefect {
         )
     )
 
-    package static let acquireDoesNotSeedLostCounter = ScriptDefect(
-        "acquire does not seed a lost counter",
+    package static let acquireIgnoresBucket = ScriptDefect(
+        "acquire grants the proposal, whatever the bucket has",
         Patch(
             .acquire,
             .acquireInTurn,
             .acquireSlot,
-            piece: "if former < threshold then",
+            .acquireSeveral,
+            piece: "for place = 1, #marks do",
+            by: "for place = 1, 1 do"
+        )
+    )
+
+    package static let batchIgnoresBuckets = ScriptDefect(
+        "a batch grants the proposal, whatever the buckets have",
+        Patch(.acquireBatch, piece: "marks[1 + number], first, blockEnd", by: "false, first, blockEnd")
+    )
+
+    package static let acquireIgnoresLostBuckets = ScriptDefect(
+        "a node votes without its buckets",
+        Patch(
+            .acquire,
+            .acquireInTurn,
+            .acquireSlot,
+            .acquireSeveral,
+            .acquireBatch,
+            piece: "if not marks[1] then",
             by: "if false then"
         )
     )
 
-    /// The next grant has the same tokens.
     package static let acquireAnswersCounterWithoutRaising = ScriptDefect(
-        "acquire does not raise the counter",
-        Patch(
-            .acquire,
-            .acquireInTurn,
-            .acquireSlot,
-            piece: "redis.call('INCRBY', fence, tokenCount)",
-            by: "tonumber(redis.call('GET', fence) or '0')"
-        )
+        "acquire does not raise the bucket",
+        Patch(.acquire, .acquireInTurn, .acquireSlot, piece: "written, bucket, blockEnd)", by: "written)")
     )
 
     package static let acquireIgnoresHeldKey = ScriptDefect(
@@ -179,7 +193,7 @@ extension ScriptDefect {
 
     package static let raiseAnswersWithoutRaising = ScriptDefect(
         "raise does not raise",
-        Patch(.raise, piece: "local counter =", by: "do break end local counter =")
+        Patch(.raise, piece: "< blockEnd + 0 then", by: "< 0 then")
     )
 
     package static let repairOverwritesForeignKey = ScriptDefect(
@@ -195,7 +209,7 @@ extension ScriptDefect {
 
     package static let repairDoesNotRaiseCounter = ScriptDefect(
         "repair does not raise the counter",
-        Patch(.repair, piece: "if counter < tonumber(blockEnd) then", by: "if false then")
+        Patch(.repair, piece: "< blockEnd + 0 then", by: "< 0 then")
     )
 
     package static let acquireSetsKeyWithoutTTL = ScriptDefect(
@@ -250,12 +264,12 @@ extension ScriptDefect {
         )
     )
 
-    package static let acquireSeveralRaisesHighestOnly = ScriptDefect(
-        "of several counters only the highest is raised",
+    package static let acquireSeveralRaisesFirstOnly = ScriptDefect(
+        "of several buckets only the first is raised",
         Patch(
             .acquireSeveral,
-            piece: "redis.call('SET', fence, string.format('%.0f', last), 'PX', string.format('%.0f', life))",
-            by: ""
+            piece: "'HSET', tokens, unpack(writes)",
+            by: "'HSET', tokens, unpack(writes, 1, 4)"
         )
     )
 

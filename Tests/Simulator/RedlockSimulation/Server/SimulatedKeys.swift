@@ -14,7 +14,9 @@ struct SimulatedKeys {
         case text(String)
         /// A sorted set.
         case scores(SimulatedScores)
-        /// Something else that is no string: a list, a hash and so on.
+        /// A hash.
+        case fields([String: String])
+        /// Something else that is no string, such as a set.
         case collection
 
         /// A string, which is kept as a number where Redis counts on with it.
@@ -27,7 +29,7 @@ struct SimulatedKeys {
             switch self {
             case .integer(let number): String(number)
             case .text(let text): text
-            case .scores, .collection: nil
+            case .scores, .fields, .collection: nil
             }
         }
     }

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Redlock
+
 /// Access to the keys of a server from outside of the simulated world.
 extension SimulatedServer {
     /// What a key holds; nil if it is not there or holds no text.
@@ -50,6 +52,13 @@ extension SimulatedServer {
 
     private func lifeMilliseconds(of entry: SimulatedKeys.Entry) -> Int64 {
         entry.endMilliseconds == .max ? .max : entry.endMilliseconds - keys.nowMilliseconds
+    }
+
+    /// The lowest number that the next token of a lock exceeds, whatever the clock says.
+    package func tokenBound(of resource: String) -> Int64 {
+        guard case .fields(let fields)? = keys.entry("redlock:tokens")?.value else { return 0 }
+        let names: [String] = [TokenBuckets.floorField, "\(LockKind(unchecked: [resource]).bucket)"]
+        return names.compactMap { fields[$0].flatMap { Int64($0) } }.reduce(0, max)
     }
 
     /// Deletes a key, as an operator may.

@@ -6,7 +6,7 @@ extension SimulatedServer {
         switch keys.entry(words[1])?.value {
         case .text(let text): return .text(text)
         case .integer(let number): return .digits(number)
-        case .scores, .collection: throw .wrongType
+        case .scores, .fields, .collection: throw .wrongType
         case nil: return .null
         }
     }
@@ -39,26 +39,6 @@ extension SimulatedServer {
         if let mustBeThere, keys.contains(key) != mustBeThere { return .null }
         keys.set(key, to: SimulatedKeys.Entry(value: SimulatedKeys.Value(words[2]), endMilliseconds: end))
         return .status("OK")
-    }
-
-    /// INCRBY.
-    func increment(_ words: Words) throws(CommandError) -> Reply {
-        let key = words[1]
-        let step = try words.integer(2)
-        let counted = try keys.change(key) { (entry) throws(CommandError) -> Int64 in
-            switch entry.value {
-            case .scores, .collection: throw .wrongType
-            case .text: throw .notAnInteger
-            case .integer(let number):
-                let (sum, overflows) = number.addingReportingOverflow(step)
-                if overflows { throw .overflow }
-                entry.value = .integer(sum)
-                return sum
-            }
-        }
-        if let counted { return .integer(counted) }
-        keys.set(key, to: SimulatedKeys.Entry(value: .integer(step), endMilliseconds: SimulatedKeys.Entry.never))
-        return .integer(step)
     }
 
     func exists(_ words: Words) -> Reply {

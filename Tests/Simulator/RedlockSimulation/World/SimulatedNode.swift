@@ -168,7 +168,7 @@ package final class SimulatedNode {
         let formers = parts.map { observer?.keyBefore($0, on: self) }
         let reply = server.execute(command.command, wholeScript: command.isWhole, recordID: command.recordID)
         for (index, part) in parts.enumerated() {
-            let answer = parts.count > 1 ? reply.array?[index] ?? reply : reply
+            let answer = BatchAnswers(reply, count: parts.count)[index]
             observer?.carriedOut(part, in: command.command, on: self, former: formers[index], reply: answer)
         }
         if world.log != nil, !command.command.isRoutine {
@@ -262,7 +262,9 @@ extension NodeCommand {
         case .enrol(let command): "enrol \(command.before) \(command.after)"
         case .replaceRecord: "replace the record"
         case .removeForeign(let keys): "remove what is no lock at \(keys.summary)"
-        case .raiseByHand(let command): "raise \(command.counterKey) to \(command.atLeast)"
+        case .raiseBuckets(let command): "raise the buckets \(command.fields)"
+        case .readBuckets: "read the buckets"
+        case .rehearse: "rehearse"
         case .acquireBatch, .releaseBatch: "together: " + parts.map(\.summary).joined(separator: ", ")
         case .time: "time"
         case .plain(let words): words.joined(separator: " ")

@@ -77,9 +77,8 @@ extension Model {
         case .acquire:
             guard node.hasRecord, node.generation == command.number else { return (.refused, 0) }
             guard node.owner == .noOwner else { return (.held, 0) }
-            // A counter that was lost goes on from the enrolment. The time that a client proposes is left out: one
-            // that is behind adds nothing.
-            node.counter = max(node.counter == 0 ? node.seed : node.counter, node.enrolmentToken) + 1
+            // The time that a client proposes is left out: one that is behind adds nothing.
+            node.counter = max(node.counter, node.floor) + 1
             node.owner = owner
             node.ticksLeft = ModelRules.ttlTicks
             return (.granted, node.counter)

@@ -39,8 +39,7 @@ extension Model {
         world.ledger.highestToken = 0
         for node in 0..<ModelSize.nodeCount where !isCounterNeeded(on: node, world) {
             world.nodes[node].counter = 0
-            world.nodes[node].enrolmentToken = 0
-            world.nodes[node].seed = 0
+            world.nodes[node].floor = 0
         }
         // Quarantine keeps nodes from being asked by new attempts, and what a client knows is for its own questions.
         for node in 0..<ModelSize.nodeCount {

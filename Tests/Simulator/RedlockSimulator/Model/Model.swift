@@ -62,13 +62,14 @@ final class Model {
     private func lose(_ kind: LossKind, _ node: Int, _ world: inout ModelState) -> Bool {
         guard world.ledger.lossesLeft > 0, rules.bounds.lossKinds.contains(kind) else { return false }
         world.ledger.lossesLeft -= 1
-        guard kind != .counterExpired else {
-            let counter: Int = exchange(&world.nodes[node].counter, with: 0)
-            if rules.defect != .noHighWaterMark { world.nodes[node].seed = counter + 1 }
-            return counter > 0
+        guard kind != .bucketsLost else {
+            world.nodes[node].counter = 0
+            world.nodes[node].floor = restoredFloor(world)
+            // Without a further attempt, the counters are forgotten; an earlier loss has the same effect.
+            return world.ledger.attemptsLeft > 0
         }
         world.nodes[node].dropKey()
-        world.nodes[node].counter = 0
+        (world.nodes[node].counter, world.nodes[node].floor) = (0, 0)
         if kind != .restartedFromFile { world.nodes[node].hasRecord = false }
         guard kind != .emptied else { return true }
         world.nodes[node].isNewProcess = true
@@ -80,6 +81,15 @@ final class Model {
             world.links[client][node].isCut = true
         }
         return true
+    }
+
+    /// The floor that a node gets from the buckets of all nodes, and from the clock unless that was set back.
+    private func restoredFloor(_ world: ModelState) -> Int {
+        guard rules.bounds.isClockSetBack else { return world.ledger.highestToken + ModelRules.seedDistance }
+        guard rules.defect != .noRestoration else { return 0 }
+        // The margin for a bucket that is ahead of the clock covers the votes that are still in flight.
+        return (0..<ModelSize.nodeCount).map { max(world.nodes[$0].counter, world.nodes[$0].floor) }.reduce(0, max)
+            + ModelRules.seedDistance
     }
 
     /// The clock leaps so far that every key expires, and no round trip hides it.
@@ -152,7 +162,7 @@ final class Model {
             server.hasRecord = true
             server.isNewProcess = false
             server.quarantineTicks = rules.quarantineTicks
-            server.enrolmentToken = world.ledger.highestToken + ModelRules.seedDistance
+            server.floor = restoredFloor(world)
             world.nodes[node] = server
         }
         if link.knownGeneration != server.generation {

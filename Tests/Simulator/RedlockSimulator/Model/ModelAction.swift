@@ -8,8 +8,8 @@ enum LossKind: CaseIterable {
     case restartedEmpty
     /// The server is restarted from a file that was written after its enrolment and before any lock.
     case restartedFromFile
-    /// Only the counter expires, so there is no quarantine.
-    case counterExpired
+    /// Only the buckets are deleted, so there is no quarantine.
+    case bucketsLost
 }
 
 /// One thing that can happen next.

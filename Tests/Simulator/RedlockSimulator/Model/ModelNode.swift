@@ -5,14 +5,13 @@ struct ModelNode: BitPacked {
     private static let owner = BitField(offset: 0, width: 4)
     private static let left = BitField(offset: 4, width: 3)
     private static let counter = BitField(offset: 7, width: 5)
-    private static let enrolmentToken = BitField(offset: 12, width: 5)
+    private static let floor = BitField(offset: 12, width: 5)
     private static let generation = BitField(offset: 17, width: 2)
     private static let hasRecord = BitField(offset: 19, width: 1)
     private static let isNewProcess = BitField(offset: 20, width: 1)
     private static let quarantine = BitField(offset: 21, width: 3)
     private static let hasJumped = BitField(offset: 24, width: 1)
     private static let wasFast = BitField(offset: 25, width: 1)
-    private static let seed: BitField = BitField(offset: 26, width: 5)
 
     private var bits: UInt32 = 0
     var word: UInt64 {
@@ -35,15 +34,10 @@ struct ModelNode: BitPacked {
         get { self[Self.counter] }
         set { self[Self.counter] = newValue }
     }
-    /// The time of the enrolment, as a token: a counter below it was lost.
-    var enrolmentToken: Int {
-        get { self[Self.enrolmentToken] }
-        set { self[Self.enrolmentToken] = newValue }
-    }
-    /// Where a missing counter restarts: above those that have expired on this node.
-    var seed: Int {
-        get { self[Self.seed] }
-        set { self[Self.seed] = newValue }
+    /// The lower bound of the bucket, from its last restoration.
+    var floor: Int {
+        get { self[Self.floor] }
+        set { self[Self.floor] = newValue }
     }
     /// Tells the record from every other that the node ever had.
     var generation: Int {

@@ -15,6 +15,8 @@ struct ModelBounds {
     var losses = 0
     /// The ways in which that happens.
     var lossKinds: [LossKind] = [.emptied, .restartedEmpty, .restartedFromFile]
+    /// Whether all clocks are behind the tokens, so that only other nodes can restore a bucket.
+    var isClockSetBack: Bool = false
     /// How many times the clock of a node may leap, so that all keys expire there.
     var jumps = 0
     /// How many nodes may be fast: each gains one tick on true time, at any moment.
@@ -33,8 +35,8 @@ enum ModelDefect: String, CaseIterable {
     case noQuarantine = "without quarantine"
     /// Votes count without a look at the clock behind them.
     case noClockAudit = "without clock audit"
-    /// An expired counter restarts from a clock that was set back.
-    case noHighWaterMark = "without a high-water mark"
+    /// Lost buckets restart from a clock that was set back, and not from the other nodes.
+    case noRestoration = "without restoration of buckets"
     /// One vote of three is taken for two.
     case oneVoteIsEnough = "one vote is enough"
     /// A release deletes the key, even if it belongs to another owner.

@@ -43,10 +43,11 @@ struct ModelRun {
         ModelRun(guarded: "three attempts", ModelBounds(attempts: 3, ticks: 0)),
         ModelRun(fencingAlone: "tokens, an unseen jump", ModelBounds(attempts: 3, jumps: 1, ticks: 0)),
         ModelRun(
-            guarded: "counters expire",
-            ModelBounds(extensions: 1, losses: 3, lossKinds: [.counterExpired], ticks: 0)
+            guarded: "buckets are lost",
+            ModelBounds(extensions: 1, losses: 2, lossKinds: [.bucketsLost], ticks: 0)
         ),
-        ModelRun(.noHighWaterMark, ModelBounds(losses: 1, lossKinds: [.counterExpired], ticks: 0)),
+        ModelRun(guarded: "a loss, clocks set back", ModelBounds(losses: 1, isClockSetBack: true)),
+        ModelRun(.noRestoration, ModelBounds(losses: 1, isClockSetBack: true)),
         ModelRun(.noDriftAccounting, ModelBounds(fastNodes: 1)),
         ModelRun(.noFencingConfirmation, ModelBounds(attempts: 3, ticks: 0)),
         ModelRun(.noQuarantine, ModelBounds(losses: 1)),

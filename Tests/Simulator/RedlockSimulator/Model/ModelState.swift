@@ -25,7 +25,7 @@ struct ModelState: Hashable {
             nodes[node].hasRecord = true
             nodes[node].generation = 1
             nodes[node].counter = 1
-            nodes[node].enrolmentToken = 1
+            nodes[node].floor = 1
             for client in 0..<ModelSize.clientCount { links[client][node].knownGeneration = 1 }
         }
     }

@@ -42,7 +42,7 @@ struct Retelling {
         case .lose(.emptied, let node): "node \(node + 1) is emptied"
         case .lose(.restartedEmpty, let node): "node \(node + 1) restarts with nothing"
         case .lose(.restartedFromFile, let node): "node \(node + 1) restarts from an old file"
-        case .lose(.counterExpired, let node): "the counter of node \(node + 1) expires"
+        case .lose(.bucketsLost, let node): "node \(node + 1) loses its buckets"
         case .jump(let node): "the clock of node \(node + 1) jumps ahead"
         case .tick(nil): "a tick passes"
         case .tick(let node?): "a tick passes; the clock of node \(node + 1) gains another one"

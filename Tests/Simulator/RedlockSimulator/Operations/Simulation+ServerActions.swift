@@ -166,10 +166,8 @@ extension Simulation {
         let now: Int64 = (Self.beginning + world.now) / 1_000 + scenario.distanceOfSeeds
         for resource in resources {
             let lackingCount: Int = state.current.nodes.count { node in
-                let reply: RESPValue = nodes[node].server.execute([
-                    "ZSCORE", "redlock:raised-fences", "redlock:fence:\(resource)",
-                ])
-                return now + (reply.string.flatMap { Int64($0) } ?? 0) < judge.highestToken(of: resource)
+                max(now, nodes[node].server.tokenBound(of: resource) + scenario.distanceOfSeeds)
+                    < judge.highestToken(of: resource)
             }
             if lackingCount > state.current.nodes.count / 2 { judge.waiveTokenOrder("a majority lacks a raised fence") }
         }

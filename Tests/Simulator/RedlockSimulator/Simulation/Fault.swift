@@ -16,7 +16,7 @@ enum FaultKind: String, CaseIterable, Sendable {
     case scriptError
     /// Servers forget their scripts.
     case scriptFlush
-    /// The counter of a resource is lost or set back on some servers.
+    /// Some servers lose their token buckets, and keep their locks and records.
     case counterLoss
     /// Servers stop for a while.
     case nodeStop

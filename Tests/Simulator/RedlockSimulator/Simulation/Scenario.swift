@@ -231,11 +231,6 @@ struct Scenario: Sendable {
 
     private var plannedKinds: Set<FaultKind> { Set(faults.map(\.kind)) }
 
-    /// Whether automatic counters live for only one maximum TTL, which leaves no margin for clock faults.
-    var countersExpire: Bool {
-        seed % 5 == 2 && plannedKinds.isDisjoint(with: [.clockJump, .smallClockJump, .clockRate])
-    }
-
     /// Whether nothing that goes wrong can cost a lease that is renewed.
     var isHarmless: Bool {
         plannedKinds.isSubset(of: [.cancellation, .scriptFlush, .wallClock]) && setup == .proper

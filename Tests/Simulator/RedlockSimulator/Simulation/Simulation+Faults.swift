@@ -20,7 +20,7 @@ extension Simulation {
         case .refusal: refuse(someNodes(&random), fault, &random)
         case .scriptError: failScript(someNode(&random), &random)
         case .scriptFlush: for node in someNodes(&random) { node.server.flushScripts() }
-        case .counterLoss: loseCounter(someNodes(&random), &random)
+        case .counterLoss: loseTokens(someNodes(&random))
         case .nodeStop: stop(someNodes(&random), fault)
         case .clockJump: jump(someNode(&random), isSmall: false, &random)
         case .smallClockJump: jump(someNode(&random), isSmall: true, &random)
@@ -128,12 +128,8 @@ extension Simulation {
         }
     }
 
-    private func loseCounter(_ nodes: [SimulatedNode], _ random: inout SeededRandom) {
-        for node in nodes {
-            for resource in resources where Bool.random(using: &random) {
-                node.server.delete("redlock:fence:\(resource)")
-            }
-        }
+    private func loseTokens(_ nodes: [SimulatedNode]) {
+        for node in nodes { node.server.delete("redlock:tokens") }
     }
 
     private func failScript(_ node: SimulatedNode, _ random: inout SeededRandom) {

@@ -141,9 +141,6 @@ final class Simulation: @unchecked Sendable {
         configuration.quorum = scenario.hasOperator ? nil : scenario.quorum
         configuration.drift = scenario.drift
         configuration.handOverTime = .nanoseconds(scenario.handOverTime)
-        if scenario.countersExpire {
-            configuration.simulatedCounterLifeMilliseconds = scenario.maximumTTL / .millisecond
-        }
         if scenario.areTasksInStep, let number, number % 3 == 2 { configuration.tasksWorthAWrite = 0 }
         // Some clients queue nearly every command.
         if scenario.areTasksInStep, scenario.seed % 16 == 13, number == 0 { configuration.commandWindow = 4 }

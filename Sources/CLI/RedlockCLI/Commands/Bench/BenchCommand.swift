@@ -14,8 +14,7 @@ struct BenchCommand: ParsableCommand {
             lock for 1ms. Latencies are those of the caller; percentiles are within 0.4%. The load affects other \
             clients of the servers.
 
-            It locks redlock-bench/RANDOM/NUMBER, and releases everything even if it is interrupted. One fencing \
-            counter for each of the --concurrency names remains until it expires; nothing remains with --compatible.
+            It locks redlock-bench/RANDOM/NUMBER, and releases everything even if it is interrupted.
 
             With --json prints {"nodes": [names], "quorum", "concurrency", "durationMilliseconds", "uncontended": \
             {"tasks", "elapsedMilliseconds", "cycles", "cyclesPerSecond", "acquireMicroseconds": {"p50", "p90", \
@@ -36,7 +35,6 @@ struct BenchCommand: ParsableCommand {
             """
     )
 
-    /// Each of them leaves a counter on every node.
     private static let mostTasks = 1_000
 
     @OptionGroup(title: ConnectionOptions.title) var connection: ConnectionOptions

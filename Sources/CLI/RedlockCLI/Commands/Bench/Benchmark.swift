@@ -5,8 +5,6 @@ import Redlock
 import Synchronization
 
 /// Measures what locks cost with a client and its nodes, one measurement after the other.
-///
-/// The names are few and used again and again, because each leaves a counter on the nodes.
 struct Benchmark<Client: LockClient>: Sendable {
     /// How many tasks want one lock, and how long each of them has it.
     static var handOverTaskCount: Int { 16 }
@@ -27,7 +25,7 @@ struct Benchmark<Client: LockClient>: Sendable {
         names = (0..<concurrency).map { "redlock-bench/\(run)/\($0)" }
     }
 
-    /// Has every lock once, so that what the first time costs (connections, counters) is not measured.
+    /// Has every lock once, so that what the first time costs (connections, scripts) is not measured.
     ///
     /// - Throws: as `acquire` of the client.
     func prepare() async throws {

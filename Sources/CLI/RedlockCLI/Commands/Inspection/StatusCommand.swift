@@ -22,8 +22,8 @@ struct StatusCommand: ResourceCommand {
             "lastFencingToken", "waitingClients", "slots", "heldSlots", "nodes": [{"node", "state": "free" | "held" \
             | "shared" | "notALock" | "unavailable", "owner", "host", "process", "sinceMilliseconds", "note", \
             "keptUntilMilliseconds", "remainingMilliseconds", "holder", "reason", "voteCounts", "voteReason"}]}. \
-            Unknown values are null. "holder" distinguishes holders with the same label. "lastFencingToken" is the \
-            highest reserved token; a grant reserves 16. "waitingClients" counts clients, not tasks.
+            Unknown values are null. "holder" distinguishes holders with the same label. "lastFencingToken" is an \
+            upper bound of the lock's tokens; names share their counters. "waitingClients" counts clients, not tasks.
 
             EXAMPLE
               redlock status nightly-report

@@ -54,7 +54,7 @@ extension AdmissionStateMachine {
         if remainingMicroseconds(of: record, on: node) == 0,
             let now = clocks.microseconds(of: node, at: environment.now)
         {
-            record.reseedCounters(serverMicroseconds: now)
+            record.endQuarantine(serverMicroseconds: now)
         }
         return record
     }

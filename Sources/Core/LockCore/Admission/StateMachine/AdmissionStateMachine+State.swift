@@ -51,12 +51,13 @@ extension AdmissionStateMachine {
     /// The part of the state that follows from the node's report and history; nil without a current report.
     func judgement(of node: Int) -> AdmissionJudgement? {
         guard nodes[node].connection?.evidence == .current, let report = nodes[node].report else { return nil }
-        let judgement: AdmissionJudgement = .judge(
+        var judgement: AdmissionJudgement = .judge(
             report.facts,
             report.place,
             expecting: membership(of: node),
             assumesNoEviction: configuration.assumesNoEviction || isVouchedFor(report.facts)
         )
+        if judgement == .refuse(.olderFormat), isConverted { judgement = .enrol(.olderFormat) }
         if case .refuse = judgement { return judgement }
         if report.facts.refusesInformation, votePolicy(of: node, report.facts) == .acknowledged {
             return .refuse(.replicasUnknown)
@@ -72,6 +73,11 @@ extension AdmissionStateMachine {
         guard case .recordStands(let record) = judgement else { return judgement }
         if nodes[node].hasSuperseded(record) { return .enrol(.restarted) }
         return nodes[node].clockJump?.voids(record) == true ? .enrol(.clockJumped) : judgement
+    }
+
+    /// Whether a majority has token buckets, so that clients with counters have no quorum, and every token is covered.
+    private var isConverted: Bool {
+        quorum.members.count { memberRecord(of: $0)?.hasTokenBuckets == true } > roster.members.count / 2
     }
 
     /// A user without INFO can replace a lost record in a set that was enrolled before.

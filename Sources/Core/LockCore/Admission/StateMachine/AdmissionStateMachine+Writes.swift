@@ -96,7 +96,7 @@ extension AdmissionStateMachine {
         record.votes = votePolicy(of: node, facts)
         record.group = group(of: node, facts, votes: record.votes, bound: failoverBound(of: node))
         record.group?.witnesses = emptyWitnessList(of: node, facts)
-        return write(.enrolment, of: record, on: node, fences: quorum.members)
+        return write(.enrolment, of: record, on: node, tokens: quorum.members)
     }
 
     /// Updates the process, durability, roster and confirmation in a valid record.
@@ -125,20 +125,20 @@ extension AdmissionStateMachine {
             }
             new.group?.witnesses = WitnessList(of: facts, members)
         }
-        if new != record { return write(.refresh, of: new, on: node, fences: new.runID == record.runID ? nil : [node]) }
+        if new != record { return write(.refresh, of: new, on: node, tokens: new.runID == record.runID ? nil : [node]) }
         if let write = dueAdmissionOfWitnesses(to: record, on: node) { return write }
         return record.dueReplayProbe(for: facts).map {
             write(.replayProbe(retraction: $0, claim: $1), of: record, on: node)
         }
     }
 
-    func write(_ kind: RecordWrite.Kind, of record: NodeRecord, on node: Int, fences: NodeSet? = nil) -> RecordWrite {
+    func write(_ kind: RecordWrite.Kind, of record: NodeRecord, on node: Int, tokens: NodeSet? = nil) -> RecordWrite {
         RecordWrite(
             kind: kind,
             node: node,
             record: record,
             expectedText: nodes[node].report?.recordText,
-            fenceSources: fences,
+            tokenSources: tokens,
             disconnectCount: nodes[node].disconnectCount
         )
     }
@@ -167,7 +167,7 @@ extension AdmissionStateMachine {
         case .rejected where write.kind != .enrolment && ![.refreshing, .standby].contains(nodes[node].state),
             .connectionFailed:
             return false
-        case .rejected(let problem), .fencesNotRestored(let problem):
+        case .rejected(let problem), .tokensNotRestored(let problem):
             nodes[node].conclude(.failed(problem))
             return true
         }

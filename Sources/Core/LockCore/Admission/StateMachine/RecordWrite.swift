@@ -16,7 +16,7 @@ package struct RecordWrite: Hashable, Sendable {
         /// The node has executed the command, but another client may have been first.
         case executed
         case rejected(String)
-        case fencesNotRestored(String)
+        case tokensNotRestored(String)
         case connectionFailed(String)
     }
 
@@ -24,8 +24,8 @@ package struct RecordWrite: Hashable, Sendable {
     package let node: Int
     package var record: NodeRecord
     package var expectedText: String?
-    /// If set, the writer first loads a new marker, and restores the raised fences that these nodes list.
-    package var fenceSources: NodeSet?
+    /// If set, the writer first loads a new marker, and restores the token buckets from these nodes.
+    package var tokenSources: NodeSet?
     /// If set, the writer first waits until a witness has the record that it replaces.
     package var acknowledgement: AcknowledgementCheck?
     let disconnectCount: Int

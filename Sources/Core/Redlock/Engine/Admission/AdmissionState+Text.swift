@@ -15,6 +15,7 @@ extension EnrolmentReason {
         case .durabilityLost: "it no longer syncs every write to disk"
         case .writesSkipped: SkippedWrites.reason
         case .witnessesLost: "every replica that acknowledged its votes may have been restarted or resynchronized"
+        case .olderFormat: "it missed the upgrade of the set"
         case .requested: "an operator enrolled it"
         }
     }
@@ -93,6 +94,11 @@ extension Refusal {
             )
         case .updateIncomplete:
             return ("an update of the set is running or was interrupted", "run `redlock init --update` again")
+        case .olderFormat:
+            return (
+                "it was enrolled by an earlier release, whose fencing counters must be converted",
+                "run `redlock init --update`, which cuts off the clients of earlier releases"
+            )
         case .otherMembership(let node, let members):
             if members.count == 1, nodeNames.count == 1, let url = endpoint?.url(named: node) {
                 return ("it was enrolled under another name", "use \(url) with the same credentials and options")
@@ -151,6 +157,7 @@ extension Refusal {
         case .evictionUnknown: "eviction_unknown"
         case .appendOnlyDisabled: "append_only_disabled"
         case .updateIncomplete: "update_incomplete"
+        case .olderFormat: "older_format"
         case .otherMembership: "other_membership"
         case .maximumTTL: "maximum_ttl"
         case .otherPartitions: "other_partitions"
@@ -171,7 +178,8 @@ extension AdmissionState {
         "enrolment_failed",
         "members_disagree", "replica", "votes_not_acknowledged", "cluster_node", "sentinel", "evicting",
         "eviction_unknown", "append_only_disabled", "update_incomplete", "other_membership", "maximum_ttl",
-        "other_partitions", "unreadable_record", "restarts_unknown", "listed_twice", "clock_apart", "clock_unknown",
+        "older_format", "other_partitions", "unreadable_record", "restarts_unknown", "listed_twice", "clock_apart",
+        "clock_unknown",
     ]
 
     /// For metrics and events.

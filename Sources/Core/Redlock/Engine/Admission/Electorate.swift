@@ -18,10 +18,8 @@ protocol Electorate: AnyObject {
     /// Whether it is of use to wait for a quorum.
     var outlook: WaitingLine.Outlook { get }
 
-    /// What the clock of the first node with a vote says by now, in microseconds since 1970; nil without any.
-    var nodeMicroseconds: Int64? { get }
-    /// The median of the clocks of all nodes with a vote: about the same for every client, whatever the order of its list.
-    var medianMicroseconds: Int64? { get }
+    /// The median of the clocks of the nodes with a vote, and their spread; nil without any.
+    var nodeTime: (microseconds: Int64, spreadMicroseconds: Int64)? { get }
 
     /// Whether a vote counts that a node gave under a record: what was found out while the answer was on its way counts too.
     func countsVote(of node: Int, under record: RecordID) -> Bool
@@ -41,6 +39,9 @@ protocol Electorate: AnyObject {
 }
 
 extension Electorate {
+    /// The time of the nodes: about the same for every client, whatever the order of its list.
+    var medianMicroseconds: Int64? { nodeTime?.microseconds }
+
     /// The problem of each of the nodes.
     func problems(of nodes: NodeSet) -> [Int: String] {
         Dictionary(uniqueKeysWithValues: nodes.map { ($0, problem(of: $0)) })

@@ -25,11 +25,13 @@ extension NodeAdmission: Electorate, ClockAuditing {
         }
     }
 
-    var nodeMicroseconds: Int64? { votingNodes.first { !machine.clocks.isSuspected($0) }.flatMap(microseconds) }
-
-    var medianMicroseconds: Int64? {
-        let times: [Int64] = votingNodes.compactMap(microseconds).sorted()
-        return times.isEmpty ? nil : times[times.count / 2]
+    var nodeTime: (microseconds: Int64, spreadMicroseconds: Int64)? {
+        let (now, voting): (Instant, NodeSet) = (context.now, votingNodes)
+        var times: [Int64] = voting.compactMap {
+            machine.clocks.isSuspected($0) ? nil : machine.clocks.microseconds(of: $0, at: now)
+        }
+        if times.count > 1 { times.sort() }
+        return times.isEmpty ? nil : (times[times.count / 2], times[times.count - 1] - times[0])
     }
 
     func microseconds(of node: Int) -> Int64? { machine.clocks.microseconds(of: node, at: context.now) }

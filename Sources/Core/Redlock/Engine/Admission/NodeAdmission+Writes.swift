@@ -17,7 +17,7 @@ extension NodeAdmission {
             switch outcome {
             case .enrolled: completion(nil)
             case .executed: completion("another client enrolled it at the same moment")
-            case .rejected(let problem), .fencesNotRestored(let problem), .connectionFailed(let problem):
+            case .rejected(let problem), .tokensNotRestored(let problem), .connectionFailed(let problem):
                 completion(problem)
             }
         }
@@ -32,7 +32,7 @@ extension NodeAdmission {
                 swapRecord(write, completion)
             }
         }
-        guard let sources = write.fenceSources else { return swapRecord(write, completion) }
+        guard let sources = write.tokenSources else { return swapRecord(write, completion) }
         let marker: String = "return '\(RecordID(bits: context.surroundings.randomBits()))'"
         sender.send([.plain(["SCRIPT", "LOAD", marker])], to: write.node, form: .digest) { [self] result in
             var write: RecordWrite = write
@@ -41,11 +41,10 @@ extension NodeAdmission {
             // The user may lack the permission; then the record has no marker.
             case .success(let replies): write.record.marker = replies[0].string
             }
-            let now: Int64 = medianMicroseconds ?? microseconds(of: write.node) ?? 0
-            FenceRestoration(
+            TokenRestoration(
                 of: write.node,
-                nowMicroseconds: now,
-                firstVoteMicroseconds: now + write.record.quarantineMilliseconds * 1_000,
+                nowMicroseconds: medianMicroseconds ?? microseconds(of: write.node),
+                quarantineMilliseconds: write.record.quarantineMilliseconds,
                 context: context,
                 sender: sender
             ) { [self] failure in
@@ -53,7 +52,7 @@ extension NodeAdmission {
                 let problem: String = failure.message
                 completion(
                     write,
-                    failure.kind == .notServing ? .fencesNotRestored(problem) : .connectionFailed(problem)
+                    failure.kind == .notServing ? .tokensNotRestored(problem) : .connectionFailed(problem)
                 )
             }.start(from: sources)
         }

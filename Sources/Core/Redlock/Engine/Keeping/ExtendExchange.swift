@@ -79,7 +79,7 @@ final class ExtendExchange: RoundReceiver {
         nodes.electorate.inspectOverdueNodes()
         let asked = nodes.electorate.extendingNodes
         nodes.renewAgreement(of: command.keys.lock, on: asked)
-        CounterRefresh.sendIfDue(with: command, of: lease, to: asked, nodes)
+        if let lease { nodes.renewTokenNote(of: lease, on: asked) }
         tokens.split(asked) { nodes.send(command(under: $0), to: $1, receiver: self) }
         for node in context.allNodes.subtracting(asked) {
             problems[node] = nodes.electorate.problem(of: node)
@@ -197,7 +197,7 @@ final class ExtendExchange: RoundReceiver {
                     ownerToken: command.ownerToken,
                     ttlMilliseconds: timing.ttlMilliseconds,
                     blockEnd: 0,
-                    counterLifeMilliseconds: TokenCounter.lifeMilliseconds
+                    agreementMilliseconds: context.configuration.agreementMilliseconds
                 )
                 nodes.sender.send(
                     .repair(copy),

@@ -6,6 +6,8 @@ import RedisTransport
 
 /// What is known of one grant: who got it, when it began, and when and why it ended.
 struct GrantRecord {
+    private static let retentionMilliseconds: Int64 = 7 * 86_400_000
+
     /// One line of the list: what an owner token shows, without what makes it a secret, and what is known besides.
     let text: String
 
@@ -72,7 +74,7 @@ extension GrantRecord {
             for command in [
                 ["RPUSH", key, text],
                 ["LTRIM", key, "\(first)", "-1"],
-                ["PEXPIRE", key, "\(TokenCounter.lifeMilliseconds)"],
+                ["PEXPIRE", key, "\(Self.retentionMilliseconds)"],
             ] {
                 nodes.send(.plain(command), to: nodes.sender.connectedNodes, receiver: receiver)
             }

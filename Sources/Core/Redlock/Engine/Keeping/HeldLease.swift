@@ -70,7 +70,6 @@ final class HeldLease: @unchecked Sendable {
     }
 
     let lock: LockKind
-    let ownerToken: OwnerToken
     /// Nil in the compatible profile, and where the lock is shared.
     let fencingToken: FencingToken?
     let terms: LeaseTerms
@@ -86,9 +85,13 @@ final class HeldLease: @unchecked Sendable {
     let state: Mutex<State>
 
     // On the loop only.
-    let keeper: LeaseKeeper
-    /// The line that the lease came from, whose other waiters may wait for its end.
-    let line: LineDriver
+    let room: WaitingRoom
+    /// The line whose waiters wait for the end of the lease; nil if no other call has wanted its name.
+    var line: LineDriver?
+    /// Whether its name has a claim in place of a line.
+    var isClaim: Bool = false
+    /// When its release began, and the task that waits for the outcome.
+    var pendingRelease: (begun: Instant, caller: UnsafeContinuation<Void, Never>?)?
     var isRenewed: Bool
     /// When the keeper must next look at the lease.
     var nextDue = Instant.never
@@ -109,13 +112,11 @@ final class HeldLease: @unchecked Sendable {
     private var lastExtensions: [(start: Instant, timing: LeaseTiming)?]
 
     /// The lease of an operation, from the nodes or from the previous lease of the same grant.
-    init(_ grant: QuorumGrant, after previous: HeldLease? = nil, for operation: AcquireOperation, line: LineDriver) {
+    init(_ grant: QuorumGrant, after previous: HeldLease? = nil, for operation: AcquireOperation, room: WaitingRoom) {
         self.grant = grant
-        self.line = line
-        keeper = line.room.keeper
-        context = line.context
+        self.room = room
+        context = room.context
         lock = grant.footprint.lock
-        ownerToken = grant.footprint.ownerToken
         fencingToken = (previous?.nextFencingToken ?? grant.tokens?.lowerBound).map(FencingToken.init(rawValue:))
         terms = operation.terms
         canceller = operation.canceller
@@ -132,6 +133,8 @@ final class HeldLease: @unchecked Sendable {
     }
 
     var footprint: Footprint { grant.footprint }
+    var ownerToken: OwnerToken { grant.footprint.ownerToken }
+    var keeper: LeaseKeeper { room.keeper }
 
     var isExtending: Bool { extensionCount > 0 }
 
@@ -235,9 +238,10 @@ extension HeldLease {
         heir: ClientIdentifier?,
         resuming caller: UnsafeContinuation<Void, Never>?
     ) {
+        guard !isFirst || heir != nil else { return context.inbox.submit(.release(self, endsBody: endsBody, caller)) }
         context.inbox.submit { [self] in
-            if endsBody { keeper.unfinished.bodyCount -= 1 }
-            guard !isFirst else { return keeper.release(self, heir: heir, resuming: caller) }
+            guard !isFirst else { return keeper.release(self, heir: heir, endsBody: endsBody, resuming: caller) }
+            keeper.unfinished.bodyCount -= 1
             caller?.resume()
             keeper.notifyShutdownIfIdle()
         }

@@ -12,15 +12,21 @@ extension LeaseKeeper {
     /// - Parameters:
     ///   - heir: the client that is to have the lock next, if it waits; then the lock is not handed over.
     ///   - caller: goes on when the lease tells what came of it.
-    func release(_ lease: HeldLease, heir: ClientIdentifier?, resuming caller: UnsafeContinuation<Void, Never>?) {
+    func release(
+        _ lease: HeldLease,
+        heir: ClientIdentifier? = nil,
+        endsBody: Bool = false,
+        resuming caller: UnsafeContinuation<Void, Never>?
+    ) {
         let now = context.now
-        if heir == nil, lease.line.holder === lease, let next = lease.line.waiters.first,
+        if endsBody { unfinished.bodyCount -= 1 }
+        if heir == nil, let line = lease.line, line.holder === lease, let next = line.waiters.first,
             let successor = lease.handOver(to: next, now: now)
         {
             context.reporter.handedOver(heldNanoseconds: lease.granted.nanoseconds(until: now))
             remove(lease)
             lease.callEndHandlers()
-            lease.line.serve(next, with: successor)
+            line.serve(next, with: successor)
             caller?.resume()
             return
         }
@@ -30,31 +36,33 @@ extension LeaseKeeper {
         remove(lease)
         lease.keptUntil = lease.restOfMinimumHold(at: now)
         lease.callEndHandlers()
-        lease.line.releaseBegan(of: lease)
+        lease.room.releaseBegan(of: lease)
+        lease.pendingRelease = (now, caller)
         // Checked first to avoid allocating a closure on the hot path.
-        if context.throttle.hasRoom { return sendRelease(of: lease, heir: heir, begun: now, resuming: caller) }
-        context.throttle.run(.release) { [self] in sendRelease(of: lease, heir: heir, begun: now, resuming: caller) }
+        if context.throttle.hasRoom { return sendRelease(of: lease, heir: heir) }
+        context.throttle.run(.release) { [self] in sendRelease(of: lease, heir: heir) }
     }
 
-    private func sendRelease(
-        of lease: HeldLease,
-        heir: ClientIdentifier?,
-        begun: Instant,
-        resuming caller: UnsafeContinuation<Void, Never>?
-    ) {
-        releaser.release(lease.footprint, heir: heir, keptUntil: lease.keptUntil) { [self] result in
-            unfinished.releaseCount -= 1
-            let outcome = outcome(of: result, lease, begun: begun)
-            lease.state.withLock { state in
-                state.releaseOutcome = outcome
-                guard result.decision == .released(wasHeld: true), state.loss == .expired else { return }
-                state.wasIntactAfterLoss = (state.minimumHoldEnd ?? begun) <= begun
-            }
-            if case .unconfirmed = outcome, result.isWorthRetrying { noteUnconfirmedRelease(of: lease) }
-            lease.line.releaseAnswered(of: lease, wokeWaiter: result.wokeWaiter)
-            caller?.resume()
-            notifyShutdownIfIdle()
+    private func sendRelease(of lease: HeldLease, heir: ClientIdentifier?) {
+        guard heir != nil || !releaseJointly(lease) else { return }
+        releaser.release(lease.footprint, heir: heir, keptUntil: lease.keptUntil) { [self] in
+            finishRelease(of: lease, $0)
         }
+    }
+
+    func finishRelease(of lease: HeldLease, _ result: ReleaseResult) {
+        guard let (begun, caller) = lease.pendingRelease.take() else { return }
+        unfinished.releaseCount -= 1
+        let outcome = outcome(of: result, lease, begun: begun)
+        lease.state.withLock { state in
+            state.releaseOutcome = outcome
+            guard result.decision == .released(wasHeld: true), state.loss == .expired else { return }
+            state.wasIntactAfterLoss = (state.minimumHoldEnd ?? begun) <= begun
+        }
+        if case .unconfirmed = outcome, result.isWorthRetrying { noteUnconfirmedRelease(of: lease) }
+        lease.room.releaseAnswered(of: lease, wokeWaiter: result.wokeWaiter)
+        caller?.resume()
+        notifyShutdownIfIdle()
     }
 
     /// What came of a release, for its holder; operators are told too if no quorum confirmed it.
@@ -102,7 +110,7 @@ extension LeaseKeeper {
         remove(lease)
         releaser.giveAway(lease.footprint)
         lease.callEndHandlers()
-        lease.line.leaseEnded(lease)
+        lease.room.leaseEnded(lease)
     }
 
     // MARK: Loss
@@ -115,7 +123,7 @@ extension LeaseKeeper {
         remove(lease)
         lease.callEndHandlers()
         context.reporter.lost(lease, reason)
-        lease.line.leaseEnded(lease)
+        lease.room.leaseEnded(lease)
     }
 
     /// Ends every lease at once.
@@ -132,7 +140,7 @@ extension LeaseKeeper {
         // What runs under a lease ends before it is released; a lease without a body ends here.
         guard !lease.hasBody else { return }
         lease.state.withLock { $0.isReleased = true }
-        release(lease, heir: nil, resuming: nil)
+        release(lease, resuming: nil)
     }
 
     /// Calls back when no lease is kept, no body runs under a lease and no release waits for its quorum; or when the

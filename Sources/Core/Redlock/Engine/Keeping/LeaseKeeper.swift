@@ -16,6 +16,8 @@ final class LeaseKeeper {
     /// What a shutdown waits for, beside the leases that are kept.
     var unfinished = UnfinishedWork()
     var recovery: LeaseRecovery = LeaseRecovery()
+    /// The latest joint release, which the next lease joins while its batch is open.
+    var openRelease: (round: JointRelease, batch: BatchExchange<Release>)?
     private var leases = LeaseHeap()
     private var timer: (handle: any LoopTimer, due: Instant)?
     /// Where the grid of the renewals of this client lies.
@@ -32,12 +34,11 @@ final class LeaseKeeper {
     var all: [HeldLease] { leases.elements }
 
     /// Keeps a lease from now on that was granted or handed over.
-    func keep(_ lease: HeldLease, for operation: AcquireOperation) {
+    func keep(_ lease: HeldLease, for operation: AcquireOperation, at now: Instant) {
         let began = lease.terms.timing.start(ofValidUntil: lease.validUntil)
         lease.nextRenewal = lease.isRenewed ? renewalInstant(lease, from: began) : .never
         lease.nextDue = min(lease.nextRenewal, lease.lossDeadline)
         leases.insert(lease)
-        let now = context.now
         setTimer(at: now)
         if lease.hasBody { unfinished.bodyCount += 1 }
         context.reporter.granted(lease, waitedNanoseconds: operation.begun.nanoseconds(until: now))

@@ -12,6 +12,4 @@ struct QuorumGrant {
     ///
     /// Nil in the compatible profile, and for a share.
     let tokens: ClosedRange<Int64>?
-    /// How long the counter of the tokens lives, if it must be set again.
-    let counterLifeMilliseconds: Int64
 }

@@ -26,14 +26,13 @@ final class RepairExchange: ScriptReplyReceiver {
         let (context, footprint) = (nodes.context, lease.footprint)
         guard context.profile.isStandard, lease.isKept else { return }
         let blockEnd = lease.grant.tokens?.upperBound ?? 0
-        let counterLife = nodes.counterLifeMilliseconds(raisedTo: blockEnd, life: lease.grant.counterLifeMilliseconds)
         let command = NodeCommand.repair(
             Repair(
                 keys: context.profile.keys(of: lease.lock),
                 ownerToken: footprint.tokens[node],
                 ttlMilliseconds: timing.ttlMilliseconds,
                 blockEnd: blockEnd,
-                counterLifeMilliseconds: counterLife
+                agreementMilliseconds: context.configuration.agreementMilliseconds
             )
         )
         footprint.repaired.insert(node)

@@ -21,8 +21,9 @@ final class ReadExchange: ScriptReplyReceiver {
         }
     }
 
-    /// The highest token that each node ever granted.
+    /// The bucket of the lock on each node.
     private var lastTokens: [Int: FencingToken] = [:]
+    private var holderTokens: [Int: FencingToken] = [:]
     /// How many clients wait on the node that knows of most.
     private var waitingClients: Int?
 
@@ -74,10 +75,11 @@ final class ReadExchange: ScriptReplyReceiver {
             foreign.insert(node)
             return settle(node)
         }
-        guard case .array(let elements) = reply, elements.count == 5, let milliseconds = elements[1].integer else {
+        guard case .array(let elements) = reply, elements.count == 6, let milliseconds = elements[1].integer else {
             return failed(access.problem(denials[node] ?? reply, of: node), at: node)
         }
-        if let counter = elements[2].string.flatMap({ Int64($0) }) {
+        holderTokens[node] = elements[5].integer.map(FencingToken.init)
+        if let counter = elements[2].integer {
             lastTokens[node] = FencingToken(rawValue: counter)
         } else if elements[2] != .null {
             nodesWithBadCounter.insert(node)
@@ -147,7 +149,7 @@ final class ReadExchange: ScriptReplyReceiver {
         }
         let owner = ownersOfQuorum(readings.values.map { [$0] }).first
         let holdingNodes = readings.filter { $0.value.owner == owner?.value }.keys
-        let counters = holdingNodes.compactMap { lastTokens[$0] }
+        let counters = holdingNodes.compactMap { holderTokens[$0] }
         // A quorum has confirmed the grant. A node that voted after that may count higher.
         let confirmed = counters.first { counter in counters.count { $0 == counter } >= context.quorum.votesNeeded }
         return LockStatus(
@@ -163,13 +165,9 @@ final class ReadExchange: ScriptReplyReceiver {
             sharerTokens: Self.ownerTokens(shares.values.joined()),
             ownerMarks: ownerNumbers.sorted { $0.value < $1.value }.map(\.key.hashValue),
             isQuorumReachable: !context.quorum.settled.isBlocked(by: NodeSet(problems.keys)),
-            counterProblem: nodesWithBadCounter.count > context.quorum.nodesThatMayFail ? counterProblem : nil
+            counterProblem: nodesWithBadCounter.count > context.quorum.nodesThatMayFail
+                ? context.profile.foreignTokensProblem : nil
         )
-    }
-
-    private var counterProblem: String {
-        "\(context.profile.keys(of: lock)[.fence]) is not a number on \(nodesWithBadCounter.count) of \(context.quorum.nodeCount) nodes; "
-            + "delete that key, then run `redlock fence` with the highest token that your store has seen"
     }
 
     /// The owners that a quorum shows; one holds as long as a quorum does, so the Q-th longest life counts.

@@ -16,8 +16,6 @@ final class Footprint {
     var timing: LeaseTiming
     /// When a node was last sent something that has it keep the key for the whole TTL.
     var lastAsked: Instant
-    /// When the life of the counter was last restarted.
-    var counterRefreshed: Instant
     /// The nodes that were asked for the lock, and have not refused.
     var asked: NodeSet = []
     /// The nodes whose vote came too late: a release is on its way there.
@@ -33,7 +31,6 @@ final class Footprint {
         self.timing = timing
         self.start = start
         lastAsked = start
-        counterRefreshed = start
     }
 
     var tokens: NodeTokens { NodeTokens(ownerToken, nodesWithSpare: takenBack) }

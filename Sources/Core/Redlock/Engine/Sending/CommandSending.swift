@@ -15,6 +15,20 @@ protocol CommandSending: AnyObject {
     /// What is sent in one tick of the loop leaves in one write for each node; in two if it is much, and the nodes are idle.
     func send(_ command: NodeCommand, to nodes: NodeSet, receiver: any ReplyReceiver, form: ScriptForm)
 
+    /// The open batch that a command can join; it leaves with the next write, and must have a member by then.
+    ///
+    /// The caller accounts for its members in the throttle.
+    func batch(for acquire: Acquire, to nodes: NodeSet) -> BatchExchange<Acquire>
+
+    /// The same for a release.
+    func batch(for release: Release, to nodes: NodeSet) -> BatchExchange<Release>
+
+    /// Whether a command about the name, other than a first attempt, waits in the open batch of acquires.
+    func hasOpenAcquire(of name: ResourceName) -> Bool
+
+    /// Encodes the open batches, so that no further command joins them.
+    func closeBatches()
+
     /// Reads the clocks of nodes, with whatever else is sent to them in this tick.
     func readClocks(of nodes: NodeSet)
 }

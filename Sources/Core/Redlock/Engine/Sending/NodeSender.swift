@@ -22,8 +22,8 @@ final class NodeSender: CommandSending {
     private enum Awaited {
         /// `isDigest`: whether it was sent as the digest of a script, which the node may not have.
         case reply(any ReplyReceiver, isVote: Bool, isDigest: Bool, cost: Int)
-        /// One receiver for each command of a batch.
-        case batch([any ReplyReceiver], isVote: Bool)
+        /// A batch of several commands.
+        case batch(any BatchReceiver, isVote: Bool)
         /// The TIME at the end of a write.
         case time(sent: Instant)
         /// The settings of a durable node, read just before that TIME.
@@ -33,7 +33,7 @@ final class NodeSender: CommandSending {
         var cost: Int {
             switch self {
             case .reply(_, _, _, let cost): cost
-            case .batch(let receivers, _): receivers.count
+            case .batch(let batch, _): batch.count
             case .time, .persistence, .check: 0
             }
         }
@@ -59,9 +59,11 @@ final class NodeSender: CommandSending {
     /// Those of them that are asked for votes.
     private var nodesVoting: NodeSet = []
     private var votesAtHand: [Vote] = []
-    /// Only the script for releases is preloaded.
-    private var releases = OpenBatch<Release>(form: .digest)
-    private var acquires = OpenBatch<Acquire>(form: .whole)
+    private var releases: BatchExchange<Release>?
+    private var acquires: BatchExchange<Acquire>?
+    /// How the next batch of each type is sent; only the script for releases is preloaded.
+    private var releaseForm: ScriptForm = .digest
+    private var acquireForm: ScriptForm = .whole
     /// The node whose failure a receiver is told at this moment.
     private var failing: (node: Int, failure: NodeFailure)?
 
@@ -83,20 +85,48 @@ final class NodeSender: CommandSending {
         context.throttle.sent(cost: command.cost, to: nodes)
         switch command {
         case .acquire(let acquire) where sendsBatches && form == .digest && acquire.fitsBatch:
-            while !acquires.takes(acquire, for: nodes) { closeBatches() }
-            acquires.add(acquire, for: nodes, receiver: receiver)
-            flushSoon(nodes)
+            batch(for: acquire, to: nodes).add(acquire.keys.lock.firstName, acquire.ownerToken, receiver: receiver)
         case .release(let release) where sendsBatches && form == .digest && release.fitsBatch:
-            while !releases.takes(release, for: nodes) || acquires.has(release.keys.lock) { closeBatches() }
-            releases.add(release, for: nodes, receiver: receiver)
-            flushSoon(nodes)
+            batch(for: release, to: nodes).add(release.keys.lock.firstName, release.ownerToken, receiver: receiver)
         // A plain SET has no batch, and need not end that of the releases.
-        case .acquire(let acquire) where !acquire.keys.profile.isStandard && !releases.has(acquire.keys.lock):
-            encode(command, form, for: nodes, receivers: CollectionOfOne(receiver))
+        case .acquire(let acquire)
+        where !acquire.keys.profile.isStandard && releases?.has(acquire.keys.lock.firstName) != true:
+            encode(command, form, for: nodes, receiver: receiver)
         default:
             closeBatches()
-            encode(command, form, for: nodes, receivers: CollectionOfOne(receiver))
+            encode(command, form, for: nodes, receiver: receiver)
         }
+    }
+
+    func batch(for acquire: Acquire, to nodes: NodeSet) -> BatchExchange<Acquire> {
+        while let open = acquires {
+            if open.hasRoom, open.nodes == nodes, open.batch.template.canShareBatch(with: acquire) { return open }
+            closeBatches()
+        }
+        let batch: BatchExchange<Acquire> = openBatch(for: acquire, to: nodes)
+        acquires = batch
+        return batch
+    }
+
+    func batch(for release: Release, to nodes: NodeSet) -> BatchExchange<Release> {
+        if hasOpenAcquire(of: release.keys.lock.firstName) { closeBatches() }
+        while let open = releases {
+            if open.hasRoom, open.nodes == nodes, open.batch.template.canShareBatch(with: release) { return open }
+            closeReleases()
+        }
+        let batch: BatchExchange<Release> = openBatch(for: release, to: nodes)
+        releases = batch
+        return batch
+    }
+
+    func hasOpenAcquire(of name: ResourceName) -> Bool {
+        acquires?.hasSeparateMembers == true && acquires?.has(name) == true
+    }
+
+    private func openBatch<Command>(for command: Command, to nodes: NodeSet) -> BatchExchange<Command> {
+        if nodesToFlush.isEmpty { planEarlyWrite(nodes) }
+        flushSoon(nodes)
+        return BatchExchange(template: command, nodes: nodes, capacity: sendsBatches ? Batch<Command>.capacity : 1)
     }
 
     /// Nodes that have nothing to do get the first half of a long tick early, and work on it while the client works on the second.
@@ -108,36 +138,44 @@ final class NodeSender: CommandSending {
     }
 
     /// Encodes the open batches; a receiver that fails at once may open another one.
-    private func closeBatches() {
+    func closeBatches() {
         closeReleases()
-        while !acquires.isEmpty {
-            encode(acquires.take())
+        while let batch = acquires.take() {
+            encode(batch, batch.count > 1 ? exchange(&acquireForm, with: .digest) : .digest)
             closeReleases()
         }
     }
 
     private func closeReleases() {
-        while !releases.isEmpty { encode(releases.take()) }
+        while let batch = releases.take() {
+            encode(batch, batch.count > 1 ? exchange(&releaseForm, with: .digest) : .digest)
+        }
     }
 
-    private func encode(_ batch: ClosedBatch) {
-        encode(batch.command, batch.form, for: batch.nodes, receivers: batch.receivers)
+    private func encode<Command>(_ batch: BatchExchange<Command>, _ form: ScriptForm) {
+        batch.isOpen = false
+        encode(
+            Command.command(for: batch.batch),
+            form,
+            for: batch.nodes,
+            receiver: batch,
+            batch: batch.count > 1 ? batch : nil
+        )
     }
 
-    /// - Parameter receivers: one, or one for each command of a batch.
+    /// - Parameter batch: the receiver again, if it has several members.
     private func encode(
         _ command: NodeCommand,
         _ form: ScriptForm,
         for nodes: NodeSet,
-        receivers: some Collection<any ReplyReceiver>
+        receiver: any ReplyReceiver,
+        batch: (any BatchReceiver)? = nil
     ) {
-        guard let first = receivers.first else { return }
         // A successor without a quarantine must have the minimum holds too.
         let isVote = verifiesVotes && (command.isVote || command.isKeep && auditor?.acknowledgedNodes.isEmpty == false)
         let awaited: Awaited =
-            receivers.count == 1
-            ? .reply(first, isVote: isVote, isDigest: form == .digest, cost: command.cost)
-            : .batch(Array(receivers), isVote: isVote)
+            batch.map { .batch($0, isVote: isVote) }
+            ?? .reply(receiver, isVote: isVote, isDigest: form == .digest, cost: command.cost)
         // No release could follow an acquire on a connection that is ending.
         let spared = command.isAcquire ? failing : nil
         let sent = append(command, form, to: spared.map { nodes.subtracting([$0.node]) } ?? nodes, awaiting: awaited)
@@ -151,7 +189,7 @@ final class NodeSender: CommandSending {
                 surroundings.failure(of: node) ?? spared?.failure
                 ?? NodeFailure(.closed, "the command could not be encoded")
             context.throttle.completed(cost: awaited.cost, at: node)
-            for receiver in receivers { receiver.failed(failure, at: node) }
+            receiver.failed(failure, at: node)
         }
     }
 
@@ -237,13 +275,13 @@ final class NodeSender: CommandSending {
         let awaiting: [any ReplyReceiver] = backlogs[node].awaited.flatMap { awaited -> [any ReplyReceiver] in
             switch awaited {
             case .reply(let receiver, _, _, _): [receiver]
-            case .batch(let receivers, _): receivers
+            case .batch(let batch, _): [batch]
             case .time, .persistence, .check: []
             }
         }
-        return (awaiting + backlogs[node].unverified.map(\.receiver)).compactMap {
-            ($0 as? any RoundReceiver)?.pendingRound
-        }
+        return (awaiting + backlogs[node].unverified.map(\.receiver))
+            .flatMap { ($0 as? any BatchReceiver)?.separateAll() ?? [$0] }
+            .compactMap { ($0 as? any RoundReceiver)?.pendingRound }
     }
 
     /// Calls back when the nodes have answered all that they were sent, or will answer no more.
@@ -280,15 +318,11 @@ extension NodeSender: ReplyReceiver {
             if isDigest, reply.isScriptMissing, resend(for: receiver, to: node) { return }
             pass(reply, to: receiver, isVote: isVote, from: node)
             if case .error = reply, isDigest || auditor?.enrolsNodes == true { leaveIfReplaced(node, reply) }
-        case .batch(let receivers, let isVote):
-            context.throttle.completed(cost: receivers.count, at: node)
-            receivedBatch(reply, for: receivers, isVote: isVote, from: node)
-            // A batch script returns the errors of its commands.
-            if case .array(let answers) = reply, let first = answers.first {
-                leaveIfReplaced(node, first)
-            } else {
-                leaveIfReplaced(node, reply)
-            }
+        case .batch(let batch, let isVote):
+            context.throttle.completed(cost: batch.count, at: node)
+            guard case .error = reply else { return pass(reply, to: batch, isVote: isVote, from: node) }
+            resendMembers(of: batch, after: reply, isVote: isVote, to: node)
+            leaveIfReplaced(node, reply)
         }
     }
 
@@ -299,26 +333,18 @@ extension NodeSender: ReplyReceiver {
         surroundings.abandonConnection(to: node, NodeFailure(.notServing, error.printable()))
     }
 
-    private func receivedBatch(_ reply: RESPValue, for receivers: [any ReplyReceiver], isVote: Bool, from node: Int) {
-        if case .array(let answers) = reply, answers.count == receivers.count {
-            for (answer, receiver) in zip(answers, receivers) {
-                pass(answer, to: receiver, isVote: isVote, from: node)
-            }
-            return
-        }
-        if reply.isScriptMissing {
-            (releases.form, acquires.form) = (.whole, .whole)
+    /// A batch that fails as a whole has done nothing.
+    ///
+    /// The reason may be one of its names, such as a key that the user may not touch, so each command is sent again alone.
+    private func resendMembers(of batch: any BatchReceiver, after error: RESPValue, isVote: Bool, to node: Int) {
+        if error.isScriptMissing {
+            (releaseForm, acquireForm) = (.whole, .whole)
         } else if !context.profile.isStandard {
             // This profile does not ask what a node is. A cluster would refuse most batches, and each kind in other words.
             suspendBatches()
         }
-        // One answer for all is an error, or 0 for another record; any other must not count as a grant.
-        let reply = reply.error != nil || reply == .integer(0) ? reply : .null
-        for receiver in receivers {
-            // A batch that fails as a whole has done nothing. The reason may be one of its names, such as a key that the user
-            // may not touch; so each command is sent again, alone.
-            if reply.error != nil, resend(for: receiver, to: node) { continue }
-            pass(reply, to: receiver, isVote: isVote, from: node)
+        for receiver in batch.separateAll() where !resend(for: receiver, to: node) {
+            pass(error, to: receiver, isVote: isVote, from: node)
         }
     }
 
@@ -355,7 +381,7 @@ extension NodeSender: ReplyReceiver {
         failUnverifiedVotes(of: node, failure)
         switch first {
         case .reply(let receiver, _, _, _): tell(failure, to: receiver, at: node)
-        case .batch(let receivers, _): for receiver in receivers { tell(failure, to: receiver, at: node) }
+        case .batch(let batch, _): tell(failure, to: batch, at: node)
         case .time, .persistence, .check, nil: break
         }
     }

@@ -34,26 +34,25 @@ final class AcquireAttempt: RoundReceiver {
     private var slots: SlotChoice?
     /// The nodes that are being connected to for the first time; they are asked when they are there.
     private var untried: NodeSet = []
+    /// The nodes whose buckets were restored for this attempt.
+    private var restored: NodeSet = []
     /// Nil after the decision, and when no task wants the lock any more.
     private var observer: LineDriver?
     private let nodes: NodeAccess
     private let releaser: Releaser
 
+    /// - Parameter problems: those of the nodes that the round has counted already.
     init(
         _ command: Acquire,
         round: AcquireRound,
-        nodes: NodeAccess,
-        releaser: Releaser,
-        observer: LineDriver
+        footprint: Footprint,
+        problems: [Int: String] = [:],
+        room: WaitingRoom,
+        observer: LineDriver?
     ) {
-        self.command = command
-        self.round = round
-        self.nodes = nodes
-        self.releaser = releaser
-        self.observer = observer
-        let lock = command.keys.lock
-        footprint = Footprint(lock: lock, ownerToken: command.ownerToken, timing: round.timing, start: round.start)
-        if lock.slotCount != nil { slots = SlotChoice(quorum: nodes.context.quorum) }
+        (self.command, self.round, self.footprint, self.observer) = (command, round, footprint, observer)
+        (nodes, releaser, findings.problems) = (room.nodes, room.releaser, problems)
+        if command.keys.lock.slotCount != nil { slots = SlotChoice(quorum: nodes.context.quorum) }
     }
 
     var pendingRound: PendingRound? { observer.flatMap { round.pending(waitEnd: $0.waitEnd) } }
@@ -154,16 +153,26 @@ final class AcquireAttempt: RoundReceiver {
             count(.held, by: node)
         case nil where reply.error == Lua.undeclaredSlots:
             command.declaresAllSlots = true
-            guard let command = commandToResend(to: node) else { return count(.refused, by: node) }
-            nodes.send(command, to: [node], receiver: self)
+            askAgain(node)
+        case nil where reply.error == Lua.tokensLost && !restored.contains(node):
+            restored.insert(node)
+            nodes.restoreTokens(on: node) { [self] failure in
+                if let failure { refuse(node, failure.message) } else { askAgain(node) }
+            }
         case nil where reply.isScriptMissing:
             refuse(node, reply.problem)
         case nil:
-            if reply.isAboutForeignData { findings.nodesWithForeignData.insert(node) }
+            if reply.isOfWrongType { findings.nodesWithForeignData.insert(node) }
             // A script may have failed behind what it set.
             nodes.electorate.inspect(node)
             doubt(node, reply.problem)
         }
+    }
+
+    /// For a node that has set nothing.
+    private func askAgain(_ node: Int) {
+        guard let command = commandToResend(to: node) else { return count(.refused, by: node) }
+        nodes.send(command, to: [node], receiver: self)
     }
 
     private func receivedFromPlainCommand(_ reply: RESPValue, from node: Int) {
@@ -258,10 +267,8 @@ final class AcquireAttempt: RoundReceiver {
             let grant = QuorumGrant(
                 footprint: footprint,
                 validUntil: validUntil,
-                tokens: token.map { $0...$0 + command.tokenCount - 1 },
-                counterLifeMilliseconds: command.seeding.longLifeMilliseconds
+                tokens: token.map { $0...$0 + command.tokenCount - 1 }
             )
-            if let blockEnd = grant.tokens?.upperBound { listCountersIfAhead(blockEnd) }
             observer.take()?.attemptSucceeded(self, grant)
         case .end(.failed(let reason)):
             guard let observer = observer.take() else { return }
@@ -271,38 +278,13 @@ final class AcquireAttempt: RoundReceiver {
         }
     }
 
-    /// Lists counters that are ahead of the clock on every node; see `FenceRestoration`.
-    ///
-    /// This reaches nodes that missed the raise, and names that inherit a high token by being locked together with a raised one.
-    private func listCountersIfAhead(_ blockEnd: Int64) {
-        let (context, seeding) = (nodes.context, command.seeding)
-        let lead: Int64 = blockEnd - seeding.proposedMicroseconds
-        // Names with a short explicit counter life are many and never return.
-        guard lead > seeding.toleranceMicroseconds, lead > context.minimumFenceLeadMicroseconds,
-            seeding.longLifeMilliseconds == TokenCounter.lifeMilliseconds, let now = nodes.electorate.medianMicroseconds
-        else { return }
-        let keys: LockKeys = context.profile.keys(of: footprint.lock)
-        for index in 0..<keys.lockCount {
-            let raise: RaiseByHand = context.raise(keys.part(index)[.fence], to: blockEnd, nowMicroseconds: now)
-            nodes.sender.send(
-                .raiseByHand(raise),
-                to: nodes.electorate.extendingNodes,
-                receiver: ReplyCollector(replyCount: 1) { _ in },
-                form: .whole
-            )
-        }
-    }
-
     /// Has nodes that granted raise their counters to the end of the block that begins with the token.
     private func raiseCounters(of behind: NodeSet, to token: Int64) {
         let raise = Raise(
             keys: nodes.context.profile.keys(of: footprint.lock),
             ownerToken: footprint.ownerToken,
             blockEnd: token + command.tokenCount - 1,
-            counterLifeMilliseconds: nodes.counterLifeMilliseconds(
-                raisedTo: token,
-                life: command.seeding.lifeMilliseconds(leadMicroseconds: token - command.seeding.proposedMicroseconds)
-            )
+            noteMilliseconds: command.notesToken ? footprint.timing.ttlMilliseconds : nil
         )
         nodes.context.reporter.raised()
         nodes.send(.raise(raise), to: behind, receiver: RaiseExchange(raise, attempt: self))

@@ -11,18 +11,18 @@ struct AttemptCarryOver {
     /// With which slot nodes are to begin when they look for a free one: they have granted different ones before.
     var firstSlot = 0
     /// How many tokens the next attempt takes.
-    var tokenCount = TokenCounter.tokensPerGrant
+    var tokenCount = TokenBuckets.tokensPerGrant
 
     /// Has the next attempt take more tokens, if a lease has used up its block and no other client waits.
     ///
-    /// No counter may grow by more than one in a microsecond, as a lost counter goes on from the time. Every token of a
+    /// No bucket may grow by more than one in a microsecond, as a lost bucket goes on from the time. Every token of a
     /// used block stands for a hand-over, which takes about that long, and a round trip besides; the next block is four
     /// times as long.
     mutating func noteEnd(of lease: HeldLease) {
         guard case .exclusive = lease.lock, lease.terms.allowsHandOver, lease.isBlockUsedUp,
             let used = lease.grant.tokens
         else { return }
-        tokenCount = min(4 * Int64(used.count), TokenCounter.mostTokensPerGrant)
+        tokenCount = min(4 * Int64(used.count), TokenBuckets.mostTokensPerGrant)
     }
 }
 
@@ -32,7 +32,7 @@ extension LineDriver {
         guard let operation = waiters.first else { return }
         let electorate = room.nodes.electorate
         guard context.quorum.isReached(by: electorate.votingNodes) else {
-            if !electorate.isQuorumNear { context.throttle.noteDemand(room.lines.count) }
+            if !electorate.isQuorumNear { context.throttle.noteDemand(room.lines.count + room.claims.count) }
             if context.throttle.isBurstStranded, throttling != .starting { return queueAttempt() }
             // The reasons are looked up when the caller is told.
             guard electorate.isQuorumNear else { return attemptFailed(.quorumUnavailable, AttemptFindings()) }
@@ -41,19 +41,20 @@ extension LineDriver {
         }
         guard throttling == .starting || context.throttle.hasRoom else { return queueAttempt() }
         // The validity of the lease counts from here, before anything is sent.
-        let start = context.now
-        let attempt = AcquireAttempt(
-            command(for: operation),
-            round: AcquireRound(
-                quorum: context.quorum,
-                timing: operation.terms.timing,
-                start: start,
-                looksForSplitVotes: !operation.isPatient
-            ),
-            nodes: room.nodes,
-            releaser: room.releaser,
-            observer: self
+        let round: AcquireRound = AcquireRound(
+            quorum: context.quorum,
+            timing: operation.terms.timing,
+            start: context.now,
+            looksForSplitVotes: !operation.isPatient
         )
+        let command: Acquire = command(for: operation)
+        let footprint: Footprint = Footprint(
+            lock: lock,
+            ownerToken: command.ownerToken,
+            timing: round.timing,
+            start: round.start
+        )
+        let attempt = AcquireAttempt(command, round: round, footprint: footprint, room: room, observer: self)
         self.attempt = attempt
         // The set may have changed while the line waited.
         line.rules.quorum = context.quorum
@@ -89,49 +90,23 @@ extension LineDriver {
         let terms = operation.terms
         return Acquire(
             keys: context.profile.keys(of: lock),
-            ownerToken: ownerToken(for: operation),
+            ownerToken: context.ownerToken(
+                for: operation,
+                wallMilliseconds: context.surroundings.wallMicroseconds / 1_000
+            ),
             ttlMilliseconds: terms.timing.ttlMilliseconds,
             recordIDs: room.nodes.electorate.recordIDs,
-            seeding: seeding(for: terms),
+            proposal: room.nodes.proposal,
             tokenCount: takeTokenCount(for: terms),
             turn: turn(of: operation),
-            firstSlot: carryOver.firstSlot
-        )
-    }
-
-    private func ownerToken(for operation: AcquireOperation) -> OwnerToken {
-        let (terms, surroundings) = (operation.terms, context.surroundings)
-        let now = surroundings.wallMicroseconds / 1_000
-        return OwnerToken(
-            highBits: surroundings.randomBits(),
-            lowBits: surroundings.randomBits(),
-            label: terms.label,
-            note: terms.note,
-            identity: surroundings.identity,
-            wallMilliseconds: now,
-            keptUntilMilliseconds: terms.minimumHoldNanoseconds.map { now + $0 / 1_000_000 }
-        )
-    }
-
-    /// What a counter begins with that a node lost: one time for all nodes, so that they agree at once.
-    ///
-    /// Not the client's wall clock: those of many clients are apart by more than those of a few servers, and nothing
-    /// checks them. Nor what the client knows of the nodes' clocks if it stood still meanwhile, so that a node takes its
-    /// own time where the other is apart by more than an answer may take.
-    private func seeding(for terms: LeaseTerms) -> TokenCounter.Seeding {
-        let proposal = room.nodes.electorate.nodeMicroseconds ?? 0
-        let tolerance = context.nodeTimeoutNanoseconds / 1_000
-        return TokenCounter.Seeding(
-            proposedMicroseconds: proposal,
-            toleranceMicroseconds: tolerance,
-            lifeMilliseconds: terms.counterLifeMilliseconds,
-            isAutomatic: terms.hasAutomaticCounterLife
+            firstSlot: carryOver.firstSlot,
+            agreementMilliseconds: context.configuration.agreementMilliseconds
         )
     }
 
     private func takeTokenCount(for terms: LeaseTerms) -> Int64 {
         if case .exclusive = lock, !terms.allowsHandOver { return 1 }
-        return exchange(&carryOver.tokenCount, with: TokenCounter.tokensPerGrant)
+        return exchange(&carryOver.tokenCount, with: TokenBuckets.tokensPerGrant)
     }
 
     // MARK: Failures
@@ -203,7 +178,7 @@ extension LineDriver {
         carryOver.findings = AttemptFindings()
         carryOver.wasGranted = true
         perform(line.attemptSucceeded(nodesWithoutPlace: attempt.nodesWithoutPlace))
-        serve(operation, with: HeldLease(grant, for: operation, line: self))
+        serve(operation, with: HeldLease(grant, for: operation, room: room))
         // Waiters that do not wait have hoped for this attempt. For a share or a slot, each gets one of its own.
         guard line.phase == .holding, waiters.impatientCount > 0 else { return }
         for operation in Array(waiters.all) where !operation.isPatient { room.giveUp(operation) }

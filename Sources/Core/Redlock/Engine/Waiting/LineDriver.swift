@@ -28,7 +28,7 @@ final class LineDriver {
 
     enum Throttling { case notQueued, queued, starting }
 
-    init(_ lock: LockKind, room: WaitingRoom) {
+    init(_ lock: LockKind, room: WaitingRoom, phase: WaitingLine.Phase = .idle) {
         self.lock = lock
         self.room = room
         context = room.context
@@ -41,7 +41,8 @@ final class LineDriver {
                 areWaitersWokenTogether: lock.isShared,
                 isForOneHolder: lock.isForOneHolder,
                 nameCount: lock.nameCount
-            )
+            ),
+            phase: phase
         )
     }
 
@@ -103,7 +104,8 @@ final class LineDriver {
 
     /// Gives the first waiter its lease.
     func serve(_ operation: AcquireOperation, with lease: HeldLease) {
-        room.keeper.keep(lease, for: operation)
+        lease.line = self
+        room.keeper.keep(lease, for: operation, at: context.now)
         if line.phase == .holding { self.lease = lease }
         let completion: AcquireOperation.Completion? = operation.completion.take()
         remove(operation)
@@ -135,11 +137,10 @@ final class LineDriver {
         perform(line.releaseBegan(granted: lease.footprint.start, in: situation, chance: chance))
     }
 
-    func releaseAnswered(of lease: HeldLease, wokeWaiter: Bool) {
-        let turnOfOthers = wokeWaiter ? room.noteTurnOfOthers(for: lock) : nil
+    func releaseAnswered(of lease: HeldLease, turnOfOthers: Instant?) {
         guard lease === self.lease else { return }
         self.lease = nil
-        if !wokeWaiter { carryOver.noteEnd(of: lease) }
+        if turnOfOthers == nil { carryOver.noteEnd(of: lease) }
         perform(line.releaseAnswered(turnOfOthers: turnOfOthers, in: situation))
     }
 

@@ -3,7 +3,7 @@
 import LockCore
 import RedisTransport
 
-/// All acquisitions of a client that are under way: one line for each lock that tasks wait for, or that the client has alone.
+/// All acquisitions of a client that are under way: a claim or a line for each lock that it wants or has alone.
 ///
 /// The room lets operations in, and ends those that do not get their lock. `LineDriver` does the rest for each line.
 final class WaitingRoom {
@@ -14,12 +14,16 @@ final class WaitingRoom {
     let wakeUps: WakeUps
     let explainer: RefusalExplainer
 
-    private(set) var lines: [LockKind: LineDriver] = [:]
+    var lines: [LockKind: LineDriver] = [:]
+    /// The exclusive locks that have one call and no line.
+    var claims: [ResourceName: AcquireOperation] = [:]
+    /// The latest joint attempt, which the next claim joins while its batch is open.
+    var openAttempt: (attempt: JointAttempt, batch: BatchExchange<Acquire>)?
     private var operationCount = 0
     /// Operations that have left their lines, and whose errors are being worked out; by their numbers.
     private var leaving: [Int: AcquireOperation] = [:]
     /// Until when the clients that a release of this client woke have time to take the lock.
-    private var turnsOfOthers: [LockKind: Instant] = [:]
+    private(set) var turnsOfOthers: [LockKind: Instant] = [:]
     /// Lines whose next attempt waits for the first connections.
     private var postponed: [LineDriver] = []
     private var isRedialScheduled: Bool = false
@@ -44,7 +48,7 @@ final class WaitingRoom {
         guard !operation.isCancelled else { return fail(operation, CancellationError()) }
         guard !context.isShuttingDown else { return fail(operation, RedlockError.shutDown) }
         let limit: Int = context.configuration.maximumQueuedAcquires
-        guard throttledCount + postponed.count < limit || lines[operation.lock] != nil else {
+        guard throttledCount + postponed.count < limit || line(of: operation.lock) != nil else {
             return fail(
                 operation,
                 RedlockError.overloaded(operation.lock.resource, "\(limit) acquires are queued (maximumQueuedAcquires)")
@@ -61,7 +65,10 @@ final class WaitingRoom {
         } else if operation.terms.isFair, let monitor = operation.terms.stallMonitor {
             withdraw(operation, whenStalled: monitor)
         }
-        line(for: operation.lock).join(operation, turnOfOthers: turnsOfOthers[operation.lock])
+        guard !claim(operation) else { return }
+        let line: LineDriver = line(of: operation.lock) ?? LineDriver(operation.lock, room: self)
+        lines[operation.lock] = line
+        line.join(operation, turnOfOthers: turnsOfOthers[operation.lock])
     }
 
     /// Each frozen standby in a fair queue would otherwise be granted the lock in turn, and hold it for a TTL.
@@ -86,6 +93,7 @@ final class WaitingRoom {
 
     /// Ends a waiting operation with the error that the last attempt of its line stands for.
     func giveUp(_ operation: AcquireOperation) {
+        openLine(ifWaitingClaim: operation)
         if let line = operation.line, line.throttling == .queued, line.obstacle.reason == nil,
             context.throttle.hasQuorum
         {
@@ -110,6 +118,7 @@ final class WaitingRoom {
 
     /// Ends an operation with an error, unless it has its answer.
     func fail(_ operation: AcquireOperation, _ error: any Error) {
+        openLine(ifWaitingClaim: operation)
         operation.line?.leave(operation)
         guard let completion = operation.completion.take() else { return }
         leaving[operation.number] = nil
@@ -119,17 +128,22 @@ final class WaitingRoom {
 
     /// Ends all operations, as the client is shut down.
     func refuseAll() {
+        openLinesForWaitingClaims()
+        openAttempt = nil
         let operations = lines.values.flatMap(\.waiters.all) + leaving.values
         for operation in operations.sorted(by: { $0.number < $1.number }) { fail(operation, RedlockError.shutDown) }
     }
 
     // MARK: Lines
 
-    private func line(for lock: LockKind) -> LineDriver {
-        if let line = lines[lock] { return line }
-        let line = LineDriver(lock, room: self)
-        lines[lock] = line
-        return line
+    /// The line of a lock, into which its claim is turned; nil if it has neither.
+    private func line(of lock: LockKind) -> LineDriver? {
+        if case .exclusive(let name) = lock { openLine(for: name) }
+        return lines[lock]
+    }
+
+    private func openLine(ifWaitingClaim operation: AcquireOperation) {
+        if operation.isClaim, operation.completion != nil { openLine(for: operation.lock.firstName) }
     }
 
     func close(_ line: LineDriver) {
@@ -137,7 +151,7 @@ final class WaitingRoom {
     }
 
     /// Notes that a release woke another client, which goes before the next waiter of this client; tells until when.
-    func noteTurnOfOthers(for lock: LockKind) -> Instant {
+    private func noteTurnOfOthers(for lock: LockKind) -> Instant {
         let now = context.now
         if turnsOfOthers.count >= 1_000 { turnsOfOthers = turnsOfOthers.filter { $0.value > now } }
         let end = now.advanced(byNanoseconds: context.turnNanoseconds)
@@ -145,9 +159,25 @@ final class WaitingRoom {
         return end
     }
 
+    /// A lease is lost, or another process may end it.
+    func leaseEnded(_ lease: HeldLease) {
+        endClaim(of: lease)
+        lease.line?.leaseEnded(lease)
+    }
+
+    func releaseBegan(of lease: HeldLease) {
+        endClaim(of: lease)
+        lease.line?.releaseBegan(of: lease)
+    }
+
+    func releaseAnswered(of lease: HeldLease, wokeWaiter: Bool) {
+        let turnOfOthers: Instant? = wokeWaiter ? noteTurnOfOthers(for: lease.lock.withSlotNumber(nil)) : nil
+        lease.line?.releaseAnswered(of: lease, turnOfOthers: turnOfOthers)
+    }
+
     /// A lock was released by its owner token; if this client holds it, its waiters ask the nodes.
     func released(_ lock: LockKind, under ownerToken: OwnerToken) {
-        guard let line = lines[lock], let holder = line.holder,
+        guard let line = line(of: lock), let holder = line.holder,
             [ownerToken, ownerToken.spare].contains(holder.ownerToken)
         else { return }
         line.leaseEnded(holder)
@@ -155,11 +185,14 @@ final class WaitingRoom {
 
     /// Discards the reserved, unused tokens of a lock: it is not handed over any more.
     func discardReservedTokens(of lock: LockKind) {
+        for name in lock.names { openLine(for: name) }
         for line in lines.values where line.lock.commonName(with: lock) != nil { line.holder?.refuseHandOver() }
     }
 
     /// Begins every attempt that is under way anew: its start was read from a clock that cannot be trusted.
     func voidAttempts() {
+        openLinesForWaitingClaims()
+        nodes.sender.closeBatches()
         // The order of a dictionary differs from run to run, and with it would what is sent to the nodes first.
         for line in lines.values.sorted(by: { $0.waiters.first?.number ?? 0 < $1.waiters.first?.number ?? 0 }) {
             line.voidAttempt()

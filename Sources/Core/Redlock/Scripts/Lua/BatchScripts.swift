@@ -2,61 +2,73 @@
 
 /// The scripts for batches. What can be asked or done once for all locks is one call, as each call costs the node time.
 ///
-/// An error of one lock stands in the place of its answer. A batch fails as a whole only before it has changed anything.
+/// They answer as `BatchAnswers` reads it. A batch fails as a whole only if it has changed no lock.
 extension Lua {
-    /// Puts the result of a function, or its error, into `answers` at the place `number`.
-    fileprivate static func answer(calling function: String, with arguments: String) -> String {
-        """
-        local isDone, answer = pcall(\(function), \(arguments))
-        answers[number] = (isDone or type(answer) == 'table') and answer or {err = answer}
-        """
+    /// Lists `answer` for the lock with this `number`, in place of the common one.
+    fileprivate static func except(_ answer: String) -> String {
+        "answers[#answers + 1], answers[#answers + 2] = number, \(answer)"
     }
 
-    /// Deletes each `lock` that has its `ownerToken`; leaves 1 for it in `answers`, and 0 for the others.
-    fileprivate static let deleteEachOwnLock = """
-        local answers, own, isListed = {}, {}, {}
-        for each lock do
-            local owner = not isListed[lock] and redis.pcall('GET', lock)
-            if owner == ownerToken then
-                answers[number], own[#own + 1], isListed[lock] = 1, lock, true
+    /// Deletes each of the first `size` keys that has its owner token, which begin behind `skipped` arguments.
+    fileprivate static func deleteOwnLocks(skipped: Int) -> String {
+        """
+        local KEYS, ARGV, size = KEYS, ARGV, #ARGV - \(skipped)
+        local owners, answers, own, ownCount = redis.call('MGET', unpack(KEYS, 1, size)), {1}, {}, 0
+        for number = 1, size do
+            if owners[number] == ARGV[\(skipped) + number] then
+                ownCount = ownCount + 1
+                own[ownCount] = KEYS[number]
             else
-                answers[number] = type(owner) == 'table' and owner or 0
+                \(except("0"))
             end
         end
-        if #own > 0 then redis.call('DEL', unpack(own)) end
+        if ownCount > 0 then redis.call('DEL', unpack(own)) end
         """
+    }
 }
 
 extension CommandScript<Batch<Acquire>> {
     /// Answers as `acquire` does for each lock; 0 alone if the record is not the admitted one.
     package static let acquireBatch = CommandScript(
-        keys: [.shared(.record), .eachCommand(.lock, .fence, .readers)],
-        arguments: [
-            .shared(.ttl), .shared(.admission), .shared(.number("tokenCount") { $0.tokenCount }), .eachOwnerToken(),
+        keys: [
+            .shared(.record), .shared(.tokens),
+            .rows { $0.notesToken ? [.lock, .readers, .holderToken] : [.lock, .readers] },
         ],
+        arguments: [.shared(.ttl), .shared(.admission), .ownerTokens(withBuckets: true)],
         body: """
             \(Lua.requireAdmission)
-            local holding = {}
-            for each lock do
-                holding[2 * number - 1], holding[2 * number] = lock, readers
-            end
-            local areFree = redis.call('EXISTS', unpack(holding)) == 0
-            \(Lua.prepareCounters)
-            local isAsked = {}
-            local function grant(lock, fence, readers, ownerToken)
-                if not areFree or isAsked[lock] then
-                    \(Lua.requireFreeLock())
+            \(Lua.propose)
+            local KEYS, ARGV, call, size = KEYS, ARGV, redis.call, (#ARGV - 2) / 2
+            local marks = call('HMGET', tokens, '\(TokenBuckets.floorField)', unpack(ARGV, size + 3))
+            \(Lua.passMarks(count: "1"))
+            local hasReaders = call('EXISTS', unpack(KEYS, size + 3, 2 * size + 2)) > 0
+            local answers, writes, writeCount = {token}, {'\(TokenBuckets.timeField)', written}, 2
+            for number = 1, size do
+                local lock, ownerToken, mark, own, ownEnd = KEYS[2 + number], ARGV[2 + number], marks[1 + number], first, blockEnd
+                if \(Lua.isMarkAhead) then
+                    own, ownEnd = \(Lua.digits("mark + 1")), mark + count <= \(FencingToken.highest) and \(Lua.digits("mark + count"))
                 end
-                isAsked[lock] = true
-                \(Lua.takeTokens)
-                redis.call('SET', lock, ownerToken, 'PX', ttl)
-                return last - count + 1
+                if not ownEnd then
+                    \(Lua.except(Lua.tokensUsedUp))
+                elseif not (hasReaders and call('EXISTS', KEYS[2 + size + number]) > 0)
+                    and call('SET', lock, ownerToken, 'NX', 'PX', ttl)
+                then
+                    writes[writeCount + 1], writes[writeCount + 2] = ARGV[2 + size + number], ownEnd
+                    writeCount = writeCount + 2
+                    if own ~= first then \(Lua.except("own + 0")) end
+                    local holderToken = KEYS[2 + 2 * size + number]
+                    if holderToken then \(Lua.noteToken("own")) end
+                else
+                    local left = math.max(call('PTTL', lock), call('PTTL', KEYS[2 + size + number]))
+                    \(Lua.except(Lua.refusal))
+                end
             end
-            local answers = {}
-            for each lock do
-                \(Lua.answer(calling: "grant", with: "lock, fence, readers, ownerToken"))
+            local result = writeCount > 2 and redis.pcall('HSET', tokens, unpack(writes))
+            if type(result) ~= 'table' then return answers end
+            for number = 1, size do
+                if redis.pcall('GET', KEYS[2 + number]) == ARGV[2 + number] then call('DEL', KEYS[2 + number]) end
             end
-            return answers
+            return result
             """
     )
 }
@@ -64,23 +76,20 @@ extension CommandScript<Batch<Acquire>> {
 extension CommandScript<Batch<Release>> {
     /// Answers as `release` does for each lock.
     package static let releaseBatch = CommandScript(
-        keys: [.eachCommand(.lock, .queue, .turn)],
-        arguments: [.shared(.waking), .eachOwnerToken()],
+        keys: [.rows { _ in [.lock, .queue, .turn] }],
+        arguments: [.shared(.waking), .ownerTokens(withBuckets: false)],
         body: """
-            \(Lua.deleteEachOwnLock)
-            local queues = {}
-            for each lock do
-                queues[number] = queue
-            end
-            if redis.pcall('EXISTS', unpack(queues)) == 0 then return answers end
-            local function wakeWaiter(lock, queue, turn)
+            \(Lua.deleteOwnLocks(skipped: 1))
+            if redis.pcall('EXISTS', unpack(KEYS, size + 1, 2 * size)) == 0 then return answers end
+            local function wakeWaiter(queue, turn)
                 local outcome = 1
                 \(Lua.wakeAfterRelease)
                 return outcome
             end
-            for each lock do
-                if answers[number] == 1 and redis.pcall('EXISTS', queue) == 1 then
-                    \(Lua.answer(calling: "wakeWaiter", with: "lock, queue, turn"))
+            for number = 1, size do
+                if owners[number] == ARGV[1 + number] and redis.pcall('EXISTS', KEYS[size + number]) == 1 then
+                    local isDone, outcome = pcall(wakeWaiter, KEYS[size + number], KEYS[2 * size + number])
+                    if isDone and outcome ~= 1 then \(Lua.except("outcome")) end
                 end
             end
             return answers
@@ -89,10 +98,10 @@ extension CommandScript<Batch<Release>> {
 
     /// Answers as `releasePlain` does for each lock.
     package static let releasePlainBatch = CommandScript(
-        keys: [.eachCommand(.lock)],
-        arguments: [.eachOwnerToken()],
+        keys: [.rows { _ in [.lock] }],
+        arguments: [.ownerTokens(withBuckets: false)],
         body: """
-            \(Lua.deleteEachOwnLock)
+            \(Lua.deleteOwnLocks(skipped: 0))
             return answers
             """
     )

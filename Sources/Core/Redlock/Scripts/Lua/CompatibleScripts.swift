@@ -43,13 +43,13 @@ extension CommandScript<Keep> {
 }
 
 extension CommandScript<LockKeys> {
-    /// Answers as `read` does, without a counter, a queue and readers.
+    /// Answers as `read` does, without tokens, a queue and readers.
     package static let readPlain = CommandScript(
         keys: [.key(.lock)],
         body: """
             local left = redis.pcall('PTTL', lock)
             if type(left) ~= 'number' then left = -3 end
-            return {redis.call('GET', lock), left, false, false, {}}
+            return {redis.call('GET', lock), left, false, false, {}, false}
             """
     )
 }

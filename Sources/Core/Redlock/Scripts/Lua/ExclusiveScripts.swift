@@ -25,58 +25,57 @@ extension Lua {
 extension CommandScript<Acquire> {
     /// Answers the first token of the block that is granted, 0 if the record is not the admitted one, or a refusal.
     ///
-    /// For a free lock it makes four calls. Add none: each one slows the server down.
+    /// Add no call for a free lock: each one slows the server down.
     package static let acquire = CommandScript(
-        keys: [.record, .key(.lock), .key(.fence), .key(.readers)],
-        arguments: [.ownerToken, .ttl, .admission, .optionalTokenCount],
+        keys: [.record, .key(.lock), .tokens, .key(.readers), .optionalHolderToken],
+        arguments: [.ownerToken, .ttl, .admission, .bucket],
         body: """
             \(Lua.requireAdmission)
             \(Lua.requireFreeLock())
-            \(Lua.prepareCounters)
-            \(Lua.takeTokens)
-            redis.call('SET', lock, ownerToken, 'PX', ttl)
-            return last - count + 1
+            \(Lua.grant)
+            return token
             """
     )
 
     /// The same for a client that has a place in the queue, which ends with the grant, or that is fair.
     package static let acquireInTurn = CommandScript(
-        keys: [.record, .key(.lock), .key(.fence), .key(.readers)] + ScriptParameter.queueKeys,
-        arguments: [.ownerToken, .ttl, .admission] + ScriptParameter.turn + [.optionalTokenCount],
+        keys: [.record, .key(.lock), .tokens, .key(.readers)] + ScriptParameter.queueKeys + [.optionalHolderToken],
+        arguments: [.ownerToken, .ttl, .admission, .bucket] + ScriptParameter.turn,
         body: """
             \(Lua.requireAdmission)
             \(Lua.requireFreeLock())
             \(Lua.requireTurn())
-            \(Lua.prepareCounters)
-            \(Lua.takeTokens)
-            redis.call('SET', lock, ownerToken, 'PX', ttl)
+            \(Lua.grant)
             \(Lua.endPlace)
-            return last - count + 1
+            return token
             """
     )
 }
 
+extension Lua {
+    fileprivate static let grant: String = """
+        \(takeTokens)
+        if holderToken ~= '' then \(noteToken("first")) end
+        redis.call('SET', lock, ownerToken, 'PX', ttl)
+        """
+}
+
 extension CommandScript<Raise> {
-    /// Answers 1 if the counters stand at the end of the block or above, 0 if not all locks are held.
+    /// Answers 1 if the buckets stand at the end of the block or above, 0 if not all locks are held.
     package static let raise = CommandScript(
-        keys: [.eachLock(.lock, .fence)],
+        keys: [.tokens, .key(.holderToken), .eachLock(.lock)],
         arguments: [
-            .ownerToken, .number("blockEnd") { $0.blockEnd }, .number("counterLife") { $0.counterLifeMilliseconds },
+            .ownerToken, .number("blockEnd") { $0.blockEnd }, .number("noteLife") { $0.noteMilliseconds ?? 0 },
+            .eachBucket,
         ],
         body: """
             for each lock do
                 if redis.call('GET', lock) ~= ownerToken then return 0 end
             end
             for each lock do
-                local counter = tonumber(redis.call('GET', fence) or '0')
-                if counter < tonumber(blockEnd) then
-                    local life = math.max(counterLife + 0, \(Lua.remainingLife(of: "fence")))
-                    redis.call('SET', fence, blockEnd, 'PX', string.format('%.0f', life))
-                else
-                    local left = redis.call('PTTL', fence)
-                    if left >= 0 and left < tonumber(counterLife) then redis.call('PEXPIRE', fence, counterLife) end
-                end
+                \(Lua.raiseBucket)
             end
+            if noteLife ~= '0' then \(Lua.noteToken("blockEnd", life: "noteLife")) end
             return 1
             """
     )
@@ -115,8 +114,8 @@ extension CommandScript<Repair> {
     ///
     /// The locks that were there live as long as the others afterwards.
     package static let repair = CommandScript(
-        keys: [.eachLock(.lock, .fence, .readers)],
-        arguments: ScriptParameter.repair,
+        keys: [.tokens, .eachLock(.lock, .readers)],
+        arguments: ScriptParameter.repair + [.eachBucket],
         body: """
             \(Lua.repair)
             return outcome
@@ -130,7 +129,6 @@ extension ScriptParameter<Repair> {
         .ownerToken,
         .number("ttl") { $0.ttlMilliseconds },
         .number("blockEnd") { $0.blockEnd },
-        .number("counterLife") { $0.counterLifeMilliseconds },
     ]
 }
 
@@ -143,8 +141,7 @@ extension Lua {
         end
         local outcome = 0
         for each lock do
-            local counter = tonumber(redis.call('GET', fence) or '0')
-            if counter < tonumber(blockEnd) then redis.call('SET', fence, blockEnd, 'PX', counterLife) end
+            \(raiseBucket)
             local left = redis.call('PTTL', lock)
             if left == -2 then
                 redis.call('SET', lock, ownerToken, 'PX', ttl)

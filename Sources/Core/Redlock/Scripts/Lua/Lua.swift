@@ -26,8 +26,5 @@ enum Lua {
         if not admitted or string.sub(admitted, 1, \(idLength)) ~= string.sub(admission, -\(idLength)) then return 0 end
         """
 
-    /// When the node was enrolled, in microseconds: the 16 digits behind the id in `admitted`.
-    static let enrolmentTime = "string.sub(admitted, \(idLength + 2), \(idLength + 17))"
-
     private static let idLength = RecordID.digitCount
 }

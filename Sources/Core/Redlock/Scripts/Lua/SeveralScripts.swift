@@ -8,48 +8,31 @@ extension LockScripts {
 extension CommandScript<Acquire> {
     /// Sets all locks or none.
     ///
-    /// All of them get the same block of tokens: it begins behind the highest of their counters, to which the others are
-    /// raised. A raised counter lives until the time has passed it, as a new one begins with the time. It is never more
-    /// than a life behind the time, as the counters would lag more and more otherwise.
+    /// All of them get the same block of tokens, which begins above the highest of their buckets.
     ///
     /// Answers the first token of the block and 0; 0 alone if the record is not the admitted one; or a refusal and the
     /// number of the first lock that is held, from 1.
     package static let acquireSeveral = CommandScript(
-        keys: [.record, .eachLock(.lock, .fence, .readers)],
-        arguments: [.ownerToken, .ttl, .admission, .optionalTokenCount],
+        keys: [.record, .tokens, .eachLock(.lock, .readers)],
+        arguments: [.ownerToken, .ttl, .admission, .eachBucket],
         body: """
             \(Lua.requireAdmission)
+            \(Lua.propose)
+            local fields, writes = {'\(TokenBuckets.floorField)'}, {'\(TokenBuckets.timeField)', written}
             for each lock do
                 \(Lua.requireFreeLock { "{\($0), number}" })
+                fields[number + 1] = bucket
             end
-            \(Lua.prepareCounters)
-            \(Lua.computeSeed)
-            local start = refreshed - life * 1000
-            local counters = {}
+            local marks = redis.call('HMGET', tokens, unpack(fields))
+            \(Lua.passMarks())
             for each lock do
-                local counter = tonumber(redis.call('GET', fence) or '0')
-                counters[number] = counter
-                start = math.max(start, counter, enrolled)
-                if counter < threshold then start = math.max(start, counter < enrolled and seed or refreshed) end
+                writes[2 * number + 1], writes[2 * number + 2] = bucket, blockEnd
             end
-            local last = start + count
-            \(Lua.requireTokensLeft)
-            \(Lua.computeCounterLife)
-            for each lock do
-                if counters[number] == start then
-                    redis.call('INCRBY', fence, tokenCount)
-                    if refreshBelow == 0 then
-                        \(Lua.ensureExplicitLife)
-                    end
-                else
-                    local life = math.max(counterLife, refreshBelow > 0 and (\(Lua.remainingLife(of: "fence"))) or 0)
-                    redis.call('SET', fence, string.format('%.0f', last), 'PX', string.format('%.0f', life))
-                end
-            end
+            redis.call('HSET', tokens, unpack(writes))
             for each lock do
                 redis.call('SET', lock, ownerToken, 'PX', ttl)
             end
-            return {last - count + 1, 0}
+            return {token, 0}
             """
     )
 }

@@ -50,9 +50,9 @@ extension Lua {
     /// The error by which a script asks for the keys of all slots.
     static let undeclaredSlots: String = "UNDECLARED slots"
 
-    /// The key of the slot with a number; of its counter, if it begins with `fenceStart`.
-    fileprivate static func slotKey(_ number: String, start: String = "slotStart") -> String {
-        "\(start) .. string.format('%0\(LockKeys.slotDigitCount)d', \(number)) .. slotEnd"
+    /// The key of the slot with a number.
+    fileprivate static func slotKey(_ number: String) -> String {
+        "slotStart .. string.format('%0\(LockKeys.slotDigitCount)d', \(number)) .. slotEnd"
     }
 
     /// Returns the answer if a slot is held under another number of slots, which is `agreed`.
@@ -70,17 +70,12 @@ extension Lua {
     /// Notes how many slots there are; only behind `requireAgreement`, as a command may arrive late.
     ///
     /// It never shortens the life, on which a holder with a longer maximum TTL may depend.
-    fileprivate static func agree(life: String = "\(TokenCounter.lifeMilliseconds)") -> String {
+    fileprivate static func agree(life: String) -> String {
         """
-        local agreementLife = math.max(\(life), \(remainingLife(of: "agreement")))
-        redis.call('SET', agreement, slotCount, 'PX', string.format('%.0f', agreementLife))
+        local longestLife = math.max(\(life) + 0, redis.call('PTTL', agreement))
+        redis.call('SET', agreement, slotCount, 'PX', \(digits("longestLife")))
         """
     }
-
-    /// An automatic counter life outlasts a TTL and a minimum hold; an explicit life need not.
-    fileprivate static let agreementLife: String =
-        "refreshBelow > 0 and math.max(\(TokenCounter.idleMilliseconds), string.match(admission, '(%d+) %x+$') + 0)"
-        + " or \(TokenCounter.lifeMilliseconds)"
 
     /// Leaves in `free` the first slot that is free, from a number on and round, and -2 in `left`.
     ///
@@ -105,7 +100,7 @@ extension Lua {
 
 extension CommandScript<Acquire> {
     private static var fixedSlotKeys: [ScriptParameter<Acquire>] {
-        [.record, .key(.agreement)] + ScriptParameter.queueKeys
+        [.record, .tokens, .key(.agreement)] + ScriptParameter.queueKeys
     }
 
     /// Grants the first slot that is free.
@@ -116,16 +111,16 @@ extension CommandScript<Acquire> {
     /// admitted one; the number of slots that was agreed on, alone, if it is another; or a refusal and 0.
     package static let acquireSlot = CommandScript(
         keys: fixedSlotKeys + [
-            .slotKeys(.lock, .fence) { $0.declaresAllSlots }
+            .slotKeys(.lock) { $0.declaresAllSlots }
         ],
         arguments: [.ownerToken, .ttl, .admission] + ScriptParameter.slots + ScriptParameter.turn + [
-            .text("fenceStart") { $0.keys.slotStart(of: .fence) },
+            .number("firstBucket") { Int64($0.keys.lock.withSlotNumber(0).bucket) },
             .number("firstSlot") { Int64($0.firstSlot) },
-            .optionalTokenCount,
+            .number("agreementLife") { $0.agreementMilliseconds },
         ],
         body: """
             \(Lua.requireAdmission)
-            local declared = KEYS[\(fixedSlotKeys.count + 1)] and (#KEYS - \(fixedSlotKeys.count)) / 2
+            local declared = KEYS[\(fixedSlotKeys.count + 1)] and #KEYS - \(fixedSlotKeys.count)
             if declared and declared < math.min(tonumber(redis.call('GET', agreement) or 0) or 0, \(LockKind.maximumSlotCount)) then
                 return {err = '\(Lua.undeclaredSlots)'}
             end
@@ -133,13 +128,12 @@ extension CommandScript<Acquire> {
             \(Lua.findFreeSlot(from: "firstSlot"))
             if not free then return {\(Lua.refusal), 0} end
             \(Lua.requireTurn { "{\($0), 0}" })
-            local fence = \(Lua.slotKey("free", start: "fenceStart"))
-            \(Lua.prepareCounters)
+            local bucket = string.format('%d', (firstBucket + free) % \(TokenBuckets.count))
             \(Lua.takeTokens)
             redis.call('SET', \(Lua.slotKey("free")), ownerToken, 'PX', ttl)
-            \(Lua.agree(life: Lua.agreementLife))
+            \(Lua.agree(life: "agreementLife"))
             \(Lua.endPlace)
-            return {last - count + 1, free}
+            return {token, free}
             """
     )
 }
@@ -147,12 +141,14 @@ extension CommandScript<Acquire> {
 extension CommandScript<Repair> {
     /// Answers as `repair` does; 0 also if a slot is held under another number of slots.
     package static let repairSlot = CommandScript(
-        keys: [.key(.agreement), .key(.lock), .key(.fence), .key(.readers), .slotKeys(.lock) { _ in true }],
-        arguments: ScriptParameter.repair + ScriptParameter.slots,
+        keys: [.key(.agreement), .key(.lock), .tokens, .key(.readers), .slotKeys(.lock) { _ in true }],
+        arguments: ScriptParameter.repair + ScriptParameter.slots + [
+            .bucket, .number("agreementLife") { $0.agreementMilliseconds },
+        ],
         body: """
             \(Lua.requireAgreement(otherwise: "0"))
             \(Lua.repair.replacing("for each lock do", with: "do"))
-            \(Lua.agree())
+            \(Lua.agree(life: "agreementLife"))
             return outcome
             """
     )

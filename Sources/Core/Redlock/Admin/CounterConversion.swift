@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Hiredis
+import LockCore
+import RedisTransport
+
+/// Migrates the fencing counters of 0.4.0 and earlier, one for each name, to token buckets.
+///
+/// It runs between the retirement of the old records and the first new one, so no client changes the counters. It only
+/// raises buckets, so an interrupted run can be repeated.
+struct CounterConversion {
+    /// A page of the longest keys fits into one reply.
+    private static let pageCount: Int = 64
+
+    private let engine: LockEngine
+    /// Empty if the set has buckets already.
+    private let nodes: [Int]
+
+    private var prefix: String { engine.context.profile.keyPrefix }
+    private var markKey: String { prefix + "high-water" }
+    private var raisedKey: String { prefix + "raised-fences" }
+
+    init(engine: LockEngine, candidates: [SetEnrolment.Candidate]) {
+        self.engine = engine
+        nodes = candidates.contains { $0.record?.hasTokenBuckets == false } ? candidates.map(\.node) : []
+    }
+
+    /// What the Redis user lacks for the conversion, by node.
+    func missingRights() async -> [Int: String] {
+        let commands: [[String]] = [
+            ["SCAN", "0", "COUNT", "1"], ["MGET", markKey, prefix + "fence:"], ["ZRANGE", raisedKey, "0", "0"],
+        ]
+        var problems: [Int: String] = [:]
+        for node in nodes {
+            let replies: [RESPValue] = (try? await engine.ask(node, commands.map { .plain($0) }).get()) ?? []
+            problems[node] = replies.first { $0.error != nil && !$0.isOfWrongType }.map {
+                "its counters cannot be read: \($0.problem(rights: "+scan +mget +zrange on the keys \(prefix)*"))"
+            }
+        }
+        return problems
+    }
+
+    /// Raises the buckets of each node above all its counters, and returns the keys that are obsolete then.
+    func fillBuckets(quarantineMilliseconds: Int64) async throws(RedlockError) -> [Int: [String]] {
+        var obsolete: [Int: [String]] = [:]
+        for node in nodes {
+            do throws(NodeFailure) {
+                obsolete[node] = try await fillBuckets(of: node, quarantineMilliseconds: quarantineMilliseconds)
+            } catch {
+                throw SetEnrolment(engine: engine).incomplete(node, error.message, isUpdate: true)
+            }
+        }
+        return obsolete
+    }
+
+    /// Nothing reads these keys any more, so a failure is ignored.
+    func delete(_ keys: [Int: [String]]) async {
+        for node in nodes {
+            for page in Self.pages(of: keys[node] ?? []) { _ = await engine.ask(node, [.plain(["DEL"] + page)]) }
+        }
+    }
+
+    private func fillBuckets(of node: Int, quarantineMilliseconds: Int64) async throws(NodeFailure) -> [String] {
+        guard let now = try await ask(node, .time).serverMicroseconds else {
+            throw NodeFailure(.protocolViolation, "the server answered TIME with something else")
+        }
+        var bounds: TokenBounds = TokenBounds(floor: 0, validUntil: now + quarantineMilliseconds * 1_000)
+        let mark: String? = try await ask(node, .plain(["MGET", markKey])).array?.first?.string
+        bounds.raise(nil, to: Self.boundOfExpiredCounters(mark: mark ?? "", now: now))
+
+        let counters: [String] = try await engine.keys(matching: prefix.escapedForPatterns + "*fence:*", on: node)
+            .sorted { $0.lexicographicallyPrecedes($1) }.map { String(decoding: $0, as: UTF8.self) }
+            .filter { lock(ofCounter: $0) != nil }
+        for page in Self.pages(of: counters) {
+            for (key, value) in zip(page, try await ask(node, .plain(["MGET"] + page)).array ?? []) {
+                guard let token = value.string.flatMap({ Int64($0) }) else { continue }
+                bounds.raise(lock(ofCounter: key)?.bucket, to: token)
+            }
+        }
+
+        // A listed counter may be stale or evicted; the clock plus its lead bounds its tokens.
+        for start in stride(from: 0, to: .max, by: Self.pageCount) {
+            let range: [String] = ["ZRANGE", raisedKey, "\(start)", "\(start + Self.pageCount - 1)", "WITHSCORES"]
+            let page: [RESPValue] = try await ask(node, .plain(range)).array ?? []
+            for place in stride(from: 0, to: page.count - 1, by: 2) {
+                guard let lock = page[place].string.flatMap(lock(ofCounter:)),
+                    let lead = page[place + 1].string.flatMap({ Double($0) }),
+                    (0...Double(FencingToken.highest)).contains(lead)
+                else { continue }
+                bounds.raise(lock.bucket, to: bounds.validUntil + Int64(lead))
+            }
+            if page.count < 2 * Self.pageCount { break }
+        }
+
+        for command in bounds.commands(key: engine.context.profile.tokensKey) {
+            guard try await ask(node, .raiseBuckets(command)).integer != nil else {
+                throw NodeFailure(.notServing, engine.context.profile.foreignTokensProblem)
+            }
+        }
+        return counters + [markKey, markKey + "-recent", raisedKey]
+    }
+
+    /// The mark is `SECOND FLOOR SPAN`; after the clock was set back, a counter may have passed it by a fifth of the span.
+    private static func boundOfExpiredCounters(mark: String, now: Int64) -> Int64 {
+        let numbers: [Int64] = mark.split(separator: " ").compactMap { Int64($0) }
+        guard numbers.count == 3, (0..<1 << 33).contains(numbers[0]), (0..<1 << 40).contains(numbers[2]) else {
+            return 0
+        }
+        let latest: Int64 = numbers[0] * 1_000_000
+        return max(numbers[1], now < latest ? latest + 1_000_000 + numbers[2] * 200 : latest)
+    }
+
+    /// The lock of `fence:NAME` or `slot-fence:000:NAME`.
+    private func lock(ofCounter key: String) -> LockKind? {
+        let rest: [UInt8] = Array(key.utf8.dropFirst(prefix.utf8.count))
+        for (counter, holding) in [("fence:", "lock:"), ("slot-fence:", "slot:")] where rest.starts(with: counter.utf8)
+        {
+            return engine.context.profile.lock(
+                heldBy: Array((prefix + holding).utf8) + rest.dropFirst(counter.utf8.count)
+            )
+        }
+        return nil
+    }
+
+    /// A key of another type reads as empty.
+    private func ask(_ node: Int, _ command: NodeCommand) async throws(NodeFailure) -> RESPValue {
+        let reply: RESPValue = try await engine.ask(node, [command]).get()[0]
+        guard reply.error == nil || reply.isOfWrongType else { throw NodeFailure(.notServing, reply.problem) }
+        return reply
+    }
+
+    private static func pages(of keys: [String]) -> [[String]] {
+        stride(from: 0, to: keys.count, by: pageCount).map { Array(keys[$0...].prefix(pageCount)) }
+    }
+}

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Hiredis
+import RedisTransport
+
+extension LockEngine {
+    /// The keys of a lock that no client has: its name is 128 random bits.
+    var unusedKeys: LockKeys {
+        let name: String = (0..<2).map { _ in UInt64.random(in: 0 ... .max).hexadecimalText }.joined()
+        return context.profile.keys(of: .exclusive(ResourceName(name)))
+    }
+
+    /// Tries every command that a lock needs; nil if the node refuses none, or does not respond.
+    func rehearse(on node: Int) async -> Explanation? {
+        let command: Rehearse = Rehearse(lockKey: unusedKeys[.lock], tokensKey: context.profile.tokensKey)
+        guard let reply = try? await ask(node, [.rehearse(command)]).get()[0] else { return nil }
+        guard let words = reply.array?.compactMap(\.string) else { return Explanation(refusedWrite: reply) }
+        guard let error = words.last else { return nil }
+        guard !RESPValue.error(error).isOfWrongType else { return Explanation(context.profile.foreignTokensProblem) }
+        let commands: [String] = words.dropLast()
+        let refusal: Explanation = Explanation(refusedWrite: .error("\(commands.joined(separator: ", ")): \(error)"))
+        guard refusal.remedy == Explanation.grantRights else { return refusal }
+        let rights: String = commands.map { "+\($0.lowercased())" }.joined(separator: " ").printable()
+        return Explanation(refusal.reason, remedy: "\(Explanation.grantRights): \(rights)")
+    }
+}
+
+extension Explanation {
+    static let grantRights: String = "grant its user the ACL permissions for locks"
+
+    /// The codes and words that tell what is wrong: older servers say in scripts that the user "can't run this command".
+    private static let writeErrors: Set<Substring> = ["OOM", "MISCONF", "NOPERM", "can't", "READONLY", "NOREPLICAS"]
+
+    /// What stands against a write, by the code of the error.
+    init(refusedWrite reply: RESPValue) {
+        let remedy: String? =
+            // A script names the command first, and some servers write a dash before the code.
+            switch reply.error?.split(whereSeparator: { " :-".contains($0) }).first(where: Self.writeErrors.contains) {
+            case "OOM": "give it more memory"
+            case "MISCONF": "Redis cannot persist data: check disk space, permissions and its log"
+            case "NOPERM", "can't": Self.grantRights
+            case "READONLY": "it is a replica now; if that lasts, check how clients find the primary"
+            case "NOREPLICAS": "reconnect its replicas, or lower min-replicas-to-write"
+            default: nil
+            }
+        self.init(reply.problem.printable(), remedy: remedy)
+    }
+}

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Hiredis
+
+/// Upper bounds of the tokens that were granted, from which the buckets of a node are restored.
+struct TokenBounds {
+    /// Covers every bucket that is not listed.
+    private(set) var floor: Int64
+    private(set) var buckets: [Int: Int64] = [:]
+    /// The time until which the bounds hold, in microseconds: that of the node's first vote.
+    let validUntil: Int64
+
+    init(floor: Int64, validUntil: Int64) { (self.floor, self.validUntil) = (floor, validUntil) }
+
+    /// - Parameter bucket: nil for all.
+    mutating func raise(_ bucket: Int?, to token: Int64) {
+        let token: Int64 = min(token, FencingToken.highest)
+        if let bucket { buckets[bucket] = max(buckets[bucket] ?? 0, token) } else { floor = max(floor, token) }
+    }
+
+    /// Merges a reply to `ReadBuckets`, and returns the first bucket of the next page if there is one.
+    ///
+    /// The source may be a stale copy. A bucket that is ahead of the clock grows more slowly than the clock, so the time
+    /// since the source's last grant bounds what it has missed. The clock itself passes all other buckets.
+    mutating func merge(page: [Int64]) -> Int64? {
+        raise(nil, to: page[0])
+        let missed: Int64 = validUntil - min(max(0, page[1]), validUntil)
+        for place in stride(from: 2, to: page.count - 1, by: 2)
+        where (ReadBuckets.floor..<Int64(TokenBuckets.count)).contains(page[place]) {
+            let bucket: Int? = page[place] == ReadBuckets.floor ? nil : Int(page[place])
+            raise(bucket, to: min(page[place + 1], FencingToken.highest) + missed)
+        }
+        let last: Int64 = page[page.count - 2]
+        return page.count == 2 + 2 * RaiseBuckets.capacity && last < TokenBuckets.count ? last + 1 : nil
+    }
+
+    /// The writes, of which the last has the floor, because that marks the buckets as complete.
+    func commands(key: String) -> [RaiseBuckets] {
+        let fields: [(name: String, value: Int64)] =
+            buckets.sorted { $0.key < $1.key }.map { ("\($0)", $1) }
+            + [(TokenBuckets.timeField, validUntil), (TokenBuckets.floorField, max(1, floor))]
+        return stride(from: 0, to: fields.count, by: RaiseBuckets.capacity).map {
+            RaiseBuckets(key: key, fields: Array(fields[$0...].prefix(RaiseBuckets.capacity)))
+        }
+    }
+}
