@@ -152,16 +152,16 @@ struct WaitingLineQueueTests {
     @Test
     func hintMovesTheNextLookForwardAndNeverBack() {
         var line = new.queued()
-        #expect(line.tell { $0.hinted(rank: 2, at: $1.now) } == [.cancelTimer, .setTimer(line.later(100))])
-        #expect(line.tell { $0.hinted(rank: 3, at: $1.now) } == [])
+        #expect(line.tell { $0.hinted(rank: 2, in: $1) } == [.cancelTimer, .setTimer(line.later(100))])
+        #expect(line.tell { $0.hinted(rank: 3, in: $1) } == [])
         var holding = new.after { $0.situation.first = DrivenLine.fair }.holding()
-        #expect(holding.tell { $0.hinted(rank: 1, at: $1.now) } == [])
+        #expect(holding.tell { $0.hinted(rank: 1, in: $1) } == [])
     }
 
     @Test
     func hintOutlastsALookThatIsUnderWay() {
         var line = new.looking()
-        #expect(line.tell { $0.hinted(rank: 1, at: $1.now) } == [])
+        #expect(line.tell { $0.hinted(rank: 1, in: $1) } == [])
         #expect(line.answer(DrivenLine.held) == [.setTimer(line.later(50))])
     }
 

@@ -86,7 +86,12 @@ package final class NodeLink {
     }
 
     /// Creates a link to another member of the same deployment, without loading the TLS files again.
-    func sibling(node: Int, endpoint: RedisEndpoint, configuration: Configuration, delegate: any NodeLinkDelegate)
+    package func sibling(
+        node: Int,
+        endpoint: RedisEndpoint,
+        configuration: Configuration,
+        delegate: any NodeLinkDelegate
+    )
         -> NodeLink
     {
         NodeLink(node, endpoint, configuration, eventLoop, delegate, logger, tlsReloader)

@@ -106,7 +106,8 @@ package struct ClockAudit: Hashable, Sendable {
         let advanced = sample.serverMicroseconds.subtractingSaturating(baseline.serverMicroseconds)
             .multipliedSaturating(by: 1_000)
         let longest = max(0, baseline.sent.nanoseconds(until: sample.received))
-        let shortest = min(longest, max(0, baseline.received.nanoseconds(until: sample.sent)))
+        // Negative if the readings overlap: on another connection, the later reply may have the earlier time.
+        let shortest = min(longest, baseline.received.nanoseconds(until: sample.sent))
         let tolerance = drift.nanoseconds(forTTLNanoseconds: longest)
         let least = advanced.subtractingSaturating(longest)
         let most = advanced.subtractingSaturating(shortest)

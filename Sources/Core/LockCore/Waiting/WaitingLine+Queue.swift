@@ -73,6 +73,7 @@ extension WaitingLine {
         } else if pause != nil, round.number == roundCount {
             // Only the newest round counts: one node may have answered late what the others said long before.
             placeConfirmed(round, at: situation.now, chance: chance)
+            if round.rank < Self.expiryWatcherCount, !round.heldOn.isEmpty { park(in: situation) }
         }
         return takeActions()
     }
@@ -97,6 +98,16 @@ extension WaitingLine {
 
     /// Whether so many nodes keep the place that every release on a quorum wakes the client.
     private var isSureToBeWoken: Bool { (place?.keptBy.count ?? 0) > rules.quorum.nodesThatMayFail }
+
+    /// Sends the attempt ahead for a waiter that is near the front, which saves the round trip after its wake-up.
+    private mutating func park(in situation: Situation) {
+        guard situation.canPark, !situation.isShuttingDown, situation.first?.isPatient == true, pause != nil,
+            isSureToBeWoken
+        else { return }
+        enter(.attempting)
+        isParked = true
+        actions.append(.parkAttempt)
+    }
 
     // MARK: Looking
 
@@ -163,9 +174,10 @@ extension WaitingLine {
     }
 
     /// A node says that it has woken another client, and that so many clients have their turn before this one.
-    package mutating func hinted(rank: Int64, at now: Instant) -> [Action] {
+    package mutating func hinted(rank: Int64, in situation: Situation) -> [Action] {
         guard place != nil, phase != .holding else { return [] }
-        lookSoon(withinNanoseconds: rank * rules.turnNanoseconds, at: now)
+        lookSoon(withinNanoseconds: rank * rules.turnNanoseconds, at: situation.now)
+        park(in: situation)
         return takeActions()
     }
 

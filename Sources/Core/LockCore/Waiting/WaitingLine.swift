@@ -55,6 +55,8 @@ package struct WaitingLine: Hashable, Sendable {
         /// Ask the nodes for the first waiter. Tell `attemptBegan`; if there is no quorum to ask, `attemptPostponed` or
         /// `attemptFailed`.
         case beginAttempt
+        /// Send a fair attempt for the first waiter, which the nodes hold back until it is its turn. Tell `attemptBegan`.
+        case parkAttempt
         /// Release what the attempt may have set; its decision is not wanted.
         case abandonAttempt
         /// Tell the waiter that has just joined that the lock is held.
@@ -130,6 +132,8 @@ package struct WaitingLine: Hashable, Sendable {
         /// The nodes that can be asked, and whose wake-ups arrive.
         package var subscribedNodes: NodeSet
         package var isShuttingDown: Bool
+        /// Whether an attempt can be parked at the nodes now.
+        package var canPark: Bool = false
 
         package init(now: Instant, first: Waiter?, subscribedNodes: NodeSet, isShuttingDown: Bool = false) {
             self.now = now
@@ -152,6 +156,8 @@ package struct WaitingLine: Hashable, Sendable {
     var yieldPolicy: YieldPolicy = YieldPolicy()
     /// When to look at the latest, as a message has said since the last look or attempt.
     var hintedLook: Instant?
+    /// Whether the attempt that is under way is parked.
+    var isParked: Bool = false
     /// How many rounds have sent a place.
     var roundCount = 0
     /// What the event at hand has called for so far.
@@ -218,7 +224,7 @@ extension WaitingLine {
 
     /// Whether the lock is held, or an earlier waiter would get it first, so that there is nothing to try.
     private func isKnownToBeHeld(at now: Instant) -> Bool {
-        guard obstacle == .contended, phase != .idle, phase != .attempting else { return false }
+        guard obstacle == .contended, phase != .idle, phase != .attempting || isParked else { return false }
         return !isCountingOnWakeUp || setbacks.age(at: now) < Self.trustInLookNanoseconds
     }
 
@@ -289,7 +295,7 @@ extension WaitingLine {
     /// The timer goes with the phase: it runs in a pause, and only then.
     mutating func enter(_ next: Phase) {
         if pause != nil { actions.append(.cancelTimer) }
-        phase = next
+        (phase, isParked) = (next, false)
         if let end = pause?.end { actions.append(.setTimer(end)) }
     }
 

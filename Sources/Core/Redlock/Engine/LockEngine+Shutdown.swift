@@ -21,9 +21,11 @@ extension LockEngine {
     /// A release has its quorum before the other nodes have read it, and closing a connection discards unread commands.
     private func disconnectWhenDrained(_ completion: @escaping () -> Void) {
         context.throttle.run(.acquire) { [self] in
-            sender.whenAnswered { [self] in
-                disconnect()
-                completion()
+            waitingRoom.wakeUps.lane.whenAnswered { [self] in
+                sender.whenAnswered { [self] in
+                    disconnect()
+                    completion()
+                }
             }
         }
     }
@@ -42,6 +44,7 @@ extension LockEngine {
     }
 
     private func disconnect() {
+        waitingRoom.wakeUps.lane.close()
         // Sends the commands by which waiters give up their places.
         sender.flush()
         admission.stop()

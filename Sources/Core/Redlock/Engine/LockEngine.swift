@@ -40,7 +40,12 @@ final class LockEngine: @unchecked Sendable {
         nodes = NodeAccess(context: context, sender: sender, electorate: admission)
         releaser = Releaser(nodes: nodes)
         keeper = LeaseKeeper(nodes: nodes, releaser: releaser)
-        waitingRoom = WaitingRoom(nodes: nodes, releaser: releaser, keeper: keeper)
+        waitingRoom = WaitingRoom(
+            nodes: nodes,
+            releaser: releaser,
+            keeper: keeper,
+            lane: ParkingLane(admission: admission)
+        )
         sender.auditor = admission
         admission.observer = self
     }

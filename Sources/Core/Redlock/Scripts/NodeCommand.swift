@@ -17,6 +17,7 @@ package enum NodeCommand {
     case releaseBatch(Batch<Release>)
     case enqueue(Enqueue)
     case leaveQueue(LeaveQueue)
+    case park(Park)
     /// Read the lock and, where there are such, its bucket, its readers and the number of waiters.
     case read(LockKeys)
     /// The same with EVAL_RO, for a user that may not write; it needs Redis 7.0.
@@ -91,6 +92,7 @@ package enum NodeCommand {
         case .releaseBatch(let batch): call(batch.isStandard ? .releaseBatch : .releasePlainBatch, batch)
         case .enqueue(let command): call(command.keys.lock.scripts.enqueue, command)
         case .leaveQueue(let command): call(command.keys.lock.scripts.leaveQueue, command)
+        case .park(let command): call(.park, command)
         case .read(let keys): call(keys.profile.isStandard ? .read : .readPlain, keys)
         case .readOnly(let keys):
             let script: CommandScript<LockKeys> = keys.profile.isStandard ? .read : .readPlain

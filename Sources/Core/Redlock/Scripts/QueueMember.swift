@@ -6,8 +6,7 @@
 ///     channel  redlock:wake:0123456789abcdef
 ///     message  0 x redlock:queue:report    the rank, that name, and the key of the queue
 ///
-/// Rank 0 says that it is the turn of this client. Rank n says that n clients have their turn before it. Clients of all
-/// versions read and write this form on the same nodes.
+/// Rank 0 says that it is the turn of this client. Rank n says that n clients have their turn before it.
 package struct QueueMember: Hashable, Sendable {
     /// Which place of a client a message is for: its name for the place, and the queue.
     struct Address: Hashable, Comparable {
@@ -65,6 +64,9 @@ package struct QueueMember: Hashable, Sendable {
         (keys.profile.wakeChannel(of: client), "\(rank) \(placeName) \(keys[.queue])")
     }
 
+    /// The key of the list that a wake-up also pushes to, for a parked attempt.
+    func mailbox(in keys: LockKeys) -> String { "\(keys.profile.keyPrefix)\(Self.channelInfix)\(text) \(keys[.queue])" }
+
     package var isReader: Bool { placeName == Self.readerMark }
 
     /// What messages call its place in the queue with this key.
@@ -73,6 +75,9 @@ package struct QueueMember: Hashable, Sendable {
 
 /// The same form, as the nodes read and write it.
 extension Lua {
+    /// The list on which a parked attempt of the member blocks; see `QueueMember.mailbox(in:)`.
+    static func mailbox(of member: String) -> String { "channels .. \(member) .. ' ' .. queue" }
+
     /// Whether a member waits to share the lock.
     static func isReader(_ member: String) -> String {
         let place = QueueMember.clientLength + 1

@@ -36,7 +36,8 @@ package struct Script: Sendable {
             CommandScript.enrol.script, CommandScript.replaceRecord.script, CommandScript.removeForeign.script,
             CommandScript.raiseBuckets.script, CommandScript.readBuckets.script, CommandScript.rehearse.script,
         ]
-        let ofLocks = LockScripts.all.flatMap(\.scripts) + [CommandScript.acquireBatch.script]
+        let ofLocks =
+            LockScripts.all.flatMap(\.scripts) + [CommandScript.acquireBatch.script, CommandScript.park.script]
         var digests: Set<String> = []
         return (preloaded + compatible + ofLocks + ofOperators)
             .filter { digests.insert($0.digest).inserted }

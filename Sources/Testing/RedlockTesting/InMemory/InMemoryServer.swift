@@ -43,7 +43,7 @@ final class InMemoryServer {
         case .read(let keys), .readOnly(let keys): return read(keys)
         case .raise(let command): return .integer(isHeld(command.keys, by: command.ownerToken) ? 1 : 0)
         // A single node never lags behind a quorum, and this one has no foreign data.
-        case .repair, .removeForeign: return .integer(0)
+        case .repair, .removeForeign, .park: return .integer(0)
         case .raiseBuckets(let command): return .integer(raise(command))
         case .readBuckets: return .array([.integer(0), .integer(clock())])
         case .rehearse: return .array([])

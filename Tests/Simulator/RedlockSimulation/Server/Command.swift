@@ -29,6 +29,8 @@ package enum Command: String, CaseIterable, Sendable {
     case getSeveral = "MGET"
     case getAllFields = "HGETALL"
     case publish = "PUBLISH"
+    case push = "RPUSH"
+    case blockingPop = "BLPOP"
     case score = "ZSCORE"
     case countScores = "ZCARD"
     case removeRangeByScore = "ZREMRANGEBYSCORE"
@@ -86,8 +88,8 @@ package enum Command: String, CaseIterable, Sendable {
         switch self {
         case .time: wordCount == 1
         case .get, .getAllFields, .remainingLife, .countScores: wordCount == 2
-        case .loadScript, .publish, .rank, .score, .wait: wordCount == 3
-        case .findScripts, .getFields: wordCount >= 3
+        case .blockingPop, .loadScript, .publish, .rank, .score, .wait: wordCount == 3
+        case .findScripts, .getFields, .push: wordCount >= 3
         case .removeRangeByScore: wordCount == 4
         case .information, .ping: wordCount >= 1
         case .delete, .exists, .getSeveral, .scan, .subscribe: wordCount >= 2
@@ -115,7 +117,9 @@ package enum Command: String, CaseIterable, Sendable {
     /// Whether it may change keys.
     var isWrite: Bool {
         switch self {
-        case .addScore, .delete, .setFields, .removeMember, .removeRangeByScore, .set, .setEnd, .setLife: true
+        case .addScore, .blockingPop, .push, .delete, .setFields, .removeMember, .removeRangeByScore, .set, .setEnd,
+            .setLife:
+            true
         default: false
         }
     }
@@ -123,7 +127,7 @@ package enum Command: String, CaseIterable, Sendable {
     /// Whether it may need memory.
     var isGrowing: Bool {
         switch self {
-        case .addScore, .setFields, .set: true
+        case .addScore, .push, .setFields, .set: true
         default: false
         }
     }

@@ -14,6 +14,7 @@ struct SimulatedKeys {
         case text(String)
         /// A sorted set.
         case scores(SimulatedScores)
+        case list([String])
         /// A hash.
         case fields([String: String])
         /// Something else that is no string, such as a set.
@@ -29,7 +30,7 @@ struct SimulatedKeys {
             switch self {
             case .integer(let number): String(number)
             case .text(let text): text
-            case .scores, .fields, .collection: nil
+            case .scores, .list, .fields, .collection: nil
             }
         }
     }

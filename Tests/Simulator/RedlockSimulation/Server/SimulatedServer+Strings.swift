@@ -6,7 +6,7 @@ extension SimulatedServer {
         switch keys.entry(words[1])?.value {
         case .text(let text): return .text(text)
         case .integer(let number): return .digits(number)
-        case .scores, .fields, .collection: throw .wrongType
+        case .scores, .list, .fields, .collection: throw .wrongType
         case nil: return .null
         }
     }

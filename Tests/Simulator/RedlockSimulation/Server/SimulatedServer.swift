@@ -201,6 +201,8 @@ package final class SimulatedServer {
         case .loadScript: return try load(words)
         case .ping: return .status("PONG")
         case .publish: return publish(words)
+        case .push: return try push(words)
+        case .blockingPop: return try pop(words)
         case .range: return try range(words)
         case .rangeByScore: return try rangeByScore(words)
         case .rank: return try rank(words)

@@ -238,6 +238,9 @@ final class SimulatedConnection {
     private var deadlineAtHand: Int64?
     private var deadlineTimer: SimulatedTimer?
     private var state = State.open
+    /// The BLPOP that the node has not answered, and the commands behind it.
+    private var blocking: (commands: [SimulatedCommand], number: Int)?
+    private var blockCount: Int = 0
     private var isCutOff = false
     private var losesCommands = false
     private var lastArrivalAtNode: Int64 = 0
@@ -299,8 +302,23 @@ final class SimulatedConnection {
 
     // MARK: At the node
 
-    private func carryOut(_ commands: [SimulatedCommand]) {
-        var replies = commands.map { link.node.execute($0, from: process.number, primary: primary) }
+    private func carryOut(_ commands: [SimulatedCommand], isTimedOut: Bool = false) {
+        guard blocking == nil else {
+            blocking?.commands += commands
+            return
+        }
+        var (commands, replies): ([SimulatedCommand], [RESPValue]) = (commands, [])
+        for (index, command) in commands.enumerated() {
+            let reply: RESPValue = link.node.execute(command, from: process.number, primary: primary)
+            if reply == .null, let timeout = command.blockingNanoseconds, !(index == 0 && isTimedOut) {
+                block(Array(commands[index...]), for: timeout)
+                commands.removeLast(commands.count - index)
+                break
+            }
+            replies.append(reply)
+        }
+        defer { for other in link.node.blocked { other.resumeIfPushed() } }
+        guard !replies.isEmpty else { return }
         // A process that closed the connection is not answered, but what it sent has been done.
         guard state == .open else { return }
         var breaksOff = false
@@ -323,6 +341,30 @@ final class SimulatedConnection {
             if !replies.isEmpty { received(replies) }
             if breaksOff { end(NodeFailure(.closed, "the server closed the connection")) }
         }
+    }
+
+    /// Redis notices a timeout at its next tick, within 100 ms.
+    private func block(_ commands: [SimulatedCommand], for nanoseconds: Int64) {
+        blockCount += 1
+        blocking = (commands, blockCount)
+        link.node.blocked.append(self)
+        world.schedule(after: nanoseconds + world.number(in: 0...100_000_000)) { [self, number = blockCount] in
+            link.node.enter(life) { [self] in if blocking?.number == number { resume(isTimedOut: true) } }
+        }
+    }
+
+    private func resumeIfPushed() {
+        guard case .plain(let words) = blocking?.commands[0].command,
+            link.node.server.lifeMilliseconds(at: words[1]) != nil
+        else { return }
+        resume(isTimedOut: false)
+    }
+
+    /// A server discards the commands of a blocked client that it knows to be gone.
+    private func resume(isTimedOut: Bool) {
+        link.node.blocked.removeAll { $0 === self }
+        guard let commands = blocking.take()?.commands, state == .open || !link.route.isOpen(.toNode) else { return }
+        carryOut(commands, isTimedOut: isTimedOut)
     }
 
     func arrive(_ work: @escaping () -> Void) {

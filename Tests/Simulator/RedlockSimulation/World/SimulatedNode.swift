@@ -17,6 +17,12 @@ package final class SimulatedCommand {
         self.isWhole = isWhole
         self.recordID = recordID
     }
+
+    /// The timeout of a BLPOP.
+    var blockingNanoseconds: Int64? {
+        guard case .plain(let words) = command, words[0] == "BLPOP" else { return nil }
+        return Double(words[2]).map { Int64($0 * 1e9) }
+    }
 }
 
 /// A key as it was before a command.
@@ -57,6 +63,8 @@ package final class SimulatedNode {
     package private(set) var server: SimulatedServer
     /// The servers that have been primary, oldest first; a connection is bound to one by its index.
     private var primaries: [SimulatedServer] = []
+    /// The connections that block on a list.
+    var blocked: [SimulatedConnection] = []
     /// A new connection may reach any primary from this index on.
     package var oldestAdvertised: Int = 0
     /// A proxy has moved the open connections of earlier primaries to this one.
@@ -185,7 +193,7 @@ package final class SimulatedNode {
     package func kill() {
         isUp = false
         life += 1
-        waiting = []
+        (waiting, blocked) = ([], [])
         subscriptions = []
     }
 
@@ -265,6 +273,7 @@ extension NodeCommand {
         case .raiseBuckets(let command): "raise the buckets \(command.fields)"
         case .readBuckets: "read the buckets"
         case .rehearse: "rehearse"
+        case .park(let command): "\(command.isEnding ? "unpark" : "park") at \(command.keys.summary)"
         case .acquireBatch, .releaseBatch: "together: " + parts.map(\.summary).joined(separator: ", ")
         case .time: "time"
         case .plain(let words): words.joined(separator: " ")

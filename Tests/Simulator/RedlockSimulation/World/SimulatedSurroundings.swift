@@ -13,6 +13,7 @@ package final class SimulatedSurroundings: Surroundings {
     private var subscriptions: [SimulatedSubscription] = []
     private var listener: (any SubscriptionLinkDelegate)?
     private var linkConfiguration: SimulatedLink.Configuration?
+    private weak var side: SimulatedSurroundings?
     private let origin = ContinuousClock.now
     /// Who looks on when the client sends a command to a node.
     package var observer: ((_ node: Int, NodeCommand) -> Void)?
@@ -52,6 +53,34 @@ package final class SimulatedSurroundings: Surroundings {
                 delegate: delegate
             )
         }
+    }
+
+    package func makeSideConnections(
+        handshake: [[String]],
+        replyTimeoutNanoseconds: Int64,
+        delegate: any NodeLinkDelegate
+    )
+        -> (any Surroundings)?
+    {
+        let configuration = SimulatedLink.Configuration(
+            connectTimeoutNanoseconds: linkConfiguration?.connectTimeoutNanoseconds ?? 0,
+            replyTimeoutNanoseconds: replyTimeoutNanoseconds,
+            handshake: handshake.map { SimulatedCommand(.plain($0)) }
+        )
+        let side = SimulatedSurroundings(process: process, nodes: nodes)
+        side.observer = observer
+        side.links = links.map {
+            SimulatedLink(
+                place: $0.place,
+                node: $0.node,
+                route: $0.route,
+                process: process,
+                configuration: configuration,
+                delegate: delegate
+            )
+        }
+        self.side = side
+        return side
     }
 
     package var now: Instant { process.now }
@@ -111,6 +140,7 @@ package final class SimulatedSurroundings: Surroundings {
     /// Has the connections to a node break.
     package func breakOff(_ node: Int) {
         links[node].breakOff()
+        side?.breakOff(node)
         if subscriptions.indices.contains(node) { subscriptions[node].breakOff() }
     }
 
@@ -125,6 +155,7 @@ package final class SimulatedSurroundings: Surroundings {
     package func replyDelayNanoseconds(of node: Int) -> Int64 { links[node].replyDelay }
 
     func cutOff() {
+        side?.cutOff()
         for link in links { link.cutOff() }
         for subscription in subscriptions { subscription.cutOff() }
         listener = nil

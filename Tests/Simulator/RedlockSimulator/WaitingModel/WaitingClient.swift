@@ -54,6 +54,7 @@ struct WaitingClient: Hashable {
     private var turnOfOthers: Instant?
     /// Numbers attempts and rounds.
     private(set) var serial = 0
+    var parksLeft = 0
 
     init(number: Int, quorum: Quorum) {
         self.number = number
@@ -134,7 +135,10 @@ struct WaitingClient: Hashable {
 
     mutating func receiveWakeUp(rank: Int64, from node: Int, at now: Instant) {
         let situation = situation(now)
-        perform(rank == 0 ? line.woken(by: node, in: situation, chance: chance) : line.hinted(rank: rank, at: now), now)
+        perform(
+            rank == 0 ? line.woken(by: node, in: situation, chance: chance) : line.hinted(rank: rank, in: situation),
+            now
+        )
     }
 
     mutating func toggleSubscription(to node: Int, at now: Instant) {
@@ -194,6 +198,9 @@ struct WaitingClient: Hashable {
         for action in actions {
             switch action {
             case .beginAttempt: beginAttempt(at: now)
+            case .parkAttempt:
+                parksLeft -= 1
+                beginAttempt(isParked: true, at: now)
             case .abandonAttempt:
                 if let attempt = attempt.take() {
                     send(.release(attempt: attempt.number), to: attempt.round.mayHoldKey)
@@ -218,14 +225,15 @@ struct WaitingClient: Hashable {
         links = links.map { Link(commands: $0.commands, answers: $0.answers.filter(awaits), wakeUps: $0.wakeUps) }
     }
 
-    private mutating func beginAttempt(at now: Instant) {
+    /// A parked attempt is a fair one that the nodes carry out at any time.
+    private mutating func beginAttempt(isParked: Bool = false, at now: Instant) {
         guard let first = waiters.first, attempt == nil, lease == nil else { return hasAskedTwice = true }
         let ticket = placeTicket ?? (first.waiter.isFair ? first.ticket : nil)
         let round = AcquireRound(quorum: line.rules.quorum, timing: Self.timing, start: now)
         serial += 1
         attempt = Attempt(number: serial, hasTurn: ticket != nil, round: round)
         line.attemptBegan()
-        send(.acquire(attempt: serial, ticket: ticket, isFair: first.waiter.isFair), to: allNodes)
+        send(.acquire(attempt: serial, ticket: ticket, isFair: isParked || first.waiter.isFair), to: allNodes)
     }
 
     private mutating func send(_ command: QueueNode.Command, to nodes: NodeSet) {
@@ -235,7 +243,9 @@ struct WaitingClient: Hashable {
     private var allNodes: NodeSet { NodeSet(firstNodes: links.count) }
 
     private func situation(_ now: Instant) -> WaitingLine.Situation {
-        WaitingLine.Situation(now: now, first: waiters.first?.waiter, subscribedNodes: subscribedNodes)
+        var situation = WaitingLine.Situation(now: now, first: waiters.first?.waiter, subscribedNodes: subscribedNodes)
+        situation.canPark = parksLeft > 0
+        return situation
     }
 
     /// The pauses of the two clients differ, as they do by chance.

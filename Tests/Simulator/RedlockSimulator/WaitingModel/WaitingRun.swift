@@ -58,6 +58,10 @@ extension WaitingRun {
             name: "a waiter that does not wait, a lost lease, a lost subscription",
             bounds: .init(tasks: [[plain, impatient], [plain]], earlyTimers: 1, lostSubscriptions: 1, lostLeases: 1)
         ),
+        WaitingRun(
+            name: "parked attempts",
+            bounds: .init(tasks: [[plain, plain], [plain]], earlyTimers: 1, departures: 1, lostWakeUps: 1, parks: 2)
+        ),
         WaitingRun(name: "two nodes, split votes, 5 rounds each", bounds: .init(nodeCount: 2, mostRounds: 5)),
         WaitingRun(
             name: "two nodes, faults",

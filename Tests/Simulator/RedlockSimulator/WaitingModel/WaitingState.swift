@@ -25,6 +25,8 @@ struct WaitingBounds: Hashable {
     var doubledWakeUps = 0
     var lostSubscriptions = 0
     var lostLeases = 0
+    /// How many attempts each client may park.
+    var parks = 0
     /// How many clients may die while they wait.
     var crashes = 0
 }
@@ -50,6 +52,7 @@ struct WaitingState: Hashable {
         left = bounds
         nodes = Array(repeating: QueueNode(), count: bounds.nodeCount)
         clients = bounds.tasks.indices.map { WaitingClient(number: $0, quorum: Quorum(majorityOf: bounds.nodeCount)) }
+        for client in clients.indices { clients[client].parksLeft = bounds.parks }
     }
 
     /// Whether nothing is on its way.

@@ -22,7 +22,7 @@ extension HeldLease {
             footprint.timing == terms.timing
         else { return nil }
         guard !isBlockUsedUp else { return nil }
-        guard footprint.start.nanoseconds(until: now) < context.configuration.handOverTime.nanoseconds else {
+        guard grant.began.nanoseconds(until: now) < context.configuration.handOverTime.nanoseconds else {
             return nil
         }
         let least: Int64 = terms.timing.leastRemainingNanoseconds + next.terms.cancellationMarginNanoseconds

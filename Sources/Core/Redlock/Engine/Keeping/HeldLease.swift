@@ -121,7 +121,7 @@ final class HeldLease: @unchecked Sendable {
         terms = operation.terms
         canceller = operation.canceller
         isRenewed = terms.renewal == .automatic
-        granted = previous == nil ? grant.footprint.start : context.now
+        granted = previous == nil ? grant.began : context.now
         holdEnd = terms.maximumHoldNanoseconds.map(granted.advanced(byNanoseconds:)) ?? .never
         lastExtensions = previous?.lastExtensions ?? []
         state = Mutex(

@@ -4,7 +4,7 @@ import LockCore
 
 /// What a quorum has granted to an attempt.
 ///
-/// Only `AcquireAttempt` makes one, from the decision of its round.
+/// Only the decision of an `AcquireRound` makes one.
 struct QuorumGrant {
     let footprint: Footprint
     let validUntil: Instant
@@ -12,4 +12,6 @@ struct QuorumGrant {
     ///
     /// Nil in the compatible profile, and for a share.
     let tokens: ClosedRange<Int64>?
+    /// From when the lock counts as held; the time for which an attempt was parked is no part of that.
+    let began: Instant
 }

@@ -24,6 +24,7 @@ final class Footprint {
     var repaired: NodeSet = []
     /// Whether nothing may set the key any more: a release is on its way, or another process has the owner token.
     var isClosed = false
+    var isGivenAway: Bool = false
 
     init(lock: LockKind, ownerToken: OwnerToken, timing: LeaseTiming, start: Instant) {
         self.lock = lock

@@ -87,7 +87,7 @@ final class Releaser {
 
     /// Leaves the keys to the process that has the owner token now: it must not lose them to a late release.
     func giveAway(_ footprint: Footprint) {
-        footprint.isClosed = true
+        (footprint.isClosed, footprint.isGivenAway) = (true, true)
         ledger.giveAway(footprint.ownerToken, until: surelyExpired(footprint.timing), now: context.now)
     }
 

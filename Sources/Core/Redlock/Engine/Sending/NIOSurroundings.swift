@@ -83,6 +83,27 @@ final class NIOSurroundings: Surroundings {
         peers = links.map(PeerLinks.init)
     }
 
+    private init(
+        beside main: NIOSurroundings,
+        _ configuration: NodeLink.Configuration,
+        _ delegate: any NodeLinkDelegate
+    ) {
+        (endpoints, routedNodes, eventLoop, logger) = (main.endpoints, main.routedNodes, main.eventLoop, main.logger)
+        linkConfiguration = configuration
+        links = main.links.map {
+            $0.sibling(node: $0.node, endpoint: $0.endpoint, configuration: configuration, delegate: delegate)
+        }
+    }
+
+    func makeSideConnections(handshake: [[String]], replyTimeoutNanoseconds: Int64, delegate: any NodeLinkDelegate)
+        -> (any Surroundings)?
+    {
+        var configuration: NodeLink.Configuration = linkConfiguration
+        (configuration.handshakeCommands, configuration.adaptsToLatency) = (handshake, false)
+        configuration.replyTimeout = .nanoseconds(replyTimeoutNanoseconds)
+        return NIOSurroundings(beside: self, configuration, delegate)
+    }
+
     // MARK: Time and chance
 
     /// The clock of the origin and of every lease: it runs on while the machine sleeps.

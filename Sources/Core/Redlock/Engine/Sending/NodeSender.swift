@@ -67,9 +67,10 @@ final class NodeSender: CommandSending {
     /// The node whose failure a receiver is told at this moment.
     private var failing: (node: Int, failure: NodeFailure)?
 
-    init(context: EngineContext) {
+    /// - Parameter connections: by default, the main connections of the client.
+    init(context: EngineContext, connections: (any Surroundings)? = nil) {
         self.context = context
-        surroundings = context.surroundings
+        surroundings = connections ?? context.surroundings
         verifiesVotes = context.profile.isStandard
         tasksWorthAWrite = context.configuration.tasksWorthAWrite
         sendsBatches = context.configuration.sendsBatches
@@ -238,7 +239,7 @@ final class NodeSender: CommandSending {
             if !durable.isEmpty, let command = auditor?.persistenceCommand(for: durable) {
                 _ = append(.plain(command), .digest, to: durable, awaiting: .persistence)
             }
-            _ = append(.time, .digest, to: exchange(&nodesToTime, with: []), awaiting: .time(sent: surroundings.now))
+            _ = append(.time, .digest, to: exchange(&nodesToTime, with: []), awaiting: .time(sent: context.now))
         }
         surroundings.flush(nodes)
     }
@@ -398,7 +399,7 @@ extension NodeSender: ReplyReceiver {
 
     private func verifyVotes(in backlog: Backlog, by time: RESPValue, sent: Instant, node: Int) {
         guard let serverMicroseconds = time.serverMicroseconds else { return timeIsMissing(in: time, from: node) }
-        let sample = ClockSample(sent: sent, received: surroundings.now, serverMicroseconds: serverMicroseconds)
+        let sample = ClockSample(sent: sent, received: context.now, serverMicroseconds: serverMicroseconds)
         if sent.nanoseconds(until: sample.received) > context.nodeTimeoutNanoseconds,
             rereadsClock(of: node, after: sample)
         {

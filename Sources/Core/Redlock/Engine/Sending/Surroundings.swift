@@ -46,6 +46,10 @@ package protocol Surroundings: AnyObject {
     /// sleeps. The work must look at `now`.
     func schedule(at instant: Instant, _ work: @escaping () -> Void) -> any LoopTimer
 
+    /// Second connections to the same nodes, not connected yet, for commands that block; nil if there can be none.
+    func makeSideConnections(handshake: [[String]], replyTimeoutNanoseconds: Int64, delegate: any NodeLinkDelegate)
+        -> (any Surroundings)?
+
     /// Begins to connect; from then on, the engine is told which nodes can be used.
     func connect()
 
@@ -105,6 +109,14 @@ extension Surroundings {
     package func endpoint(of node: Int) -> RedisEndpoint? { nil }
     package func primaryAddress(of node: Int) -> String? { nil }
     package func seekSuccessor(of node: Int) {}
+
+    package func makeSideConnections(
+        handshake: [[String]],
+        replyTimeoutNanoseconds: Int64,
+        delegate: any NodeLinkDelegate
+    )
+        -> (any Surroundings)?
+    { nil }
     package func surveySentinels(of node: Int, completion: @escaping (SentinelMonitoring?) -> Void) { completion(nil) }
     package func reconnect(to node: Int, afterNanoseconds interval: Int64) {}
     package func replyDelayNanoseconds(of node: Int) -> Int64 { 0 }

@@ -36,6 +36,8 @@ final class AcquireAttempt: RoundReceiver {
     private var untried: NodeSet = []
     /// The nodes whose buckets were restored for this attempt.
     private var restored: NodeSet = []
+    /// Whether it was sent through the `ParkingLane`, where no release can follow it.
+    private(set) var isParked: Bool = false
     /// Nil after the decision, and when no task wants the lock any more.
     private var observer: LineDriver?
     private let nodes: NodeAccess
@@ -66,14 +68,16 @@ final class AcquireAttempt: RoundReceiver {
     // MARK: Asking
 
     /// Asks the nodes that have a vote; the untried nodes are asked later, the others cannot be.
-    func send() {
+    func send(parkedAs member: QueueMember? = nil, in lane: ParkingLane) {
         let (voting, electorate) = (nodes.electorate.votingNodes, nodes.electorate)
         untried = electorate.untriedNodes
         let absent = nodes.context.allNodes.subtracting(voting).subtracting(untried)
         if !absent.isEmpty { findings.problems = electorate.problems(of: absent) }
         for node in absent { count(.refused, by: node) }
         footprint.asked = voting
-        nodes.send(.acquire(command), to: voting, receiver: self)
+        guard let member else { return nodes.send(.acquire(command), to: voting, receiver: self) }
+        isParked = true
+        lane.send(command, of: member, to: voting, receiver: self)
     }
 
     /// Asks a node that was not connected when the attempt began, as if the command had been on its way all the time;
@@ -134,6 +138,7 @@ final class AcquireAttempt: RoundReceiver {
 
     func received(_ reply: RESPValue, from node: Int) {
         guard nodes.context.profile.isStandard else { return receivedFromPlainCommand(reply, from: node) }
+        if reply.integer ?? 1 > 0 { releaseAgainIfOvertaken(on: node) }
         switch Acquire.Reply(reply, to: command.keys.lock) {
         case .granted(let token, let slot):
             guard nodes.electorate.countsVote(of: node, under: command.recordIDs[node]) else {
@@ -186,7 +191,13 @@ final class AcquireAttempt: RoundReceiver {
     }
 
     func failed(_ failure: NodeFailure, at node: Int) {
+        releaseAgainIfOvertaken(on: node)
         doubt(node, failure.message)
+    }
+
+    /// The release of a parked attempt travels on the main connection, and may arrive first.
+    private func releaseAgainIfOvertaken(on node: Int) {
+        if isParked, footprint.isClosed, !footprint.isGivenAway { release(from: node) }
     }
 
     private func noteHolder(of name: Int, lifeNanoseconds: Int64?) {
@@ -215,6 +226,10 @@ final class AcquireAttempt: RoundReceiver {
         // A release was sent behind the question already; or the lease was given away, and its token is no longer ours.
         guard !footprint.isClosed else { return }
         footprint.takenBack.insert(node)
+        release(from: node)
+    }
+
+    private func release(from node: Int) {
         let order = ReleaseOrder(
             lock: footprint.lock,
             tokens: NodeTokens(footprint.ownerToken),
@@ -267,7 +282,8 @@ final class AcquireAttempt: RoundReceiver {
             let grant = QuorumGrant(
                 footprint: footprint,
                 validUntil: validUntil,
-                tokens: token.map { $0...$0 + command.tokenCount - 1 }
+                tokens: token.map { $0...$0 + command.tokenCount - 1 },
+                began: isParked ? nodes.context.now : round.start
             )
             observer.take()?.attemptSucceeded(self, grant)
         case .end(.failed(let reason)):

@@ -58,11 +58,13 @@ final class JointAttempt: JointRound {
             let tokens: ClosedRange<Int64> = token...token + template.tokenCount - 1
             for case let operation? in members {
                 guard let footprint = operation.footprint else { continue }
-                room.serve(
-                    operation,
-                    QuorumGrant(footprint: footprint, validUntil: validUntil, tokens: tokens),
-                    at: now
+                let grant = QuorumGrant(
+                    footprint: footprint,
+                    validUntil: validUntil,
+                    tokens: tokens,
+                    began: round.start
                 )
+                room.serve(operation, grant, at: now)
             }
         default: return false
         }

@@ -40,6 +40,10 @@ extension LineDriver {
             return room.postponeAttempt(of: self)
         }
         guard throttling == .starting || context.throttle.hasRoom else { return queueAttempt() }
+        sendAttempt(for: operation, isParked: false)
+    }
+
+    func sendAttempt(for operation: AcquireOperation, isParked: Bool) {
         // The validity of the lease counts from here, before anything is sent.
         let round: AcquireRound = AcquireRound(
             quorum: context.quorum,
@@ -47,7 +51,12 @@ extension LineDriver {
             start: context.now,
             looksForSplitVotes: !operation.isPatient
         )
-        let command: Acquire = command(for: operation)
+        var command: Acquire = command(for: operation)
+        if isParked {
+            // It must not pass other waiters when its time is over, and its proposal ages meanwhile.
+            command.turn?.isFair = true
+            command.proposal.toleranceMicroseconds += context.nodeTimeoutNanoseconds / 1_000
+        }
         let footprint: Footprint = Footprint(
             lock: lock,
             ownerToken: command.ownerToken,
@@ -59,8 +68,8 @@ extension LineDriver {
         // The set may have changed while the line waited.
         line.rules.quorum = context.quorum
         line.attemptBegan()
-        if !electorate.untriedNodes.isEmpty { room.askUntriedNodesLater(for: attempt) }
-        attempt.send()
+        if !room.nodes.electorate.untriedNodes.isEmpty { room.askUntriedNodesLater(for: attempt) }
+        attempt.send(parkedAs: isParked ? place?.member : nil, in: room.wakeUps.lane)
     }
 
     private func queueAttempt() {
@@ -177,6 +186,7 @@ extension LineDriver {
         carryOver.firstSlot = attempt.firstSlotOfNextAttempt
         carryOver.findings = AttemptFindings()
         carryOver.wasGranted = true
+        if attempt.isParked { context.reporter.wokenUp() }
         perform(line.attemptSucceeded(nodesWithoutPlace: attempt.nodesWithoutPlace))
         serve(operation, with: HeldLease(grant, for: operation, room: room))
         // Waiters that do not wait have hoped for this attempt. For a share or a slot, each gets one of its own.
@@ -187,6 +197,9 @@ extension LineDriver {
     func attemptFailed(_ attempt: AcquireAttempt, _ reason: AcquireRound.Failure) {
         self.attempt = nil
         carryOver.firstSlot = attempt.firstSlotOfNextAttempt
-        attemptFailed(reason, attempt.findings)
+        guard attempt.isParked else { return attemptFailed(reason, attempt.findings) }
+        // The lock was held when the attempt was parked, and a failure of the lane says nothing about the nodes.
+        room.wakeUps.lane.attemptFailed()
+        attemptFailed(.contended, AttemptFindings(holder: attempt.findings.holder))
     }
 }

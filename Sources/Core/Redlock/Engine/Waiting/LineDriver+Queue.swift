@@ -96,9 +96,12 @@ extension LineDriver {
     // MARK: Events
 
     func received(_ wakeUp: QueueMember.WakeUp, from node: Int) {
-        guard wakeUp.rank == 0 else { return perform(line.hinted(rank: wakeUp.rank, at: context.now)) }
+        guard wakeUp.rank == 0 else { return perform(line.hinted(rank: wakeUp.rank, in: situation)) }
         let actions = line.woken(by: node, in: situation, chance: chance)
-        if actions.contains(.beginAttempt) { context.reporter.wokenUp() }
+        if actions.contains(.beginAttempt) {
+            context.reporter.wokenUp()
+            if lock.isExclusive { room.wakeUps.lane.noteWakeUp() }
+        }
         perform(actions)
     }
 

@@ -47,12 +47,17 @@ final class LineDriver {
     }
 
     var situation: WaitingLine.Situation {
-        WaitingLine.Situation(
+        var situation: WaitingLine.Situation = WaitingLine.Situation(
             now: context.now,
             first: waiters.first?.asWaiter,
             subscribedNodes: room.wakeUps.subscribedNodes.intersection(room.nodes.sender.connectedNodes),
             isShuttingDown: context.isShuttingDown
         )
+        // The end of a minimum hold stands in the owner token, and so must be known when the attempt is sent.
+        situation.canPark =
+            place != nil && lock.isExclusive && waiters.first?.terms.minimumHoldNanoseconds == nil
+            && room.wakeUps.lane.isFree
+        return situation
     }
 
     func chance() -> UInt64 { context.surroundings.randomBits() }
@@ -64,7 +69,10 @@ final class LineDriver {
         for action in actions {
             switch action {
             case .beginAttempt: beginAttempt()
-            case .abandonAttempt: attempt.take()?.abandon()
+            case .parkAttempt: if let operation = waiters.first { sendAttempt(for: operation, isParked: true) }
+            case .abandonAttempt:
+                if attempt?.isParked == true { room.wakeUps.lane.unpark() }
+                attempt.take()?.abandon()
             case .refuseNewcomer: if let newcomer = waiters.last { room.giveUp(newcomer) }
             case .setTimer(let due): setTimer(at: due)
             case .cancelTimer: timer.take()?.cancel()

@@ -32,12 +32,12 @@ final class WaitingRoom {
     /// Attempts that are to ask nodes which are not connected yet; emptied when every node was tried.
     private var attemptsAwaitingNodes: [AcquireAttempt] = []
 
-    init(nodes: NodeAccess, releaser: Releaser, keeper: LeaseKeeper) {
+    init(nodes: NodeAccess, releaser: Releaser, keeper: LeaseKeeper, lane: ParkingLane) {
         self.nodes = nodes
         self.releaser = releaser
         self.keeper = keeper
         context = nodes.context
-        wakeUps = WakeUps(context: context)
+        wakeUps = WakeUps(context: context, lane: lane)
         explainer = RefusalExplainer(nodes: nodes)
     }
 

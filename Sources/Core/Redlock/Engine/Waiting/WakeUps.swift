@@ -10,6 +10,8 @@ final class WakeUps: SubscriptionLinkDelegate {
     static let callPrefix: String = "call:"
 
     private let context: EngineContext
+    /// Lives no longer than the subscriptions.
+    let lane: ParkingLane
     /// The nodes whose messages arrive.
     private(set) var subscribedNodes: NodeSet = []
     /// The lines that have a place, by what messages call it.
@@ -24,8 +26,8 @@ final class WakeUps: SubscriptionLinkDelegate {
     private var callListenerCount: Int = 0
     private var lastCall: [UInt8] = []
 
-    init(context: EngineContext) {
-        self.context = context
+    init(context: EngineContext, lane: ParkingLane) {
+        (self.context, self.lane) = (context, lane)
     }
 
     // MARK: Places
@@ -68,6 +70,7 @@ final class WakeUps: SubscriptionLinkDelegate {
             guard isIdle else { return }
             (idleTimer, isListening, subscribedNodes) = (nil, false, [])
             context.surroundings.stopListening()
+            lane.close()
         }
     }
 

@@ -46,6 +46,8 @@ extension Lua {
                 if not receivers then return 0 end
                 if receivers > 0 then
                     redis.pcall('SET', turn, first, 'PX', turnTime)
+                    local mailbox = \(mailbox(of: "first"))
+                    \(ring)
                     local areReaders = \(isReader("first"))
                     local rank = 0
                     for _, other in ipairs(waiting) do
@@ -67,6 +69,10 @@ extension Lua {
             return 0
         end
         """
+
+    /// Lets an attempt go on that is parked on `mailbox`. Needs `turnTime`.
+    static let ring: String =
+        "if redis.pcall('RPUSH', mailbox, '') == 1 then redis.pcall('PEXPIRE', mailbox, turnTime) end"
 
     /// Calls `wake` for a release.
     ///
