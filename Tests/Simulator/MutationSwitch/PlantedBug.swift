@@ -31,7 +31,11 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     /// The token is the first that was answered instead of the highest.
     case tokenOfFirstAnswer
     /// A counter that was lost goes on from the client's wall clock, if that is not wildly off.
-    case seededByWallClock
+    case proposedByWallClock
+    /// A batch is granted although a node would have to raise its buckets.
+    case jointRoundSkipsRaise
+    /// A grant on the parking lane stays, because its release arrived before it.
+    case parkedGrantNotReleased
 
     // MARK: Operator actions
 
@@ -53,8 +57,12 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case persistedMarkerTrusted
     /// An enrolment does not restore fences that are ahead of the clock.
     case raisedFenceForgotten
-    /// Counters are trusted after a durable restart, although the files may be old.
-    case restoredCountersTrusted
+    /// Buckets ahead of the clock are trusted after a restart, although the files may be old.
+    case staleBucketsTrusted
+    /// An upgrade forgets the counters of the earlier release.
+    case countersNotConverted
+    /// A node votes under a record of the earlier release.
+    case olderFormatAdmitted
     /// An update writes the new list before it has retired the old one.
     case oldListNotRetired
 
@@ -258,8 +266,6 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case forkNotAwaited
     /// A new primary extends leases while the old one can grant them.
     case extendedDuringFork
-    /// Counters continue after a fork or a change of the set.
-    case countersNotReseeded
     /// An open connection is trusted to reach the same primary.
     case swapOverlooked
     /// A vote counts without a check of the eviction counter.

@@ -30,8 +30,6 @@ extension Mutant {
         "releaseNotRetried": 6_632,
         "repair takes the lock of another holder": 1_655,
         "repairNotReleased": 278,
-        "restoredCountersTrusted": 1_080,
-        "seededByWallClock": 5_444,
         "tokenAdmittedWithChanges": 879,
         "unitsKeptForSeveral": 812,
         "validityFromDecision": 9_079,

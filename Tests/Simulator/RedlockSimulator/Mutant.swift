@@ -97,12 +97,6 @@ extension Mutant {
             scenario.script([(.failover, 1)], end: 3)
             scenario.topology?.bound = 3 * .second
         },
-        mistake(of: .topologies, .countersNotReseeded, [.onlineChange]) { scenario in
-            // The names are idle during the change, so no grant raises the counters that lag.
-            scenario.setNodes(3, quorum: 2)
-            scenario.script([(.stall, 2), (.onlineChange, 5)], end: 6)
-            (scenario.resourceCount, scenario.longestRest, scenario.judgesLiveness) = (3, .second, true)
-        },
         mistake(of: .topologies, .swapOverlooked, [.failover]) { scenario in
             scenario.contend()
             scenario.script([(.failover, 1)], end: 4)
@@ -146,7 +140,9 @@ extension Mutant {
             }
         },
         mistake(of: .operations, .raisedFenceForgotten, [.fence, .update, .replacement]),
-        mistake(of: .operations, .restoredCountersTrusted, [.olderFiles, .reconfiguration]),
+        mistake(of: .operations, .staleBucketsTrusted, [.fence, .olderFiles]) { $0.setNodes(1, quorum: 1) },
+        mistake(of: .operations, .countersNotConverted, [.stall]) { $0.needsBuckets = true },
+        mistake(of: .operations, .olderFormatAdmitted, [.stall]) { $0.needsBuckets = true },
         mistake(of: .operations, .oldListNotRetired, [.update]) { $0.setNodes(5, quorum: 3) },
         mistake(of: .locks, .hiddenEvictionTrusted, [.eviction]) { scenario in
             (scenario.setup, scenario.hidesEviction, scenario.longestRest) = (.evicting, true, scenario.maximumTTL)
@@ -283,16 +279,16 @@ extension Mutant {
             $0.repeats([.processStop], everyMilliseconds: 400, forMilliseconds: 600)
         },
         Mutant(mistake: .client(.missingKeyCountsAsExtended), faults: [.flush, .restart, .nodeStop]),
-        Mutant(mistake: .client(.tokenUnconfirmed)),
-        Mutant(mistake: .client(.tokenOfFirstAnswer)),
-        Mutant(mistake: .client(.seededByWallClock), faults: [.wallClock, .counterLoss]) { scenario in
-            scenario.setNodes(3, quorum: 2)
-            scenario.resourceCount = 1
-            scenario.maximumTTL = scenario.nodeTimeout * 200
-            scenario.longestRest = scenario.nodeTimeout
-        },
+        Mutant(mistake: .client(.tokenUnconfirmed)) { $0.needsBuckets = true },
+        Mutant(mistake: .client(.tokenOfFirstAnswer)) { $0.needsBuckets = true },
+        Mutant(mistake: .client(.jointRoundSkipsRaise)) { $0.needsBuckets = true },
+        Mutant(mistake: .client(.parkedGrantNotReleased), faults: [.cancellation]) { $0.isCrowded() },
+        Mutant(mistake: .client(.proposedByWallClock), faults: [.wallClock, .flush]) { $0.setNodes(1, quorum: 1) },
         Mutant(mistake: .client(.tokenReusedAtHandOver)) { $0.isCrowded() },
-        Mutant(mistake: .client(.handedOverBeyondBlock)) { $0.isCrowded() },
+        Mutant(mistake: .client(.handedOverBeyondBlock)) { scenario in
+            scenario.isCrowded()
+            scenario.needsBuckets = true
+        },
         Mutant(mistake: .client(.handedOverTooLate)) { $0.isCrowded() },
         Mutant(mistake: .client(.releasedAtHandOver)) { $0.isCrowded() },
         Mutant(mistake: .client(.neverLooksForItself), faults: network.union([.crash])) { scenario in
@@ -364,10 +360,15 @@ extension Mutant {
         script(.extendRecreatesMissingKey, [.flush, .restart, .nodeStop]),
         script(.extendShortensLife),
         script(.acquireIgnoresRecord, [.flush]),
-        script(.acquireIgnoresBucket),
-        script(.acquireAnswersCounterWithoutRaising),
+        script(.acquireIgnoresBucket) { $0.needsBuckets = true },
+        script(.batchIgnoresBuckets) { scenario in
+            scenario.hasTasksInStep()
+            scenario.needsBuckets = true
+        },
+        script(.acquireIgnoresLostBuckets, [.counterLoss]) { $0.needsBuckets = true },
+        script(.acquireAnswersCounterWithoutRaising) { $0.needsBuckets = true },
         script(.acquireIgnoresHeldKey),
-        script(.raiseAnswersWithoutRaising, [.counterLoss, .stall, .nodeStop]),
+        script(.raiseAnswersWithoutRaising, [.stall, .nodeStop]) { $0.needsBuckets = true },
         script(.repairOverwritesForeignKey),
         script(.acquireSetsKeyWithoutTTL),
         script(.batchIgnoresHolders) { $0.hasTasksInStep() },
@@ -387,7 +388,10 @@ extension Mutant {
         script(.slotIgnoresHeldKey) { $0.isForSlots() },
         script(.slotIgnoresAgreement) { $0.isForSlots() },
         script(.acquireSeveralLooksAtFirst) { $0.isForSeveral() },
-        script(.acquireSeveralRaisesFirstOnly) { $0.isForSeveral() },
+        script(.acquireSeveralRaisesFirstOnly) { scenario in
+            scenario.isForSeveral()
+            scenario.needsBuckets = true
+        },
         script(.onlyFirstOfSeveralExtended) { $0.isForSeveral() },
         script(.onlyFirstOfSeveralReleased, [.wallClock]) { scenario in
             scenario.isForSeveral()

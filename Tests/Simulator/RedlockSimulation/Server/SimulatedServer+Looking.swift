@@ -56,9 +56,10 @@ extension SimulatedServer {
 
     /// The lowest number that the next token of a lock exceeds, whatever the clock says.
     package func tokenBound(of resource: String) -> Int64 {
-        guard case .fields(let fields)? = keys.entry("redlock:tokens")?.value else { return 0 }
+        let counter: Int64 = value(at: "redlock:fence:\(resource)").flatMap { Int64($0) } ?? 0
+        guard case .fields(let fields)? = keys.entry("redlock:tokens")?.value else { return counter }
         let names: [String] = [TokenBuckets.floorField, "\(LockKind(unchecked: [resource]).bucket)"]
-        return names.compactMap { fields[$0].flatMap { Int64($0) } }.reduce(0, max)
+        return names.compactMap { fields[$0].flatMap { Int64($0) } }.reduce(counter, max)
     }
 
     /// Deletes a key, as an operator may.

@@ -77,7 +77,7 @@ extension Model {
         case .acquire:
             guard node.hasRecord, node.generation == command.number else { return (.refused, 0) }
             guard node.owner == .noOwner else { return (.held, 0) }
-            // The time that a client proposes is left out: one that is behind adds nothing.
+            // The time that a client proposes is left out: a time that is behind adds nothing.
             node.counter = max(node.counter, node.floor) + 1
             node.owner = owner
             node.ticksLeft = ModelRules.ttlTicks

@@ -133,7 +133,8 @@ extension Simulation {
     func record(of node: SimulatedNode) -> NodeRecord? { node.server.record.flatMap(NodeRecord.init(text:)) }
 
     func isEnrolled(_ node: SimulatedNode, in deployment: Deployment) -> Bool {
-        record(of: node).map { !$0.isRetired && $0.members == deployment.nodes.map { "n\($0)" } } ?? false
+        record(of: node).map { !$0.isRetired && $0.hasTokenBuckets && $0.members == deployment.nodes.map { "n\($0)" } }
+            ?? false
     }
 
     private func deleteStrayRecord(of node: SimulatedNode, _ state: OperatorState) {

@@ -169,7 +169,7 @@ final class Judge: @unchecked Sendable {
     private var isClaimFixed = false
     private(set) var isTokenOrderWaived: Bool = false
     private var clocksWereWrong = false
-    private var countersWereLost = false
+    private(set) var countersWereLost = false
     /// By how much tokens may go back, in microseconds.
     private var seedDistance: Int64 = 0
     /// The owner tokens that were released, and from which nodes, by process.

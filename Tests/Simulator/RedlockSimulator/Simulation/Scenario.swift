@@ -85,6 +85,8 @@ struct Scenario: Sendable {
     var hasOnlyPayments = false
     /// Whether new clients ask for a lock at the same moment, and nothing else happens.
     var hasBursts = false
+    /// Set for a mutant that the clocks would hide, because tokens follow them.
+    var needsBuckets: Bool = false
     /// Whether an operator changes the servers and the set.
     var hasOperator: Bool = false
     var topology: TopologyPlan?
@@ -230,6 +232,16 @@ struct Scenario: Sendable {
     }
 
     private var plannedKinds: Set<FaultKind> { Set(faults.map(\.kind)) }
+
+    /// Whether the tokens begin a day ahead of the clocks.
+    var areTokensAhead: Bool { (seed % 5 == 2 || needsBuckets) && !hasOperator && topology == nil && setup == .proper }
+
+    /// Whether the set begins with the fencing counters of 0.4.0.
+    var beginsWithCounters: Bool {
+        (seed % 5 == 2 || needsBuckets) && hasOperator && topology == nil && setup == .proper
+    }
+
+    var keepsNodesReachable: Bool { plannedKinds.isSubset(of: [.counterLoss, .flush, .cancellation, .scriptFlush]) }
 
     /// Whether nothing that goes wrong can cost a lease that is renewed.
     var isHarmless: Bool {

@@ -46,6 +46,7 @@ extension Simulation {
             .update, .fence, .forcedRelease, .skippedReplay:
             operate(fault, &random)
         }
+        waiveTokensIfUnrestorable()
     }
 
     private func someNode(_ random: inout SeededRandom) -> SimulatedNode {

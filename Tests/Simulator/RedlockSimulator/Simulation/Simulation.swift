@@ -275,6 +275,8 @@ final class Simulation: @unchecked Sendable {
         if ![.listedTwice, .evicting, .withoutInformation].contains(scenario.setup) || scenario.topology != nil {
             enrolNodes()
         }
+        if scenario.areTokensAhead { moveTokensAhead() }
+        if scenario.beginsWithCounters, let operatorState { beginWithCounters(operatorState) }
         members = (0..<scenario.clientCount).map { Member(number: $0, client: makeClient(of: $0, in: makeProcess())) }
         if scenario.hasBursts { makeBursts() }
         workBegan = world.now

@@ -225,7 +225,7 @@ struct WaitingClient: Hashable {
         links = links.map { Link(commands: $0.commands, answers: $0.answers.filter(awaits), wakeUps: $0.wakeUps) }
     }
 
-    /// A parked attempt is a fair one that the nodes carry out at any time.
+    /// A parked attempt is a fair attempt, which the nodes carry out at any time.
     private mutating func beginAttempt(isParked: Bool = false, at now: Instant) {
         guard let first = waiters.first, attempt == nil, lease == nil else { return hasAskedTwice = true }
         let ticket = placeTicket ?? (first.waiter.isFair ? first.ticket : nil)

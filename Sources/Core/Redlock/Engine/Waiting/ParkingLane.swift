@@ -6,7 +6,7 @@ import RedisTransport
 
 /// A second connection to each node, on which one attempt at a time blocks until a release wakes its waiter.
 ///
-/// A parked attempt is an ordinary one that arrives late: its validity counts from before the write, and the checks of every vote
+/// A parked attempt is an ordinary attempt that arrives late: its validity counts from before the write, and the checks of every vote
 /// follow it on the same connection. That connection must reach the server process that admission has inspected.
 final class ParkingLane: NodeLinkDelegate {
     /// Redis ends a blocked command only at its next tick, by default within 100 ms.

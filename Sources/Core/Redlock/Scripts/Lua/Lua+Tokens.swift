@@ -38,7 +38,7 @@ extension Lua {
         """
     }
 
-    /// Whether `mark` has reached the block; a missing bucket has not, and neither has one that is no number.
+    /// Whether `mark` has reached the block; a bucket that is missing, or is no number, has not.
     static let isMarkAhead: String = "mark and (#mark ~= #first or mark >= first) and (tonumber(mark) or 0) >= token"
 
     /// Reserves the block in `bucket`, and leaves its first token in `token`.

@@ -2,7 +2,7 @@
 
 import Hiredis
 
-/// Raise fields of the token buckets, whoever holds their locks.
+/// Raise fields of the token buckets, even if their locks are held.
 package struct RaiseBuckets: Sendable {
     /// The most fields in one call, and in one page of `ReadBuckets`.
     static let capacity: Int = 500
