@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import LockCore
-import Redlock
+package import LockCore
 
 /// What a client of the standard profile asks of each node to acquire one free lock and to release it again, outside of
 /// any client: for a benchmark that sends the same bytes without one.
-struct UncontendedCycle {
+package struct UncontendedCycle {
     /// `CommandEncoder.write(_:)` gives it the id of the record of its node.
-    let acquire: NodeCommand
-    let release: NodeCommand
+    package let acquire: NodeCommand
+    package let release: NodeCommand
 
     /// The cycle of a lock that no other client wants.
-    init(of resource: String, ttlMilliseconds: Int64, configuration: RedlockConfiguration) throws(RedlockError) {
+    package init(of resource: String, ttlMilliseconds: Int64, configuration: RedlockConfiguration) throws(RedlockError)
+    {
         let keys = LockProfile.standard(prefix: configuration.keyPrefix).keys(of: try .exclusive(named: resource))
         let ownerToken = OwnerToken(
             highBits: .random(in: .min ... .max),
@@ -38,12 +38,12 @@ struct UncontendedCycle {
     }
 
     /// The key of the record of a node.
-    static func recordKey(configuration: RedlockConfiguration) -> String {
+    package static func recordKey(configuration: RedlockConfiguration) -> String {
         LockProfile.standard(prefix: configuration.keyPrefix).recordKey
     }
 
     /// The id that a record begins with, if the text is one.
-    static func recordID(ofRecord text: String) -> RecordID? {
+    package static func recordID(ofRecord text: String) -> RecordID? {
         NodeRecord(text: text)?.id
     }
 }
