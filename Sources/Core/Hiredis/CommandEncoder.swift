@@ -84,9 +84,9 @@ package struct CommandEncoder: ~Copyable {
     }
 
     /// Adds one argument that is made of bytes and a text.
-    package mutating func append(_ start: [UInt8], _ end: String) {
+    package mutating func append(_ start: UnsafeRawBufferPointer, _ end: String) {
         beginArgument(byteCount: start.count + end.utf8.count)
-        start.withUnsafeBytes { bytes.append($0) }
+        bytes.append(start)
         bytes.append(end)
         bytes.appendLineEnd()
     }

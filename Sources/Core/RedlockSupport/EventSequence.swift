@@ -33,6 +33,7 @@ public struct EventSequence<Event: Sendable>: AsyncSequence, Sendable {
 }
 
 /// Hands events to all that listen.
+@usableFromInline
 package final class EventHub<Event: Sendable>: Sendable {
     private struct State {
         /// In the order in which they came: in that order they are told.
@@ -46,7 +47,7 @@ package final class EventHub<Event: Sendable>: Sendable {
 
     package init() {}
 
-    package var hasListeners: Bool { listenerCount.load(ordering: .relaxed) > 0 }
+    @usableFromInline package var hasListeners: Bool { listenerCount.load(ordering: .relaxed) > 0 }
 
     /// The events from now on.
     ///
@@ -76,12 +77,16 @@ package final class EventHub<Event: Sendable>: Sendable {
     }
 
     /// The event is made only if there is a listener.
-    package func tell(_ event: @autoclosure () -> Event) {
-        guard hasListeners else { return }
-        let listeners = state.withLock { $0.listeners }
-        let event = event()
-        for listener in listeners { listener.continuation.yield(event) }
-    }
+    @inlinable
+package func tell(_ event: @autoclosure () -> Event) {
+if hasListeners { deliver(event()) }
+}
+
+/// Apart from `tell`, because a generic function looks up the metadata of all its types on entry.
+@usableFromInline @inline(never)
+package func deliver(_ event: Event) {
+for listener in state.withLock({ $0.listeners }) { listener.continuation.yield(event) }
+}
 
     /// Ends the iterations; those that begin later end at once.
     package func close() {

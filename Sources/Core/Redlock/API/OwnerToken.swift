@@ -36,27 +36,48 @@ public struct OwnerToken: Hashable, Sendable {
         wallMilliseconds: Int64 = 0,
         keptUntilMilliseconds: Int64? = nil
     ) {
-        let note = note ?? ""
-        let kept = keptUntilMilliseconds.map { OwnerField.kept.opening + "\($0)" } ?? ""
-        let noteOpening = note.isEmpty ? "" : Self.noteOpening
-        let fields = identity?.fields ?? ""
-        let length =
-            label.utf8.count + noteOpening.utf8.count + note.utf8.count + kept.utf8.count
-            + fields.utf8.count
-        // A number of 64 bits has 20 digits at most.
-        secretText = String(unsafeUninitializedCapacity: Self.digitCount + 1 + length + 20) { text in
-            var writer = TokenWriter(text: text)
-            highBits.writeHexadecimalDigits { writer.append($0) }
-            lowBits.writeHexadecimalDigits { writer.append($0) }
-            writer.append(separator)
-            writer.append(label)
-            writer.append(noteOpening)
-            writer.append(note)
-            writer.append(kept)
-            writer.append(fields)
-            if identity != nil { writer.appendDecimal(UInt64(max(0, wallMilliseconds))) }
-            return writer.count
+        let suffix: [UInt8] = Self.suffix(
+            label: label,
+            note: note,
+            identity: identity,
+            wallMilliseconds: wallMilliseconds,
+            keptUntilMilliseconds: keptUntilMilliseconds
+        )
+        self.init(highBits: highBits, lowBits: lowBits, suffix: suffix)
+    }
+
+    init(highBits: UInt64, lowBits: UInt64, suffix: [UInt8]) {
+        secretText = String(unsafeUninitializedCapacity: Self.digitCount + suffix.count) { text in
+            var count: Int = 0
+            func append(_ digit: UInt8) {
+                text[count] = digit
+                count += 1
+            }
+            highBits.writeHexadecimalDigits(append)
+            lowBits.writeHexadecimalDigits(append)
+            return text[count...].initialize(fromContentsOf: suffix)
         }
+    }
+
+    /// What follows the random digits; the attempts of a batch share it.
+    static func suffix(
+        label: String,
+        note: String?,
+        identity: ClientIdentity?,
+        wallMilliseconds: Int64,
+        keptUntilMilliseconds: Int64?
+    ) -> [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(128)
+        bytes.append(separator)
+        bytes += label.utf8
+        if let note, !note.isEmpty { bytes += (OwnerField.note.opening + note).utf8 }
+        if let keptUntilMilliseconds { bytes += "\(OwnerField.kept.opening)\(keptUntilMilliseconds)".utf8 }
+        if let identity {
+            bytes += identity.fields.utf8
+            bytes += String(max(0, wallMilliseconds)).utf8
+        }
+        return bytes
     }
 
     /// The second token of the same attempt, for nodes on which a release of the first one may still arrive.
@@ -79,7 +100,6 @@ public struct OwnerToken: Hashable, Sendable {
     /// 128 bits in hexadecimal digits.
     private static let digitCount = 32
     private static let digits = Array("0123456789abcdef".utf8)
-    private static let noteOpening = OwnerField.note.opening
 
     /// The readable label, or nil if another kind of client wrote the token.
     public var label: String? {
@@ -121,34 +141,4 @@ extension OwnerToken: CustomStringConvertible, CustomReflectable {
 
     /// Shows the label alone.
     public var customMirror: Mirror { Mirror(self, children: ["label": label ?? ""]) }
-}
-
-/// Writes an owner token from its beginning to its end.
-private struct TokenWriter {
-    let text: UnsafeMutableBufferPointer<UInt8>
-    private(set) var count = 0
-
-    init(text: UnsafeMutableBufferPointer<UInt8>) {
-        self.text = text
-    }
-
-    mutating func append(_ byte: UInt8) {
-        text[count] = byte
-        count += 1
-    }
-
-    mutating func append(_ part: String) {
-        var part = part
-        part.withUTF8 { count = text[count...].initialize(fromContentsOf: $0) }
-    }
-
-    mutating func appendDecimal(_ number: UInt64) {
-        let start = count
-        var rest = number
-        repeat {
-            append(UInt8(ascii: "0") + UInt8(rest % 10))
-            rest /= 10
-        } while rest > 0
-        text[start..<count].reverse()
-    }
 }

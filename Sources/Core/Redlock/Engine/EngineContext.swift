@@ -24,6 +24,9 @@ final class EngineContext: @unchecked Sendable {
     /// The reply timeout of the most distant node.
     private(set) var nodeTimeoutNanoseconds: Int64
     private var adaptedTimeouts: [Int: Int64] = [:]
+    /// The end of the last owner token, and its time if it had only the client's defaults.
+    private var suffix: [UInt8] = []
+    private var plainSuffixTime: Int64?
 
     /// Once it is set, nothing new is begun.
     var isShuttingDown = false
@@ -76,17 +79,22 @@ final class EngineContext: @unchecked Sendable {
         surroundings.schedule(at: now.advanced(byNanoseconds: delay), work)
     }
 
-    /// A fresh owner token for an attempt that begins at this time.
+    /// A fresh owner token for an attempt that begins now.
+    ///
+    /// Attempts within a millisecond usually differ only in their random bits, so the rest is kept.
     func ownerToken(for operation: AcquireOperation, wallMilliseconds: Int64) -> OwnerToken {
-        OwnerToken(
-            highBits: surroundings.randomBits(),
-            lowBits: surroundings.randomBits(),
-            label: operation.terms.label,
-            note: operation.terms.note,
-            identity: surroundings.identity,
-            wallMilliseconds: wallMilliseconds,
-            keptUntilMilliseconds: operation.terms.minimumHoldNanoseconds.map { wallMilliseconds + $0 / 1_000_000 }
-        )
+        let isPlain: Bool = operation.terms.hasPlainOwnerToken
+        if !isPlain || plainSuffixTime != wallMilliseconds {
+            plainSuffixTime = isPlain ? wallMilliseconds : nil
+            suffix = OwnerToken.suffix(
+                label: operation.terms.label,
+                note: operation.terms.note,
+                identity: surroundings.identity,
+                wallMilliseconds: wallMilliseconds,
+                keptUntilMilliseconds: operation.terms.minimumHoldNanoseconds.map { wallMilliseconds + $0 / 1_000_000 }
+            )
+        }
+        return OwnerToken(highBits: surroundings.randomBits(), lowBits: surroundings.randomBits(), suffix: suffix)
     }
 
     /// Every node with its problem, or with what is said of the nodes without one.

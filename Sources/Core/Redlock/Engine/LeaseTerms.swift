@@ -21,17 +21,19 @@ struct LeaseTerms: Sendable {
     /// How many of the last grants the nodes keep a record of.
     let recordedGrantCount: Int
     let stallMonitor: StallMonitor?
+    /// Whether the owner token has the label of the client, and no note or minimum hold.
+    let hasPlainOwnerToken: Bool
 
     init(
-        _ options: LockOptions,
+        _ options: borrowing LockOptions,
         renewal: Renewal,
-        configuration: RedlockConfiguration
+        configuration: borrowing RedlockConfiguration
     ) throws(RedlockError) {
         timing = try Self.timing(ttl: options.ttl, configuration: configuration)
         if let maximumHold = options.maximumHold, maximumHold <= .zero {
             throw RedlockError(.invalidArgument, "the maximum hold must be longer than 0")
         }
-        try Self.validateMinimumHold(of: options, configuration: configuration)
+        if options.minimumHold != nil { try Self.validateMinimumHold(of: options, configuration: configuration) }
         let margin = options.cancellationMargin?.nanoseconds
         if let margin, margin < 0 || margin > timing.ttlNanoseconds / 2 {
             throw RedlockError(.invalidArgument, "the cancellation margin must be between 0 and half the TTL")
@@ -60,11 +62,12 @@ struct LeaseTerms: Sendable {
         recordedGrantCount = options.recordedGrants
         label = options.label ?? configuration.label
         note = options.note
+        hasPlainOwnerToken = options.label == nil && options.note == nil && options.minimumHold == nil
     }
 
     private static func validateMinimumHold(
-        of options: LockOptions,
-        configuration: RedlockConfiguration
+        of options: borrowing LockOptions,
+        configuration: borrowing RedlockConfiguration
     ) throws(RedlockError) {
         guard let minimumHold = options.minimumHold else { return }
         guard minimumHold > .zero else {
@@ -115,7 +118,8 @@ struct LeaseTerms: Sendable {
     }
 
     /// The times of a lease of the given TTL, if the configuration allows it.
-    static func timing(ttl: Duration, configuration: RedlockConfiguration) throws(RedlockError) -> LeaseTiming {
+    static func timing(ttl: Duration, configuration: borrowing RedlockConfiguration) throws(RedlockError) -> LeaseTiming
+    {
         guard ttl > .zero else { throw RedlockError(.invalidArgument, "the TTL must be longer than 0") }
         guard ttl <= configuration.maximumTTL else {
             throw RedlockError(

@@ -8,20 +8,24 @@ package struct ResourceName: Hashable, Comparable, Sendable {
     static let maximumByteCount = 512
 
     package let text: String
+/// Computed once by the caller, for the bucket and for every lookup on the event loop.
+let digest: StableHash
 
     /// A name that was checked before, or that no caller gave.
     package init(_ text: String) {
-        self.text = text
+var digest: StableHash = StableHash()
+digest.combine(text)
+(self.text, self.digest) = (text, digest)
     }
 
     /// A name that a caller gave.
     init(validating text: String) throws(RedlockError) {
         try Self.validate(text)
-        self.text = text
+self.init(text)
     }
 
     package static func == (one: ResourceName, other: ResourceName) -> Bool {
-        one.text.hasSameBytes(as: other.text)
+        one.digest.state == other.digest.state && one.text.hasSameBytes(as: other.text)
     }
 
     package static func < (one: ResourceName, other: ResourceName) -> Bool {
@@ -29,7 +33,7 @@ package struct ResourceName: Hashable, Comparable, Sendable {
     }
 
     package func hash(into hasher: inout Hasher) {
-        text.hashBytes(into: &hasher)
+        hasher.combine(digest.state)
     }
 
     static func validate(_ name: String) throws(RedlockError) {

@@ -120,7 +120,9 @@ extension ScriptParameter {
         Self(binding: .eachLock([]), count: { roles($0.template).count * $0.members.count }) { batch, encoder in
             for role in roles(batch.template) {
                 let start: [UInt8] = Array(batch.template.keys.start(of: role).utf8)
-                for member in batch.members { encoder.append(start, member.name.text) }
+                start.withUnsafeBytes { start in
+                    for index in batch.members.indices { encoder.append(start, batch.members[index].name.text) }
+                }
             }
         }
     }
@@ -128,9 +130,9 @@ extension ScriptParameter {
     /// The owner tokens of all members, and then their buckets.
     static func ownerTokens<Single>(withBuckets: Bool) -> Self where Command == Batch<Single> {
         Self(binding: .eachLock([]), count: { $0.members.count }) { batch, encoder in
-            for member in batch.members { encoder.append(member.ownerToken.secretText) }
+            for index in batch.members.indices { encoder.append(batch.members[index].ownerToken.secretText) }
             guard withBuckets else { return }
-            for member in batch.members { encoder.append(Int64(member.name.bucket)) }
+            for index in batch.members.indices { encoder.append(Int64(batch.members[index].name.bucket)) }
         }
     }
 }

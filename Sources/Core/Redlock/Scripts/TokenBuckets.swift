@@ -36,15 +36,13 @@ package enum TokenBuckets {
 }
 
 extension ResourceName {
-    var bucket: Int {
-        var hash: StableHash = StableHash()
-        hash.combine(text)
-        return hash.number(below: TokenBuckets.count)
-    }
+    var bucket: Int { digest.number(below: TokenBuckets.count) }
 }
 
 extension LockKind {
     /// The bucket of the first name. The slots of a name have consecutive buckets, beginning with that of the name.
+    ///
+    /// Every slot also passes the first, so that a raised fence applies to all.
     package var bucket: Int { (firstName.bucket + (slotNumber ?? 0)) % TokenBuckets.count }
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// A hash that is the same on every host and after every start, unlike that of Swift's `Hasher`: FNV-1a with 64 bits.
-package struct StableHash {
+package struct StableHash: Sendable {
     /// What was hashed so far, as a number.
     package private(set) var state: UInt64 = 0xcbf2_9ce4_8422_2325
 
@@ -9,7 +9,8 @@ package struct StableHash {
 
     /// Adds the bytes of the text.
     package mutating func combine(_ text: String) {
-        for byte in text.utf8 { combine(byte) }
+        var text: String = text
+text.withUTF8 { bytes in for byte in bytes { combine(byte) } }
     }
 
     /// Adds one byte.

@@ -49,9 +49,8 @@ struct LeaseHeap {
         var index = start
         while true {
             var smallest = index
-            for child in [2 * index + 1, 2 * index + 2] where child < elements.count {
-                if elements[child].nextDue < elements[smallest].nextDue { smallest = child }
-            }
+            for child in min(2 * index + 1, count)..<min(2 * index + 3, count)
+where elements[child].nextDue < elements[smallest].nextDue { smallest = child }
             guard smallest != index else { return }
             exchange(index, smallest)
             index = smallest

@@ -49,7 +49,9 @@ final class BatchExchange<Command: BatchedCommand>: BatchReceiver {
     ///
     /// - Parameter receiver: nil for a member of the joint round.
     @discardableResult
-    func add(_ name: ResourceName, _ ownerToken: OwnerToken, receiver: (any ReplyReceiver)? = nil) -> Int {
+    func add(_ name: consuming ResourceName, _ ownerToken: consuming OwnerToken, receiver: (any ReplyReceiver)? = nil)
+        -> Int
+    {
         if count == 1 { batch.members.reserveCapacity(capacity) }
         batch.members.append((name, ownerToken))
         if let receiver { receivers[count - 1] = receiver }
