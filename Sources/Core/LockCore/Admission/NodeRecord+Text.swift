@@ -9,6 +9,8 @@ extension NodeRecord {
 
     /// Stands in `node`, so that clients which know no `format` refuse the record.
     private static let upgradeNotice: String = "(upgrade this client)"
+    /// Stands in `members`, so that their `init --update` refuses too: it would omit a majority of this list.
+    private static let membersNotice: String = "(the servers of a newer release: upgrade this client)"
     /// How 0.4.0 recorded acknowledged votes in `node`.
     private static let acknowledgementSuffix: String = " (acknowledged votes: upgrade this client)"
 
@@ -29,8 +31,9 @@ extension NodeRecord {
             ("durable", isDurable ? "yes" : "no"),
             ("evicted", "\(evictedKeys)"),
             ("node", Self.escaped(Self.upgradeNotice)),
-            ("members", Self.list(members)),
+            ("members", Self.escaped(Self.membersNotice)),
             ("name", Self.escaped(node)),
+            ("names", Self.list(members)),
         ]
         if hasTokenBuckets { values.append(("format", "2")) }
         if isNewReason { values.append(("cause", reason.rawValue)) }
@@ -73,7 +76,7 @@ extension NodeRecord {
             let maximumTTLMilliseconds = number("maximum-ttl"), let runID = optional("run"),
             let marker = optional("marker"), let formerReplicationID = optional("former-history"),
             let durable = value("durable"), let evictedKeys = number("evicted"), let node = value("node"),
-            let members = fields.list("members")
+            let members = fields.list(value("name") == nil ? "members" : "names")
         else { return nil }
         // A record is data from outside: what is computed from its numbers must not overflow, and the quarantine of the
         // longest TTL must stand in a record again.

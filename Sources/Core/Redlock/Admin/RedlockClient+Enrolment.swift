@@ -141,7 +141,8 @@ extension RedlockClient {
     /// Names share their counters, so about one in 4,096 other names gets the higher tokens too.
     ///
     /// - Returns: the highest token that the nodes have granted or must not grant any more.
-    /// - Throws: `RedlockError` with `quorumUnavailable` if too few nodes answered.
+    /// - Throws: `RedlockError` with `quorumUnavailable` unless every node has stored the fence, because it must outlast the loss
+    ///   of any of them. It is in effect as soon as a quorum has.
     public func raiseFence(of resource: String, toAtLeast token: FencingToken) async throws -> FencingToken {
         try await raiseFence(of: .exclusive(named: resource), toAtLeast: token)
     }
@@ -150,17 +151,19 @@ extension RedlockClient {
         guard (1...TokenBuckets.highestFence).contains(token.rawValue) else {
             throw RedlockError(.invalidArgument, "a fencing token must be between 1 and \(TokenBuckets.highestFence)")
         }
-        return try await raiseBucket(of: lock, to: token)
+        return try await raiseBucket(of: lock, to: token, onEveryNode: true)
     }
 
-    func raiseBucket(of lock: LockKind, to token: FencingToken) async throws -> FencingToken {
+    func raiseBucket(of lock: LockKind, to token: FencingToken, onEveryNode: Bool = false) async throws -> FencingToken
+    {
         let engine: LockEngine = try await core.engine(for: lock, founding: true)
         engine.submit { $0.admission.votesAreWanted() }
         try await engine.waitUntilConnected()
-        let (voting, quarantined) = await engine.onLoop { engine in
+        if onEveryNode { await engine.waitForStragglers() }
+        let (voting, others): (NodeSet, NodeSet) = await engine.onLoop { engine in
             engine.waitingRoom.discardReservedTokens(of: lock)
-            let admission: NodeAdmission = engine.admission
-            return (admission.votingNodes, admission.extendingNodes.subtracting(admission.votingNodes))
+            let voting: NodeSet = engine.admission.votingNodes
+            return (voting, engine.context.quorum.members.subtracting(voting))
         }
         let command = NodeCommand.raiseBuckets(
             RaiseBuckets(
@@ -187,10 +190,24 @@ extension RedlockClient {
                 "\(engine.context.allNodes.count == 1 ? "the server did not raise" : "too few nodes raised") the fence of \"\(lock.resource)\""
             throw RedlockError(.quorumUnavailable, resource: lock.resource, message, nodes: report)
         }
-        // They do not count, but were enrolled before this fence existed.
-        for node in quarantined { _ = await engine.ask(node, [command]) }
+        var lacking: NodeSet = voting.intersection(NodeSet(problems.keys))
+        for node in others where onEveryNode {
+            if (try? await engine.ask(node, [command]).get())?.first?.integer == nil {
+                lacking.insert(node)
+            } else {
+                problems[node] = nil
+            }
+        }
         // Once more, as an attempt may have been under way, which the nodes answered before.
         await engine.onLoop { $0.waitingRoom.discardReservedTokens(of: lock) }
+        guard !onEveryNode || lacking.isEmpty else {
+            throw RedlockError(
+                .quorumUnavailable,
+                resource: lock.resource,
+                "the fence of \"\(lock.resource)\" is raised, but the loss of one more node could undo that: raise it again when every node responds",
+                nodes: engine.context.report(problems, otherwise: "raised")
+            )
+        }
         return FencingToken(rawValue: highest)
     }
 }

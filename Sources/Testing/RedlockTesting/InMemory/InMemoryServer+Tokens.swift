@@ -8,8 +8,10 @@ extension InMemoryServer {
         let proposal: TokenBuckets.Proposal = command.proposal
         let isPlausible: Bool = abs(proposal.microseconds - clock()) <= proposal.toleranceMicroseconds
         let fields: [String] = locks.map { "\($0.lock.bucket)" }
-        let token: Int64 = (fields + [TokenBuckets.floorField]).map { (buckets[$0] ?? 0) + 1 }
-            .reduce(isPlausible ? proposal.microseconds : clock(), max)
+        let token: Int64 = (fields + [TokenBuckets.floorField, "\(locks[0].lock.withSlotNumber(nil).bucket)"]).map {
+            (buckets[$0] ?? 0) + 1
+        }
+        .reduce(isPlausible ? proposal.microseconds : clock(), max)
         for field in fields { buckets[field] = token + command.tokenCount - 1 }
         if command.notesToken { holderTokens[Key(command.keys[.lock])] = (token, command.ownerToken) }
         return token

@@ -70,7 +70,7 @@ extension PoolBook {
             throw PoolError(
                 .tokenOutdated,
                 "\(newer) was allocated under a higher token before: the lock nodes have lost their "
-                    + "counters; raise them with `redlock fence`"
+                    + "tokens; raise them with `redlock fence`"
             )
         }
         for unit in assigned { units[unit]?.grantedToken = token }

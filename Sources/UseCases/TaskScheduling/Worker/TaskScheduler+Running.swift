@@ -201,7 +201,7 @@ extension TaskScheduler {
         case .nothing: return
         case .stale(let highest):
             logger.warning(
-                "the lock was granted with a lower token than before: lock nodes have lost their counters",
+                "the lock was granted with a lower token than before: lock nodes have lost their tokens",
                 metadata: ["task": "\(task.name)", "token": "\(lease.fencingToken)", "highest": "\(highest)"]
             )
             try await runtime.sleep(for: .seconds(1))

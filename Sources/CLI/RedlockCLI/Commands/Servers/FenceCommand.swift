@@ -11,7 +11,8 @@ struct FenceCommand: ResourceCommand {
         abstract: "Raise the fencing token of a lock.",
         discussion: """
             Makes every future token of NAME higher than N. Use it when a store rejects all new holders, for \
-            example after all nodes were replaced or their clocks were set back. It cannot be undone.
+            example after all nodes were replaced or their clocks were set back. It cannot be undone. Exits \
+            with 69 unless every node has stored it.
 
             Prints the resulting floor, which may be above N. With --json prints {"name", "fencingToken"}.
 

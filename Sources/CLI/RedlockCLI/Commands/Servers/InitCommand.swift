@@ -28,9 +28,10 @@ struct InitCommand: ParsableCommand {
 
             --update re-enrols the servers with a new list or --max-ttl. No lock is granted during the quarantine \
             that follows. Holders keep their locks only if the list is unchanged; clients with the old list lose \
-            their quorum. Replace at most a minority at a time.
+            their quorum. Replace at most a minority at a time. It also converts a set that an earlier release enrolled.
 
-            All servers must respond, except a dead member that is being replaced. With --json prints {"nodeCount", "quarantineMilliseconds", "changed"}.
+            All servers must respond, except a dead member that is being replaced, or a minority during a conversion. \
+            With --json prints {"nodeCount", "quarantineMilliseconds", "changed"}.
 
             EXIT CODES
               0   enrolled

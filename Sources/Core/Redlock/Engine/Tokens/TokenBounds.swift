@@ -34,6 +34,9 @@ struct TokenBounds {
         return page.count == 2 + 2 * RaiseBuckets.capacity && last < TokenBuckets.count ? last + 1 : nil
     }
 
+    /// Covers the buckets of a node that could not be read: a grant of several names passes a lead on to other buckets.
+    mutating func spreadHighestLead() { floor = buckets.values.reduce(floor, max) }
+
     /// The writes, of which the last has the floor, because that marks the buckets as complete.
     func commands(key: String) -> [RaiseBuckets] {
         let fields: [(name: String, value: Int64)] =

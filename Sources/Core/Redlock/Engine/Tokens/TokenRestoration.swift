@@ -61,6 +61,8 @@ final class TokenRestoration {
             guard failuresAllowed >= 0 else {
                 return completion(NodeFailure(.notServing, "too few nodes returned their tokens: \(lastProblem)"))
             }
+            // With no failure to spare, the sources are a majority only if the node itself counts.
+            if failuresAllowed == 0, !lastProblem.isEmpty { bounds.spreadHighestLead() }
             write(bounds.commands(key: context.profile.tokensKey)[...])
         }
     }

@@ -44,8 +44,11 @@ final class ParkingLane: NodeLinkDelegate {
 
     private func connect() {
         let scripts: [Script] = [CommandScript.park.script, CommandScript.acquireInTurn.script]
+        // A user that may block but not push could not end its own parked attempts.
+        let probe: String = "\(context.profile.keyPrefix)\(QueueMember.channelInfix)\(context.identifier)"
         connections = context.surroundings.makeSideConnections(
-            handshake: [["INFO", "server"]] + scripts.map { ["SCRIPT", "LOAD", $0.text] },
+            handshake: [["INFO", "server"], ["RPUSH", probe, ""], ["DEL", probe]]
+                + scripts.map { ["SCRIPT", "LOAD", $0.text] },
             replyTimeoutNanoseconds: 2 * context.nodeTimeoutNanoseconds + Self.tickAllowanceNanoseconds,
             delegate: self
         )
@@ -72,6 +75,7 @@ final class ParkingLane: NodeLinkDelegate {
 
     func linkBecameReady(_ node: Int, handshakeReplies: [RESPValue]) {
         guard let runID = handshakeReplies.first?.string.flatMap({ ServerFacts(info: $0).runID }) else { return }
+        guard handshakeReplies.allSatisfy({ $0.error == nil }) else { return }
         runIDs[node] = runID
         sender?.connectedNodes.insert(node)
     }
@@ -132,6 +136,8 @@ final class ParkingLane: NodeLinkDelegate {
         init(lane: ParkingLane) { self.lane = lane }
 
         func received(_ reply: RESPValue, from node: Int) {
+            // The wait has timed out.
+            if reply == .null { lane.rest(nanoseconds: ParkingLane.restNanoseconds) }
             guard reply.error != nil else { return }
             guard !reply.isScriptMissing else {
                 lane.connections?.abandonConnection(to: node, NodeFailure(.notServing, reply.problem))

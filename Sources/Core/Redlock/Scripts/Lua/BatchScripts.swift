@@ -10,6 +10,8 @@ extension Lua {
     }
 
     /// Deletes each of the first `size` keys that has its owner token, which begin behind `skipped` arguments.
+    ///
+    /// Of several releases of one lock, only the first counts.
     fileprivate static func deleteOwnLocks(skipped: Int) -> String {
         """
         local KEYS, ARGV, size = KEYS, ARGV, #ARGV - \(skipped)
@@ -22,7 +24,18 @@ extension Lua {
                 \(except("0"))
             end
         end
-        if ownCount > 0 then redis.call('DEL', unpack(own)) end
+        if ownCount > 0 and redis.call('DEL', unpack(own)) < ownCount then
+            local isDeleted = {}
+            for number = 1, size do
+                if ARGV[\(skipped) + number] == owners[number] then
+                    if isDeleted[KEYS[number]] then
+                        owners[number] = false
+                        \(except("0"))
+                    end
+                    isDeleted[KEYS[number]] = true
+                end
+            end
+        end
         """
     }
 }

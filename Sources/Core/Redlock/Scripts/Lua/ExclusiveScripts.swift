@@ -54,7 +54,7 @@ extension CommandScript<Acquire> {
 
 extension Lua {
     fileprivate static let grant: String = """
-        \(takeTokens)
+        \(takeTokens())
         if holderToken ~= '' then \(noteToken("first")) end
         redis.call('SET', lock, ownerToken, 'PX', ttl)
         """

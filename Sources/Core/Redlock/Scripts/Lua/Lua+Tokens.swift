@@ -42,12 +42,16 @@ extension Lua {
     static let isMarkAhead: String = "mark and (#mark ~= #first or mark >= first) and (tonumber(mark) or 0) >= token"
 
     /// Reserves the block in `bucket`, and leaves its first token in `token`.
-    static let takeTokens: String = """
+    ///
+    /// - Parameter buckets: those that the block must pass.
+    static func takeTokens(above buckets: String = "bucket") -> String {
+        """
         \(propose)
-        local marks = redis.call('HMGET', tokens, '\(TokenBuckets.floorField)', bucket)
+        local marks = redis.call('HMGET', tokens, '\(TokenBuckets.floorField)', \(buckets))
         \(passMarks())
         redis.call('HSET', tokens, '\(TokenBuckets.timeField)', written, bucket, blockEnd)
         """
+    }
 
     /// Raises `bucket` to `blockEnd`.
     static let raiseBucket: String = """

@@ -129,7 +129,7 @@ extension CommandScript<Acquire> {
             if not free then return {\(Lua.refusal), 0} end
             \(Lua.requireTurn { "{\($0), 0}" })
             local bucket = string.format('%d', (firstBucket + free) % \(TokenBuckets.count))
-            \(Lua.takeTokens)
+            \(Lua.takeTokens(above: "bucket, firstBucket"))
             redis.call('SET', \(Lua.slotKey("free")), ownerToken, 'PX', ttl)
             \(Lua.agree(life: "agreementLife"))
             \(Lua.endPlace)
