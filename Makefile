@@ -74,7 +74,7 @@ export SWIFT_DETERMINISTIC_HASHING = 1
 .NOTPARALLEL:
 .PHONY: help build release install uninstall deb dist alerts endurance test test-only test-full lint check format docs examples demo shop report
 .PHONY: benchmarks bench trials trial simulator simulate mutated-simulator mutants mutant-controls quickstart necessity model soak sanitize maintenance failovers late-kills gates cron-comparison clean
-.PHONY: previous-release requirements python-packages requirements-for-simulator requirements-for-tests
+.PHONY: upgrade previous-release requirements python-packages requirements-for-simulator requirements-for-tests
 
 help: ## Lists these targets (the default)
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' Makefile
@@ -222,7 +222,9 @@ $(PREVIOUS):
 	$(MAKE) -C .build/previous/sources install PREFIX="$(CURDIR)/.build/previous/$(PREVIOUS_COMMIT)" REDLOCK_COMMIT=$(PREVIOUS_COMMIT)
 	rm -rf .build/previous/sources
 
-# Redis keys level off after an hour, the retention of a session's counter.
+upgrade: release $(PREVIOUS) ## Upgrades servers from the last release while both commands contend for locks (two minutes)
+	Tests/Trials/upgrade.py $(COMMAND) $(abspath $(PREVIOUS))
+
 MINUTES ?= 90
 endurance: requirements-for-tests examples $(PREVIOUS) ## Runs everything together through maintenance and an upgrade from the last release
 	Tests/Trials/endurance.py $(COMMAND) $(abspath $(PREVIOUS)) $(MINUTES)

@@ -31,7 +31,7 @@ struct DocumentedNamesTests {
         #expect(lock.ttl == .seconds(10) && lock.wait == .forever && lock.note == nil)
         #expect(lock.maximumHold == nil && lock.minimumHold == nil && lock.cancellationMargin == nil)
         #expect(!lock.isFair && !lock.isReentrant && lock.awaitsRelease && lock.allowsHandOver)
-        #expect(lock.priority == 0 && lock.recordedGrants == 0 && lock.counterLife <= .seconds(7 * 86_400))
+        #expect(lock.priority == 0 && lock.recordedGrants == 0)
     }
 
     @Test

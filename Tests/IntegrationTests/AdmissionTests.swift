@@ -306,7 +306,8 @@ struct AdmissionTests {
         options.extraConfiguration = [
             "user default on nopass ~* &* +@all",
             "user locker on >open-sesame resetkeys ~redlock:* resetchannels -@all "
-                + "+set +get +del +exists +incrby +pexpire +pttl +time +eval +evalsha +script|load",
+                + "+mget +hmget +hset +hgetall "
+                + "+set +get +del +exists +pexpire +pttl +time +eval +evalsha +script|load",
         ]
         try await withLocalRedis(nodes: 3, options: options) { redis in
             let nodes = redis.servers.map { "redis://locker:open-sesame@127.0.0.1:\($0.port)" }

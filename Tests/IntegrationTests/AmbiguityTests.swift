@@ -68,8 +68,8 @@ struct AmbiguityTests {
         Trouble(
             testDescription: "no permission",
             reason: "can't run this command",
-            cause: { _ = try await $0.send("ACL", "SETUSER", "default", "-incrby") },
-            cure: { _ = try await $0.send("ACL", "SETUSER", "default", "+incrby") }
+            cause: { _ = try await $0.send("ACL", "SETUSER", "default", "-hset") },
+            cure: { _ = try await $0.send("ACL", "SETUSER", "default", "+hset") }
         ),
     ]
 

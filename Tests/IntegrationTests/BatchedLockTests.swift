@@ -31,7 +31,7 @@ struct BatchedLockTests {
         try await Layout.one.withClient { client, redis in
             let other = try await RedlockClient.connected(to: redis)
             let (held, share) = (try await other.acquire("held"), try await other.acquire("shared", mode: .shared))
-            _ = try await redis[0].send("RPUSH", "redlock:fence:broken", "no counter")
+            _ = try await redis[0].send("HSET", .tokensKey, "broken".bucketField, "\(1 << 53)")
             let free = (0..<40).map { "free \($0)" }
             var expected = ["held": "held", "shared": "held", "broken": "failed"]
             for name in free { expected[name] = "granted" }
@@ -51,7 +51,15 @@ struct BatchedLockTests {
     @Test
     func nameThatTheUserMayNotLockDoesNotFailTheOthers() async throws {
         try await Layout.one.withClient { client, redis in
-            _ = try await redis[0].send("ACL", "SETUSER", "default", "resetkeys", "~redlock:node", "~redlock:*:app/*")
+            _ = try await redis[0].send(
+                "ACL",
+                "SETUSER",
+                "default",
+                "resetkeys",
+                "~redlock:node",
+                "~redlock:tokens",
+                "~redlock:*:app/*"
+            )
             let expected = ["app/a": "granted", "other/b": "failed", "app/c": "granted"]
             #expect(await outcomes(Array(expected.keys), of: client) == expected)
         }
@@ -76,7 +84,7 @@ struct BatchedLockTests {
             }
             #expect(try await redis[0].commandCalls()["evalsha", default: 0] < names.count / 2)
             #expect(leases.filter { $0.releaseOutcome != .released }.map(\.resource) == ["taken over", "list", "gone"])
-            #expect(leases.filter { $0.releaseOutcome == .lost }.map(\.resource) == ["taken over", "gone"])
+            #expect(leases.prefix(3).allSatisfy { $0.releaseOutcome == .lost })
             #expect(try await redis[0].send("EXISTS", "taken over", "list") == "2")
             #expect(try await redis[0].send("DBSIZE") == "2")
             await client.shutdown()
@@ -98,10 +106,7 @@ struct BatchedLockTests {
         }
     }
 
-    /// Why a grant is a script: `SET NX` and `INCRBY` as plain commands would be faster alone, and count also when they
-    /// are refused.
-    ///
-    /// The counter is what tells all clients the token of a holder, and the term of a leader.
+    /// The token of a holder is also the term of a leader.
     @Test
     func refusedAttemptLeavesTheTokenOfTheHolderAsItIs() async throws {
         try await Layout.one.withClient { client, redis in
@@ -109,11 +114,7 @@ struct BatchedLockTests {
             let other = try await RedlockClient.connected(to: redis)
             #expect(await outcomes(["leader", "free"], of: other) == ["leader": "held", "free": "granted"])
             #expect(try await other.inspect("leader").holderFencingToken == lease.fencingToken)
-
-            // The control.
-            #expect(try await redis[0].send("SET", "leader".lockKey, "another", "NX", "PX", "10000") == nil)
-            _ = try await redis[0].send("INCRBY", "redlock:fence:leader", "16")
-            #expect(try await other.inspect("leader").holderFencingToken != lease.fencingToken)
+            #expect(try await redis[0].bucket(of: "leader") == lease.fencingToken.rawValue)
             await lease.release()
             await other.shutdown()
         }

@@ -278,7 +278,7 @@
                     #expect(token > last, "round \(round)")
                     last = token
                     let losers = round % 5 == 4 ? redis.servers : [redis[(round / 3) % 3]]
-                    for server in losers { _ = try await server.send("DEL", "apart".fenceKey) }
+                    for server in losers { _ = try await server.send("DEL", .tokensKey) }
                 }
             }
         }

@@ -7,7 +7,7 @@ import RedlockTesting
 import TestSupport
 import Testing
 
-/// Tokens grow with every grant, whatever becomes of the counters.
+/// Tokens grow with every grant, whatever becomes of the buckets.
 @Suite(.serialized)
 struct FencingTests {
     @Test(arguments: Layout.allCases)
@@ -67,12 +67,13 @@ struct FencingTests {
             for server in redis.servers {
                 let calls = try await server.commandCalls()
                 #expect(calls["evalsha"] == 1)
-                // The free path: four calls, and the TIME behind the write. Heartbeats may add more of the latter.
+                // The free path: six calls, and the TIME behind the write. Heartbeats may add more of the latter.
                 #expect(calls["get"] == 1)
                 #expect(calls["exists"] == 1)
-                #expect(calls["incrby"] == 1)
+                #expect(calls["hmget"] == 1)
+                #expect(calls["hset"] == 1)
                 #expect(calls["set"] == 1)
-                #expect((1...3).contains(calls["time"] ?? 0))
+                #expect((2...4).contains(calls["time"] ?? 0))
             }
             try await redis.resetStatistics()
             // Not the client that holds it: that one knows without asking.
@@ -85,7 +86,7 @@ struct FencingTests {
             for server in redis.servers {
                 let calls = try await server.commandCalls()
                 #expect(calls["exists"] == 1)
-                #expect(calls["incrby"] == nil)
+                #expect(calls["hset"] == nil)
                 #expect((calls["evalsha"] ?? 0) <= 2)
             }
             await other.shutdown()
@@ -98,12 +99,12 @@ struct FencingTests {
         try await Layout.three.withClient { client, redis in
             try await client.waitUntilAllNodesAnswer()
             try await client.withLock("shown", options: LockOptions(allowsHandOver: false)) { lease in
-                // As if the third had begun its counter after the others had confirmed the grant.
-                _ = try await client.inspect("shown")
-                let token = lease.fencingToken.rawValue
-                for (node, counter) in zip(redis.servers, [token, token, token + 100]) {
-                    _ = try await node.send("SET", "shown".fenceKey, "\(counter)")
-                }
+                // As if the third had voted after the others had confirmed the grant.
+                let (token, note) = (lease.fencingToken.rawValue, "redlock:token:shown")
+                try await eventually { try await redis.all(have: note) }
+                let owner = try #require(try await redis[2].send("GET", note)).drop(while: \.isNumber)
+                _ = try await redis[2].send("SET", note, "\(token + 100)\(owner)")
+                _ = try await redis[2].send("HSET", .tokensKey, "shown".bucketField, "\(token + 100)")
                 try await eventually {
                     let status = try await client.inspect("shown")
                     let isEverywhere = !status.nodes.contains { $0.state == .free }
@@ -115,23 +116,25 @@ struct FencingTests {
     }
 
     @Test
-    func disagreeingCountersTakeTwoRoundTripsOnce() async throws {
+    func disagreeingBucketsTakeTwoRoundTripsOnce() async throws {
         try await Layout.three.withClient { client, redis in
             try await client.waitUntilAllNodesAnswer()
             let first = try await client.acquire("trips")
             await first.release()
-            _ = try await redis[0].send("INCRBY", "trips".fenceKey, "5")
-            _ = try await redis[1].send("INCRBY", "trips".fenceKey, "2")
+            // Buckets behind the clock would agree on the proposal.
+            for (server, lead) in zip(redis.servers, [1_000_000_005, 1_000_000_002, 1_000_000_000]) {
+                _ = try await server.send("HINCRBY", .tokensKey, "trips".bucketField, "\(lead)")
+            }
             try await redis.resetStatistics()
             let second = try await client.acquire("trips")
             #expect(second.fencingToken > first.fencingToken)
             let trips = try await redis.servers.asyncMap { try await $0.commandCalls()["evalsha"] ?? 0 }
             #expect(trips.max() == 2)
-            #expect(trips.reduce(0, +) <= 5, "the node with the highest counter is not asked again")
+            #expect(trips.reduce(0, +) <= 5, "the node with the highest bucket is not asked again")
             await second.release()
             try await redis.resetStatistics()
             let third = try await client.acquire("trips")
-            for server in redis.servers where try await server.send("GET", "trips".fenceKey) != nil {
+            for server in redis.servers {
                 #expect((1...2).contains(try await server.commandCalls()["evalsha"] ?? 0))
             }
             #expect(third.fencingToken > second.fencingToken)
@@ -139,9 +142,9 @@ struct FencingTests {
         }
     }
 
-    // MARK: Lost counters
+    // MARK: Lost buckets
 
-    /// Counters are lost on one node, on a minority, on all, set back to an old value, or expire on one node before the
+    /// Buckets are lost on one node, on a minority, on all, set back to an old value, or expire on one node before the
     /// others, while two clients take turns.
     @Test
     func tokensNeverGoBackOverManyGrants() async throws {
@@ -153,20 +156,20 @@ struct FencingTests {
             ]
             var random = SeededRandom(seed: 5)
             var last = FencingToken(rawValue: 1)
-            var oldValue: String?
+            var oldValue: Int64 = 1
             for round in 0..<Repetition.count(9_000) {
                 if round % 30 == 0 {
                     let server = redis[Int.random(in: 0..<3, using: &random)]
                     switch Int.random(in: 0..<5, using: &random) {
-                    case 0: _ = try await server.send("DEL", "worn".fenceKey)
-                    case 1: for server in redis.servers { _ = try await server.send("DEL", "worn".fenceKey) }
+                    case 0: _ = try await server.send("DEL", .tokensKey)
+                    case 1: for server in redis.servers { _ = try await server.send("DEL", .tokensKey) }
                     case 2:
                         // Only one of three nodes may be behind: this one, and not another that still has to hear of the last grant.
-                        let counters = try await redis.servers.asyncMap { try await $0.send("GET", "worn".fenceKey) }
-                        guard counters.allSatisfy({ $0.flatMap { Int64($0) } ?? .max >= last.rawValue }) else { break }
-                        if let oldValue { _ = try await server.send("SET", "worn".fenceKey, oldValue) }
-                    case 3: _ = try await server.send("PEXPIRE", "worn".fenceKey, "1")
-                    default: oldValue = try await server.send("GET", "worn".fenceKey)
+                        let buckets = try await redis.servers.asyncMap { try await $0.bucket(of: "worn") }
+                        guard buckets.allSatisfy({ $0 >= last.rawValue }) else { break }
+                        _ = try await server.send("HSET", .tokensKey, "worn".bucketField, "\(oldValue)")
+                    case 3: _ = try await server.send("PEXPIRE", .tokensKey, "1")
+                    default: oldValue = try await server.bucket(of: "worn")
                     }
                     // Longer than a reading of a server's clock may be wrong by: nothing is promised before that.
                     try await Task.sleep(for: .milliseconds(20))
@@ -207,7 +210,7 @@ struct FencingTests {
         }
     }
 
-    /// An old snapshot is put back: its counters and its locks are those of long ago, and its record as well.
+    /// An old snapshot is put back: its buckets and its locks are those of long ago, and its record as well.
     @Test
     func tokensNeverGoBackWithAnOldSnapshot() async throws {
         try await withLocalRedis(nodes: 3) { redis in
@@ -233,7 +236,7 @@ struct FencingTests {
             for server in redis.servers {
                 await server.kill()
                 try await server.restart()
-                #expect(try await server.send("EXISTS", "old".fenceKey) == "1", "the snapshot was read")
+                #expect(try await server.send("EXISTS", .tokensKey) == "1", "the snapshot was read")
             }
             try await grant(times: 200)
             await client.shutdown()
@@ -264,42 +267,17 @@ struct FencingTests {
             await second.release()
             // Never lowered.
             #expect(try await client.raiseFence(of: "raised", toAtLeast: first.fencingToken) >= second.fencingToken)
-            // It lives until the time has passed it, and then 7 days.
-            let life = Int(try await redis[0].send("PTTL", "raised".fenceKey) ?? "") ?? 0
-            #expect(life > 7 * 86_400_000 + 900_000)
+            #expect(try await redis[0].send("PTTL", .tokensKey) == "-1")
             await #expect(throws: RedlockError.self) {
                 try await client.raiseFence(of: "raised", toAtLeast: FencingToken(rawValue: 1 << 53))
             }
         }
     }
 
-    @Test("Names that never come back leave nothing behind for longer than they are asked to")
-    func countersLiveAsLongAsTheyAreAskedTo() async throws {
-        try await Layout.three.withClient { client, redis in
-            var options = LockOptions()
-            let lives = [("week", 7 * 86_400_000), ("hour", 3_600_000)]
-            for (name, life) in lives {
-                options.counterLife = .milliseconds(life)
-                let lease = try await client.acquire(name, options: options)
-                try await client.waitUntilAllNodesAnswer()
-                for server in redis.servers {
-                    let left = Int(try await server.send("PTTL", name.fenceKey) ?? "") ?? 0
-                    #expect((life - 60_000...life).contains(left), "\(name)")
-                }
-                await lease.release()
-                // A counter that has ended begins behind all tokens of before.
-                for server in redis.servers { _ = try await server.send("DEL", name.fenceKey) }
-                let next = try await client.acquire(name, options: options)
-                #expect(next.fencingToken > lease.fencingToken)
-                await next.release()
-            }
-        }
-    }
-
     @Test
-    func counterOfAnotherTypeLeavesNoGhostLock() async throws {
+    func bucketsOfAnotherTypeLeaveNoGhostLock() async throws {
         try await Layout.three.withClient { client, redis in
-            for server in redis.servers { _ = try await server.send("LPUSH", "odd".fenceKey, "x") }
+            for server in redis.servers { _ = try await server.send("SET", .tokensKey, "x") }
             let error = await #expect(throws: RedlockError.self) { try await client.acquire("odd", options: .once) }
             #expect(error?.code == .quorumUnavailable)
             #expect(error?.description.contains("WRONGTYPE") == true)
@@ -308,9 +286,11 @@ struct FencingTests {
     }
 
     @Test
-    func counterAtItsEndIsRefused() async throws {
+    func bucketAtItsEndIsRefused() async throws {
         try await Layout.three.withClient { client, redis in
-            for server in redis.servers { _ = try await server.send("SET", "full".fenceKey, "\(1 << 53)") }
+            for server in redis.servers {
+                _ = try await server.send("HSET", .tokensKey, "full".bucketField, "\(1 << 53)")
+            }
             let error = await #expect(throws: RedlockError.self) { try await client.acquire("full", options: .once) }
             #expect(error?.description.contains("used up") == true)
             for server in redis.servers { #expect(try await server.send("EXISTS", "full".lockKey) == "0") }
@@ -328,11 +308,6 @@ struct FencingTests {
         #expect(String(decoding: data, as: UTF8.self) == "[1767225600000001]")
         #expect(try JSONDecoder().decode([FencingToken].self, from: data) == [token])
     }
-}
-
-extension String {
-    /// The key that counts the grants of the lock of this name.
-    var fenceKey: String { "redlock:fence:" + self }
 }
 
 extension Sequence {

@@ -122,8 +122,9 @@ struct HandOverTests {
             #expect(try await client.inspect("line").lastFencingToken == first.fencingToken)
             await first.release()
             let next = try await second
-            #expect(next.fencingToken.rawValue == first.fencingToken.rawValue + 1)
+            #expect(next.fencingToken > first.fencingToken)
             #expect(try await client.inspect("line").lastFencingToken == next.fencingToken)
+            #expect(try await client.inspect("line").holderFencingToken == next.fencingToken)
             await next.release()
             // The control: otherwise others are reserved with it.
             let usual = try await client.acquire("line")

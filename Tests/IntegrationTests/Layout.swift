@@ -65,6 +65,12 @@ extension CompatibleRedlockClient {
 extension String {
     /// The key of the lock of this name.
     var lockKey: String { "redlock:lock:" + self }
+
+    /// The field of ``tokensKey`` that has the last token of this name.
+    var bucketField: String { "\(LockKind(unchecked: [self]).bucket)" }
+
+    /// The key of the token buckets.
+    static let tokensKey = "redlock:tokens"
 }
 
 extension RedlockClient {
@@ -109,9 +115,25 @@ extension LocalRedisSet {
     func resetStatistics() async throws {
         for server in servers { _ = try await server.send("CONFIG", "RESETSTAT") }
     }
+
+    /// Whether no running server has the key of a lock or a slot.
+    func hasNoLocks() async throws -> Bool {
+        for server in servers where server.isRunning {
+            guard try await server.send("ROLE")?.hasPrefix("sentinel") != true else { continue }
+            for pattern in ["redlock:lock:*", "redlock:slot:*"] where try await server.send("KEYS", pattern) != "" {
+                return false
+            }
+        }
+        return true
+    }
 }
 
 extension LocalRedisServer {
+    /// The value in the bucket of a name; 0 if there is none.
+    func bucket(of name: String) async throws -> Int64 {
+        Int64(try await send("HGET", .tokensKey, name.bucketField) ?? "") ?? 0
+    }
+
     /// How often each command was called, scripts and what they call included.
     func commandCalls() async throws -> [String: Int] {
         let text = try await send("INFO", "commandstats") ?? ""

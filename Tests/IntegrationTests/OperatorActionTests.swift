@@ -129,18 +129,18 @@ struct OperatorActionTests {
         }
     }
 
-    /// The control deletes the list of raised fences.
+    /// The control empties all servers at once.
     @Test(arguments: [true, false])
-    func raisedFenceSurvivesTheReplacementOfEveryServer(isListed: Bool) async throws {
+    func raisedFenceSurvivesTheReplacementOfEveryServer(isOneAtATime: Bool) async throws {
         try await withLocalRedis(nodes: 3) { redis in
             let brief: (inout RedlockConfiguration) -> Void = { $0 = .briefQuarantine }
             try await enrol(redis.urls, maximumTTL: .seconds(2))
             _ = try await withClient(redis.urls, with: brief) {
                 try await $0.raiseFence(of: "yearly", toAtLeast: fence)
             }
-            for server in redis.servers where !isListed { try await server.send("DEL", "redlock:raised-fences") }
+            for server in redis.servers where !isOneAtATime { try await server.restart(.emptied) }
             for server in redis.servers {
-                try await server.restart(.emptied)
+                if isOneAtATime { try await server.restart(.emptied) }
                 try await withClient(redis.urls, with: brief) { client in
                     try await client.withLock("other", options: .brief) { _ in }
                     try await eventually { try await server.send("EXISTS", "redlock:node") == "1" }
@@ -149,7 +149,7 @@ struct OperatorActionTests {
             let token = try await withClient(redis.urls, with: brief) { client in
                 try await client.withLock("yearly", options: .brief) { $0.fencingToken }
             }
-            #expect((token > fence) == isListed)
+            #expect((token > fence) == isOneAtATime)
         }
     }
 
@@ -161,8 +161,7 @@ struct OperatorActionTests {
             let last = try await hold("ledger", on: [redis[0].url])
             _ = try await update(redis.urls)
             for server in redis.servers {
-                let counter = try await server.send("GET", "ledger".fenceKey).flatMap { Int64($0) }
-                #expect(try #require(counter) >= last.rawValue)
+                #expect(try await server.bucket(of: "ledger") >= last.rawValue)
             }
         }
     }

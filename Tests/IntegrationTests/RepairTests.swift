@@ -17,13 +17,12 @@ struct RepairTests {
             try await spread(lease, to: redis, as: "repaired".lockKey)
             let events = client.events.subscribe()
             for server in redis.servers.prefix(2) {
-                _ = try await server.send("DEL", "repaired".lockKey, "repaired".fenceKey)
+                _ = try await server.send("DEL", "repaired".lockKey, .tokensKey)
             }
             try await lease.extend()
             try await eventually { try await redis.all(have: "repaired".lockKey) }
             for server in redis.servers {
-                let counter = Int64(try await server.send("GET", "repaired".fenceKey) ?? "") ?? 0
-                #expect(counter >= lease.fencingToken.rawValue)
+                #expect(try await server.bucket(of: "repaired") >= lease.fencingToken.rawValue)
             }
             #expect(await events.contains { if case .repaired("repaired", _) = $0 { true } else { false } })
             // What was set again goes with the lease.

@@ -204,7 +204,8 @@ struct SharedLockTests {
         var options = LocalRedisOptions()
         options.extraConfiguration = [
             "user locker on >open-sesame resetkeys ~redlock:* resetchannels &redlock:wake:* -@all "
-                + "+set +get +del +exists +incrby +pexpire +pttl +time +eval +evalsha +script|load +info +config|get "
+                + "+mget +hmget +hset +hgetall "
+                + "+set +get +del +exists +pexpire +pttl +time +eval +evalsha +script|load +info +config|get "
                 + "+ping +subscribe +publish +zadd +zrem +zrange +zrangebyscore +zrank +zcard +zscore +zremrangebyscore "
                 + "+pexpireat"
         ]

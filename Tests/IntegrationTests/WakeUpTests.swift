@@ -66,7 +66,8 @@ struct WakeUpTests {
         var options = LocalRedisOptions()
         options.extraConfiguration = [
             "user locker on >open-sesame resetkeys ~redlock:* resetchannels -@all "
-                + "+set +get +del +exists +incrby +pexpire +pttl +time +eval +evalsha +script|load +info +config|get"
+                + "+mget +hmget +hset +hgetall "
+                + "+set +get +del +exists +pexpire +pttl +time +eval +evalsha +script|load +info +config|get"
         ]
         try await withLocalRedis(nodes: 3, options: options) { redis in
             let holder = try await RedlockClient.enrolled(redis)

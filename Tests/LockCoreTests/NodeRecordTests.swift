@@ -29,7 +29,8 @@ struct NodeRecordTests {
 
     private static let exampleText =
         "89abcdef01234567 1767225600000000 reason=restarted wall=1767225600000123 quarantine=31302 maximum-ttl=30000 "
-        + "run=f3b1 marker=- former-history=- durable=yes evicted=7 node=b:1 members=a:1,b:1"
+        + "run=f3b1 marker=- former-history=- durable=yes evicted=7 node=(upgrade%20this%20client) "
+        + "members=(the%20servers%20of%20a%20newer%20release:%20upgrade%20this%20client) name=b:1 names=a:1,b:1 format=2"
 
     /// The text of the example with one part replaced.
     private func example(_ part: String, _ replacement: String) -> String {
@@ -132,8 +133,8 @@ struct NodeRecordTests {
         (" 1767225600000000", " 1767225600000000\u{301}"), (" reason=restarted", ""), ("restarted", "unheard_of"),
         ("wall=1767225600000123", "wall="), ("wall=", "wall=-"), ("wall=", "wall=+"), ("wall=", "wall=0x"),
         (" quarantine=31302", ""), (" maximum-ttl=30000", ""), (" run=f3b1", ""), (" marker=-", ""),
-        (" former-history=-", ""), (" durable=yes", ""), (" evicted=7", ""), (" node=b:1", ""),
-        (" members=a:1,b:1", ""), ("durable=yes", "durable"), ("yes", "yes "),
+        (" former-history=-", ""), (" durable=yes", ""), (" evicted=7", ""), (" node=(upgrade%20this%20client)", ""),
+        (" names=a:1,b:1", ""), ("durable=yes", "durable"), ("yes", "yes "),
     ])
     func malformedTextIsNoRecord(part: String, replacement: String) {
         let text = example(part, replacement)

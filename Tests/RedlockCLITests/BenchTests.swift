@@ -23,8 +23,9 @@ struct BenchTests {
         for server in redis.servers { #expect(try await server.send("KEYS", "redlock:lock:*") == "") }
     }
 
-    private static func counterCount(_ server: LocalRedisServer) async throws -> String? {
-        try await server.send("EVAL", "return #redis.call('KEYS', 'redlock:fence:redlock-bench/*')", "0")
+    private static func hasGranted(_ server: LocalRedisServer) async throws -> Bool {
+        // The floor, the time and the description are there before any grant.
+        Int(try await server.send("HLEN", "redlock:tokens") ?? "") ?? 0 > 3
     }
 
     @Test
@@ -73,8 +74,7 @@ struct BenchTests {
             #expect(handOver["overlaps"] as? Int == 0)
             try Self.expectPlausible(handOver, "acquisitions", "gapMicroseconds")
             try await Self.nothingIsLocked(redis)
-            // As the help says: one counter for each task.
-            for server in redis.servers { #expect(try await Self.counterCount(server) == "4") }
+            for server in redis.servers { #expect(try await server.send("KEYS", "*redlock-bench/*") == "") }
         }
     }
 
@@ -107,7 +107,7 @@ struct BenchTests {
                 Self.bench("--duration", "2s"),
                 redis: redis.urls
             )
-            try await eventually("a lock of its own") { try await Self.counterCount(redis[0]) != "0" }
+            try await eventually("a lock of its own") { try await Self.hasGranted(redis[0]) }
             try await Task.sleep(for: delay)
             let start = ContinuousClock.now
             running.send(SIGINT)
@@ -128,14 +128,6 @@ struct BenchTests {
             #expect(result.exitCode == 69 && result.output.isEmpty && result.errorLines.count == 1, "\(result.errors)")
             #expect(result.errors.contains("127.0.0.1:\(redis[0].port)"), "\(result.errors)")
         }
-    }
-
-    @Test
-    func helpSaysWhatStaysOnTheServers() async throws {
-        let help = try await Executable.run(["bench", "--help"]).output
-        let words = help.split(whereSeparator: \.isWhitespace).joined(separator: " ")
-        let promise = "One fencing counter for each of the --concurrency names remains until it expires"
-        #expect(words.contains(promise), "\(help)")
     }
 
     // MARK: Numbers

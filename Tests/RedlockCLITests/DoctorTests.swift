@@ -108,7 +108,7 @@ struct DoctorTests {
     }
 
     /// A node on which no lock can be granted, or none released, must not look well.
-    @Test(arguments: ["evalsha", "del", "incrby", "pexpire"])
+    @Test(arguments: ["evalsha", "del", "pexpire", "mget", "hmget", "hset", "hgetall"])
     func aMissingRightCostsTheVote(_ command: String) async throws {
         try await withEnrolledRedis(nodes: 1) { redis in
             #expect(try await Executable.run(["doctor"], redis: redis.urls).exitCode == 0)

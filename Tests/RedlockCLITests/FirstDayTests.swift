@@ -161,12 +161,16 @@ struct FirstDayTests {
     }
 
     @Test(arguments: ["RPUSH", "SET"])
-    func unusableCounterIsNamed(command: String) async throws {
+    func unusableBucketsAreNamed(command: String) async throws {
         try await withEnrolledRedis(nodes: 1) { redis in
-            try await redis[0].send(command, "redlock:fence:prices", "item")
+            try await redis[0].send("DEL", "redlock:tokens")
+            try await redis[0].send(command, "redlock:tokens", "item")
             for arguments in [["status", "prices"], ["run", "-n", "prices", "--", "true"]] {
                 let result = try await Executable.run(arguments, redis: redis.urls)
-                #expect((result.output + result.errors).contains("redlock:fence:prices is not a number"))
+                #expect(
+                    (result.output + result.errors).contains("redlock:tokens holds data of another type"),
+                    "\(result)"
+                )
             }
         }
     }

@@ -51,7 +51,7 @@ struct ForeignDataTests {
         }
     }
 
-    @Test(arguments: ["HSET redlock:slots:s", "RPUSH redlock:slots:s", "HSET redlock:slot-fence:000:s"])
+    @Test(arguments: ["HSET redlock:slots:s", "RPUSH redlock:slots:s"])
     func foreignDataOfSlotsIsAnErrorAndNoCrash(_ write: String) async throws {
         try await withEnrolledRedis(nodes: 3) { redis in
             let words = write.split(separator: " ")
@@ -142,6 +142,7 @@ struct ForeignDataTests {
                     "on",
                     ">open-sesame",
                     "~redlock:node",
+                    "~redlock:tokens",
                     "~redlock:*:team/*",
                     "&*",
                     "+@all"
@@ -221,8 +222,8 @@ struct ForeignDataTests {
     /// Whatever lies at whichever of our keys, names of no use included: the lock that is held is listed.
     @Test(arguments: [
         "'redlock:lock:b'", "'redlock:readers:b'", "'redlock:queue:real'", "'redlock:queue-expiry:real'",
-        "'redlock:turn:real'", "'redlock:fence:real'", "'redlock:slots:b'", "'redlock:slot:000:b'", "'redlock:slot:x'",
-        "'redlock:slot-fence:000:b'", "'redlock:records:real'", "'redlock:lock:\\255\\254'",
+        "'redlock:turn:real'", "'redlock:token:real'", "'redlock:slots:b'", "'redlock:slot:000:b'", "'redlock:slot:x'",
+        "'redlock:tokens'", "'redlock:records:real'", "'redlock:lock:\\255\\254'",
         "'redlock:lock:\\1\\27[2J'", "'redlock:lock:'",
     ])
     func noForeignKeyEndsTheListing(key: String) async throws {
@@ -236,10 +237,10 @@ struct ForeignDataTests {
         }
     }
 
-    @Test(arguments: ["'SET', 'redlock:fence:a', 'many'", "'HSET', 'redlock:fence:a', 'a', 'b'"])
-    func aCounterThatIsNoNumberIsToldWithWhatToDo(command: String) async throws {
+    @Test(arguments: ["'SET', 'redlock:tokens', 'many'", "'RPUSH', 'redlock:tokens', 'a'"])
+    func bucketsOfAnotherTypeAreToldWithWhatToDo(command: String) async throws {
         try await withEnrolledRedis(nodes: 3) { redis in
-            try await Self.run("redis.call(\(command))", on: redis)
+            try await Self.run("redis.call('DEL', 'redlock:tokens') redis.call(\(command))", on: redis)
             for command in [["run", "-n", "a", "--", "true"], ["fence", "a", "--at-least", "7"]] {
                 let refused = try await Executable.run(command, redis: redis.urls)
                 #expect(refused.exitCode == 69, "\(refused)")
@@ -247,7 +248,7 @@ struct ForeignDataTests {
                 #expect(refused.errors.contains("delete"), "\(refused.errors)")
             }
             // What is advised helps.
-            try await Self.run("redis.call('DEL', 'redlock:fence:a')", on: redis)
+            try await Self.run("redis.call('DEL', 'redlock:tokens')", on: redis)
             #expect(try await Executable.run(["fence", "a", "--at-least", "7"], redis: redis.urls).exitCode == 0)
             #expect(try await Executable.run(["run", "-n", "a", "--", "true"], redis: redis.urls).exitCode == 0)
         }

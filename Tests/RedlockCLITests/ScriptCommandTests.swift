@@ -2,6 +2,7 @@
 
 import Foundation
 import LocalRedis
+import Redlock
 import TestSupport
 import Testing
 
@@ -76,7 +77,7 @@ struct ScriptCommandTests {
             for server in redis.servers {
                 let ownerToken = String(repeating: "0", count: 32) + ":me"
                 _ = try await server.send("SET", "redlock:lock:a", ownerToken, "PX", "30000")
-                _ = try await server.send("SET", "redlock:fence:a", "7")
+                _ = try await server.send("HSET", "redlock:tokens", "\(LockKind(unchecked: ["a"]).bucket)", "7")
             }
             await redis[0].kill()
             let held = try await Executable.run(["status", "--json", "a"], redis: redis.urls)

@@ -22,40 +22,28 @@
 
         @Test(arguments: versions)
         func nodes(of version: String) async throws {
-            try await withLocalRedis(nodes: 3, options: LocalRedisOptions(persistence: .appendOnlyAlways)) { redis in
-                let first = try Fixture("\(version)/node-1.redis.json")
-                for index in 0..<3 {
-                    try Fixture("\(version)/node-\(index + 1).redis.json", with: first).load(into: redis[index])
-                    // The files belong to the server's new folder now.
-                    let folder = try RawConnection(path: redis[index].unixSocketPath).exchange(
-                        RawConnection.encoded(["CONFIG", "GET", "dir"]),
-                        replyCount: 1
-                    )[0].array?[1].string
-                    let digest = SHA1.hexDigest(of: "\(folder ?? "")/appendonly.aof").prefix(16)
-                    let record = try #require(try await redis[index].send("GET", "redlock:node"))
-                    _ = try await redis[index].send(
-                        "SET",
-                        "redlock:node",
-                        record.replacing(/files=\w+/, with: "files=\(digest)")
-                    )
+            try await OldSet.with(version) { set in
+                func output(_ words: String) async throws -> String { try await set.run(words).output }
+                for words in [
+                    "run -n --ttl 2s --max-ttl 2s report -- true", "init --max-ttl 2s", "doctor --max-ttl 2s",
+                ] {
+                    let refused = try await set.run(words)
+                    #expect(refused.exitCode != 0, "\(refused)")
+                    #expect((refused.output + refused.errors).contains("redlock init --update"), "\(refused)")
                 }
-                // They are known by the names that they were enrolled under.
-                let urls = (0..<3).map { "\(redis[$0].url)#127.0.0.1:740\($0 + 1)" }
-                func output(_ words: String) async throws -> String {
-                    try await run(words, ["REDLOCK_REDIS": urls.joined(separator: ",")]).output
-                }
+                let counter = try #require(Int64(try await set.redis[0].send("GET", "redlock:fence:report") ?? ""))
+                try await set.update()
+                let client = try await set.client()
                 #expect(try await output("status deploy").contains("migration"))
                 #expect(try await output("status archive").contains("bob"))
                 #expect(try await output("history report").ranges(of: "released").count == 2)
-                #expect(try await output("doctor").contains("3 of 3 votes count"))
+                #expect(try await output("doctor --max-ttl 2s").contains("3 of 3 votes count"))
 
-                let client = try RedlockClient(nodes: urls)
-                #expect(try await client.tryAcquire("deploy") == nil)
-                #expect(try await client.tryAcquire("archive") == nil)
-                let last = try #require(try await client.inspect("report").lastFencingToken)
-                #expect(try await client.withLock("report") { $0.fencingToken } > last)
+                #expect(try await client.tryAcquire("deploy", options: OldSet.options) == nil)
+                #expect(try await client.tryAcquire("archive", options: OldSet.options) == nil)
+                #expect(try await client.token(of: "report") > counter)
                 if version >= "0.4.0" {
-                    #expect(try await client.withLock("raised") { $0.fencingToken.rawValue } > 4_000_000_000_000_000)
+                    #expect(try await client.token(of: "raised") > 4_000_000_000_000_000)
                 }
                 await client.shutdown()
             }
@@ -152,18 +140,15 @@
                 for index in 0..<3 { try Fixture("\(version)/grown-\(index + 1).redis.json").load(into: redis[index]) }
                 let urls = (0..<3).map { "\(redis[$0].url)#127.0.0.1:740\($0 + 1)" }.joined(separator: ",")
                 let environment = ["REDLOCK_REDIS": urls]
-                // That format does not say whether a bound was declared.
-                let isAmbiguous = version == "0.3.0"
-                if isAmbiguous {
-                    #expect(try await run("run --max-ttl 1s a -- true", environment).errors.contains("init --update"))
-                }
-                let bound = isAmbiguous ? "--failover-bound 1s " : ""
-                #expect(try await run("run --max-ttl 1s \(bound)a -- true", environment).exitCode == 0)
+                #expect(try await run("run --max-ttl 1s a -- true", environment).errors.contains("init --update"))
+                // The format of 0.3.0 does not say whether a bound was declared.
+                let bound = version == "0.3.0" ? " --failover-bound 1s" : ""
+                let update = try await run("init --update --max-ttl 1s\(bound)", environment)
+                #expect(update.exitCode == 0, "\(update)")
+                let result = try await run("run --max-ttl 1s --wait-quarantine a -- true", environment)
+                #expect(result.exitCode == 0, "\(result)")
                 let record = try #require(try await redis[0].send("GET", "redlock:node"))
-                #expect(
-                    record.contains("reason=restarted") && record.contains("epoch=3")
-                        && record.contains("failover-bound=1000")
-                )
+                #expect(record.contains("epoch=3") && record.contains("failover-bound=1000"), "\(record)")
             }
         }
 
@@ -393,7 +378,7 @@
     }
 
     /// A file of `Tests/Support/Fixtures`, as if it had been written a moment ago.
-    private struct Fixture {
+    struct Fixture {
         static let folder = URL(filePath: #filePath).deletingLastPathComponent().appending(
             path: "../Support/Fixtures"
         )

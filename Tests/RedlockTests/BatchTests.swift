@@ -47,7 +47,7 @@ struct BatchTests {
                 ownerToken: OwnerToken(highBits: 1, lowBits: 2, label: name),
                 ttlMilliseconds: ttl,
                 recordIDs: [RecordID(bits: 1)],
-                seeding: TokenCounter.Seeding(proposedMicroseconds: 0, toleranceMicroseconds: 0)
+                proposal: TokenBuckets.Proposal(microseconds: 0, toleranceMicroseconds: 0)
             )
         )
     }
@@ -139,9 +139,13 @@ struct BatchTests {
     }
 
     @Test(arguments: [
-        (RESPValue.array([.integer(1), .error("WRONGTYPE")]), [RESPValue.integer(1), .error("WRONGTYPE")]),
-        (.integer(0), [.integer(0), .integer(0)]), (.integer(1), [.null, .null]),
-        (.array([.integer(1)]), [.null, .null]),
+        (RESPValue.array([.integer(1), .integer(2), .error("ERR")]), [RESPValue.integer(1), .error("ERR")]),
+        (.array([.integer(1)]), [.integer(1), .integer(1)]), (.integer(0), [.integer(0), .integer(0)]),
+        // A malformed reply grants nothing.
+        (.integer(1), [.null, .null]), (.array([]), [.null, .null]),
+        (.array([.integer(1), .integer(1)]), [.null, .null]),
+        (.array([.integer(1), .integer(3), .integer(0)]), [.null, .null]),
+        (.array([.integer(1), .integer(0), .integer(0)]), [.null, .null]),
     ])
     func eachReceiverGetsItsAnswer(_ reply: RESPValue, _ answers: [RESPValue]) {
         let receivers = sendInOneTick([release("a"), release("b")])
@@ -164,7 +168,7 @@ struct BatchTests {
             receiver.afterFailure = { sender.send(lastWord.command, to: [0], receiver: lastWord, form: .digest) }
         }
         sender.failed(NodeFailure(.timedOut, "no response"), at: 0)
-        #expect(sent == ["+ab", "-a", "-b"])
+        #expect(sent == ["+ab", "-ab"])
     }
 
     @Test
@@ -192,7 +196,7 @@ struct BatchTests {
 
     @Test
     func nodeWithoutTheScriptIsSentItWithTheNextBatch() {
-        for reply in [RESPValue.array([.integer(1), .integer(1)]), .error("NOSCRIPT"), nil] {
+        for reply in [RESPValue.array([.integer(1)]), .error("NOSCRIPT"), nil] {
             sendInOneTick([release("a"), release("b")])
             if let reply { sender.received(reply, from: 0) }
         }

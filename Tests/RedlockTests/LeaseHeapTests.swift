@@ -14,10 +14,10 @@ func heldLease(_ ownerToken: OwnerToken, engine: LockEngine) throws -> HeldLease
         footprint: Footprint(lock: lock, ownerToken: ownerToken, timing: terms.timing, start: start),
         validUntil: terms.timing.validUntil(start: start),
         tokens: nil,
-        counterLifeMilliseconds: 0
+        began: start
     )
     let operation = AcquireOperation(lock, terms: terms, wait: .never, looksUpHolder: false)
-    return HeldLease(grant, for: operation, line: LineDriver(lock, room: engine.waitingRoom))
+    return HeldLease(grant, for: operation, room: engine.waitingRoom)
 }
 
 @Suite

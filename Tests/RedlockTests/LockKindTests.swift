@@ -49,11 +49,11 @@ struct LockKindTests {
         }
         let keys = names.flatMap { name in
             let keys = profile.keys(of: name)
-            return [keys[.lock], keys[.readers], keys[.fence]]
+            return [keys[.lock], keys[.readers]]
         }
         #expect(Set(keys).count == keys.count)
         for name in names { #expect(profile.lock(heldBy: Array(profile.keys(of: name)[.lock].utf8)) == name) }
-        for key in ["p:slot:12:a", "p:slot:abc:a", "p:slot:+12:a", "p:slot:001:", "p:lock:", "p:fence:a", "q:lock:a"] {
+        for key in ["p:slot:12:a", "p:slot:abc:a", "p:slot:+12:a", "p:slot:001:", "p:lock:", "p:token:a", "q:lock:a"] {
             #expect(profile.lock(heldBy: Array(key.utf8)) == nil, "\(key)")
         }
     }
@@ -61,20 +61,32 @@ struct LockKindTests {
     /// Clients of other versions use the same nodes.
     @Test
     func keysAreThoseThatAreDocumented() {
-        let roles: [LockKeys.Role] = [.lock, .readers, .fence, .queue, .queueExpiry, .turn]
+        let roles: [LockKeys.Role] = [.lock, .readers, .queue, .queueExpiry, .turn]
         let (profile, name) = (LockProfile.standard(prefix: "p:"), ResourceName("a"))
         let (lock, slot) = (profile.keys(of: .exclusive(name)), profile.keys(of: .slot(7, of: name)))
         #expect(
-            (roles + [.grants]).map { lock[$0] }
-                == ["p:lock:a", "p:readers:a", "p:fence:a", "p:queue:a", "p:queue-expiry:a", "p:turn:a", "p:records:a"]
+            (roles + [.grants, .holderToken]).map { lock[$0] }
+                == ["p:lock:a", "p:readers:a", "p:queue:a", "p:queue-expiry:a", "p:turn:a", "p:records:a", "p:token:a"]
         )
         #expect(
             (roles + [.agreement]).map { slot[$0] } == [
-                "p:slot:007:a", "p:slot-readers:007:a", "p:slot-fence:007:a", "p:slot-queue:a", "p:slot-queue-expiry:a",
+                "p:slot:007:a", "p:slot-readers:007:a", "p:slot-queue:a", "p:slot-queue-expiry:a",
                 "p:slot-turn:a", "p:slots:a",
             ]
         )
         #expect(LockProfile.compatible.keys(of: .exclusive(name))[.lock] == "a")
+        #expect(profile.tokensKey == "p:tokens")
+    }
+
+    /// The buckets are a stored format: with other numbers, tokens could fall.
+    @Test(arguments: [("a", 248), ("report", 2_676), ("invoices/2027", 1_239), ("größe", 4_072)])
+    func aNameHasAFixedBucket(name: String, bucket: Int) {
+        #expect(LockKind.exclusive(ResourceName(name)).bucket == bucket)
+    }
+
+    @Test(arguments: [("a", 0, 248), ("a", 7, 255), ("pool-1340", 0, 4_095), ("pool-1340", 255, 254)])
+    func slotsHaveConsecutiveBuckets(name: String, slot: Int, bucket: Int) {
+        #expect(LockKind.slot(slot, of: ResourceName(name)).bucket == bucket)
     }
 
     @Test

@@ -96,35 +96,6 @@ struct LockOptionsTests {
     }
 
     @Test
-    func countersLiveForAQuarantineToAWeek() throws {
-        #expect(try terms(LockOptions()).counterLifeMilliseconds == 300_000)
-        #expect(try terms(LockOptions(counterLife: .seconds(3_600))).counterLifeMilliseconds == 3_600_000)
-        // A maximum TTL of 30 s, 1 %, and a second.
-        #expect(try terms(LockOptions(counterLife: .seconds(92))).counterLifeMilliseconds == 92_000)
-        for life in [Duration.zero, .seconds(-1), .seconds(91), .seconds(7 * 86_400 + 1), .seconds(Int64.max)] {
-            let error = #expect(throws: RedlockError.self) { try terms(LockOptions(counterLife: life)) }
-            #expect(error?.code == .invalidArgument)
-            #expect(error?.message.contains("1m 31s to 7 days") == true, "\(String(describing: error))")
-        }
-    }
-
-    /// However often a counter is raised, it ends before it is two lives behind the time.
-    @Test
-    func countersNeverLagByMoreThanTwoLives() {
-        let life: Int64 = 604_800_000
-        func lifeOfCounter(ahead milliseconds: Int64) -> Int64 {
-            TokenCounter.lifeMilliseconds(raisedTo: milliseconds * 1_000, at: 0, life: life)
-        }
-        #expect(lifeOfCounter(ahead: 0) == life)
-        #expect(lifeOfCounter(ahead: 5_000) == life + 5_000)
-        #expect(lifeOfCounter(ahead: -life) == life)
-        for lag in [life + 1, life + 86_400_000, 2 * life - 60_000] {
-            #expect(lifeOfCounter(ahead: -lag) == 2 * life - lag)
-        }
-        #expect(lifeOfCounter(ahead: -10 * life) == 60_000)
-    }
-
-    @Test
     func notes() throws {
         #expect(try terms(LockOptions()).note == nil)
         for note in ["", "invoice 42", "größe", String(repeating: "é", count: 128)] {

@@ -43,8 +43,15 @@ struct RenewalTests {
         var recordIDs: [RecordID] { [] }
         var isQuorumNear: Bool { false }
         var outlook: WaitingLine.Outlook { .open }
-        var nodeMicroseconds: Int64? { nil }
-        var medianMicroseconds: Int64? { nil }
+        var nodeTime: (microseconds: Int64, spreadMicroseconds: Int64)? { nil }
+        func batch(for acquire: Acquire, to nodes: NodeSet) -> BatchExchange<Acquire> {
+            BatchExchange(template: acquire, nodes: nodes, capacity: 1)
+        }
+        func batch(for release: Release, to nodes: NodeSet) -> BatchExchange<Release> {
+            BatchExchange(template: release, nodes: nodes, capacity: 1)
+        }
+        func hasOpenAcquire(of name: ResourceName) -> Bool { false }
+        func closeBatches() {}
         func readClocks(of nodes: NodeSet) {}
         func countsVote(of node: Int, under record: RecordID) -> Bool { true }
         func inspectOverdueNodes() {}
@@ -69,25 +76,25 @@ struct RenewalTests {
         let nodes = NodeAccess(context: context, sender: node, electorate: node)
         let releaser = Releaser(nodes: nodes)
         keeper = LeaseKeeper(nodes: nodes, releaser: releaser)
-        room = WaitingRoom(nodes: nodes, releaser: releaser, keeper: keeper)
+        let lane = ParkingLane(admission: LockEngine(context: .still()).admission)
+        room = WaitingRoom(nodes: nodes, releaser: releaser, keeper: keeper, lane: lane)
     }
 
     /// Leases that are granted now, and renewed.
     private func keep(_ count: Int, ttl: Duration = .seconds(10)) throws -> [HeldLease] {
         let terms = try LeaseTerms(LockOptions(ttl: ttl), renewal: .automatic, configuration: RedlockConfiguration())
         let (lock, start) = (LockKind.exclusive(ResourceName("a")), surroundings.now)
-        let line = LineDriver(lock, room: room)
         return (0..<count).map { _ in
             let token = OwnerToken(highBits: 1, lowBits: UInt64(keeper.count), label: "")
             let grant = QuorumGrant(
                 footprint: Footprint(lock: lock, ownerToken: token, timing: terms.timing, start: start),
                 validUntil: terms.timing.validUntil(start: start),
                 tokens: nil,
-                counterLifeMilliseconds: 0
+                began: start
             )
             let operation = AcquireOperation(lock, terms: terms, wait: .never, looksUpHolder: false)
-            let lease = HeldLease(grant, for: operation, line: line)
-            keeper.keep(lease, for: operation)
+            let lease = HeldLease(grant, for: operation, room: room)
+            keeper.keep(lease, for: operation, at: start)
             return lease
         }
     }

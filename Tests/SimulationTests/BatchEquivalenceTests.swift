@@ -23,14 +23,16 @@ struct BatchEquivalenceTests {
         /// One answer for each part of the command; errors without their words, which name the script.
         func answers(to command: NodeCommand) -> [RESPValue] {
             let reply = server.execute(command, wholeScript: true, recordID: RandomSteps.recordIDs[0])
-            return (reply.array ?? command.parts.map { _ in reply }).map { $0.error == nil ? $0 : .error("ERR") }
+            let answers = BatchAnswers(reply, count: command.parts.count)
+            return command.parts.indices.map { answers[$0].error == nil ? answers[$0] : .error("ERR") }
         }
 
         var contents: [String: [RESPValue]] {
             server.keyNames.reduce(into: [:]) { contents, key in
-                contents[key] = [["GET", key], ["ZRANGE", key, "0", "-1", "WITHSCORES"], ["PTTL", key]].map(
-                    server.execute
-                )
+                let questions = [
+                    ["GET", key], ["ZRANGE", key, "0", "-1", "WITHSCORES"], ["HGETALL", key], ["PTTL", key],
+                ]
+                contents[key] = questions.map(server.execute)
             }
         }
     }
@@ -53,6 +55,15 @@ struct BatchEquivalenceTests {
     func mistakeInABatchShows(_ defect: ScriptDefect) throws {
         var answers: Set<Int64> = []
         #expect(try Self.seeds.contains { try Self.difference(seed: $0, defect: defect, answers: &answers) != nil })
+    }
+
+    /// Where nothing is changed, the reason may differ.
+    ///
+    /// A batch reads the buckets before the locks, and takes a key of another type for the lock of another owner.
+    private static func areAlike(_ answer: RESPValue, alone: RESPValue, in batch: NodeCommand) -> Bool {
+        guard answer != alone else { return true }
+        guard case .acquireBatch = batch else { return answer == .integer(0) && alone.error != nil }
+        return answer.error != nil && alone.integer ?? 0 < 0
     }
 
     /// The first batch after which two servers differ, of which one gets its commands alone.
@@ -79,8 +90,10 @@ struct BatchEquivalenceTests {
             }
             let answers = together.answers(to: batch)
             seen.formUnion(answers.compactMap(\.integer))
-            let single = batch.parts.flatMap(alone.answers)
-            guard answers == single, together.channels == alone.channels, together.contents == alone.contents
+            // A batch that fails as a whole must change nothing; its members are then sent alone.
+            let single = answers.allSatisfy { $0.error != nil } ? answers : batch.parts.flatMap(alone.answers)
+            guard answers.elementsEqual(single, by: { areAlike($0, alone: $1, in: batch) }),
+                together.channels == alone.channels, together.contents == alone.contents
             else { return "\(try Step.command(batch).name) answers \(answers), and alone \(single)" }
         }
         return nil

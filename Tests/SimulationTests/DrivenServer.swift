@@ -33,7 +33,9 @@ struct Driven {
 
     static func keys(_ name: String) -> LockKeys { keys(.exclusive(ResourceName(name))) }
 
-    func enrol() {
+    /// - Parameter floor: by default far ahead of the clock, so that each block of tokens follows the last.
+    func enrol(floor: Int64 = 2_000_000_000_000_000) {
+        _ = server.execute(["HSET", "tokens", TokenBuckets.floorField, "\(floor)"])
         let command = Enrol(recordKey: "node", expected: "", before: "\(recordID)", after: "reason=new")
         _ = server.execute(.enrol(command), wholeScript: true)
     }
@@ -45,10 +47,7 @@ struct Driven {
                 ownerToken: Self.token(name),
                 ttlMilliseconds: ttlMilliseconds,
                 recordIDs: [recordID],
-                seeding: TokenCounter.Seeding(
-                    proposedMicroseconds: clock.microseconds,
-                    toleranceMicroseconds: 7_500_000
-                )
+                proposal: TokenBuckets.Proposal(microseconds: clock.microseconds, toleranceMicroseconds: 7_500_000)
             )
         )
     }

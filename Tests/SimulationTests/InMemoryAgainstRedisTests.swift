@@ -36,7 +36,10 @@
             var command = NodeCommand.enrol(
                 Enrol(recordKey: "node", expected: "", before: "\(RandomSteps.recordIDs[0])", after: "reason=new")
             )
-            for _ in 0..<400 {
+            let floor = NodeCommand.raiseBuckets(
+                RaiseBuckets(key: "tokens", fields: [(TokenBuckets.floorField, start)])
+            )
+            for number in 0..<400 {
                 var step = try Step.command(command, isWhole: true, recordID: RandomSteps.recordIDs[0])
                 _ = step.simulate(comparison.simulated)
                 step.simulate = { [command] _ in memory.execute(command) }
@@ -44,7 +47,7 @@
                 guard messages[0] == messages[1] else { return "seed \(seed): \(step.name): \(messages)" }
                 messages = [[], []]
                 comparison.moveClock(by: [0, 0, 0, 500, 10_000, 50_000].randomElement(using: &random) ?? 0)
-                command = Self.command(at: comparison.microseconds, &random)
+                command = number == 0 ? floor : Self.command(at: comparison.microseconds, &random)
             }
             return nil
         }
@@ -76,12 +79,7 @@
                     ownerToken: owner,
                     ttlMilliseconds: life,
                     recordIDs: RandomSteps.recordIDs,
-                    seeding: .init(
-                        proposedMicroseconds: time + one(of: 0, -9, 5_000),
-                        toleranceMicroseconds: 1_000,
-                        lifeMilliseconds: one(of: 200, 60_000),
-                        isAutomatic: one(of: true, false)
-                    ),
+                    proposal: .init(microseconds: time + one(of: 0, -9, 5_000), toleranceMicroseconds: 1_000),
                     turn: lock.isForOneHolder ? one(of: turn, nil) : turn,
                     firstSlot: one(of: 0, 1)
                 )
@@ -98,13 +96,9 @@
                     isEvenIfFree: one(of: true, false)
                 )
             )
-            let raise = RaiseByHand(
-                counterKey: held.part(0)[.fence],
-                raisedFencesKey: "raised",
-                atLeast: one(of: 5, time + 9_000, time - 9_000),
-                counterLifeMilliseconds: life,
-                nowMicroseconds: time,
-                minimumLeadMicroseconds: 1_000
+            let raise = RaiseBuckets(
+                key: "tokens",
+                fields: [("\(held.lock.bucket)", one(of: 5, time + 9_000, time - 9_000)), (TokenBuckets.floorField, 0)]
             )
             return one(
                 of: acquire,
@@ -116,15 +110,8 @@
                 enqueue,
                 enqueue,
                 .read(held.part(0)),
-                .raiseByHand(raise),
-                .raise(
-                    Raise(
-                        keys: lock.isShared ? Driven.keys("a") : held,
-                        ownerToken: owner,
-                        blockEnd: 0,
-                        counterLifeMilliseconds: life
-                    )
-                ),
+                .raiseBuckets(raise),
+                .raise(Raise(keys: lock.isShared ? Driven.keys("a") : held, ownerToken: owner, blockEnd: 0)),
                 .extend(Extend(keys: held, ownerToken: owner, ttlMilliseconds: life)),
                 .keep(Keep(keys: held, ownerToken: owner, lifeMilliseconds: life)),
                 .leaveQueue(LeaveQueue(keys: queue, member: member, turnMilliseconds: 50))

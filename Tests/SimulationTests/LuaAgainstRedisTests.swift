@@ -39,7 +39,9 @@
             "return redis.call('PTTL', 'none') / 4", "return redis.call('get', 'text')",
             "return redis.call('EXISTS', 'text', 'none', 'text')", "return redis.call('DEL', 'text', 'none')",
             "return #redis.call('ZRANGE', 'none', 0, -1)", "return redis.call('ZRANK', 'none', 'm')",
-            "return redis.call('INCRBY', 'n', 5) + redis.call('INCRBY', 'n', '-7')",
+            "return redis.call('MGET', 'text', 'none', 'list')", "return redis.call('HMGET', 'none', 'a', 'b')",
+            "return {redis.call('HSET', 'n', 'a', 1, 'b', 2), redis.call('HSET', 'n', 'a', 3), redis.call('HGETALL', 'n')}",
+            "return {redis.call('RPUSH', 'n', ''), redis.call('RPUSH', 'n', 'a', 'b')}",
             "return type(redis.call('TIME')[1])", "return redis.call('PUBLISH', 'unheard', 'text')",
             // Sorted sets.
             "for i = 1, 9 do redis.call('ZADD', 'z', i % 4, 'm' .. i) end return redis.call('ZRANGE', 'z', -3, 20)",
@@ -56,7 +58,7 @@
             // Errors that end the script, and stay where they are.
             "return redis.call('GET', 'list')", "return redis.pcall('GET', 'list')",
             "local reply = redis.pcall('GET', 'list')\nreturn {type(reply), reply.err}",
-            "redis.call('SET', 'k', 'kept')\n\nredis.call('INCRBY', 'text', 1)\nredis.call('SET', 'k', 'lost')",
+            "redis.call('SET', 'k', 'kept')\n\nredis.call('HSET', 'text', 'a', 1)\nredis.call('SET', 'k', 'lost')",
             "local function f()\n return redis.call('GET', 'list')\nend\nreturn f()",
             "return redis.call()", "return redis.call('NONE')", "return redis.pcall('NONE', 'x')",
             "return redis.call('GET')", "return redis.call('GET', {})", "return redis.call('GET', nil)",
@@ -68,8 +70,8 @@
             "return redis.call('PEXPIRE', 'text', 'x')", "return redis.call('PEXPIRE', 'text', '9223372036854775807')",
             "return redis.call('PEXPIRE', 'text', -1)", "return redis.call('PEXPIRE', 'none', 1)",
             "return redis.call('PEXPIREAT', 'text', 1e17)", "return redis.call('PEXPIREAT', 'text', 5)",
-            "return redis.call('INCRBY', 'n', 1.5)", "return redis.call('INCRBY', 'n', '+1')",
-            "return redis.call('INCRBY', 'n', '-9223372036854775808')", "return redis.call('INCRBY', 'n', '01')",
+            "return redis.call('HSET', 'n', 'a', 1, 'b')", "return redis.call('HMGET', 'text', 'a')",
+            "return redis.call('HGETALL', 'list')", "return redis.call('RPUSH', 'text', 'a')",
             "return redis.call('ZADD', 'z', 'x', 'm')", "return redis.call('ZADD', 'z', 'nan', 'm')",
             "return redis.call('ZADD', 'z', '1e3', 'm', '')", "return redis.call('ZADD', 'list', 1, 'm')",
             "return redis.call('ZRANGE', 'text', 0, -1)", "return redis.call('ZRANGE', 'z', 'x', -1)",
@@ -139,13 +141,15 @@
         func wrongCommandsAreRefusedAsARealServerRefusesThem() async throws {
             try await RedisComparison.with { comparison, _ in
                 let commands = [
-                    ["GET"], ["GET", "a", "b"], ["TIME", "x"], ["INCRBY", "a"], ["SET", "a"], ["SET", "a", "b", "c"],
+                    ["GET"], ["GET", "a", "b"], ["TIME", "x"], ["HSET", "a", "b"], ["SET", "a"],
+                    ["SET", "a", "b", "c"],
                     ["EVAL", "return 1"], ["EVAL", "return 1", "x"], ["EVAL", "return 1", "1"],
                     ["EVAL", "return 1", "-1"],
                     ["EVALSHA", "0123", "0"], ["SCRIPT", "LOAD"], ["SCRIPT", "LOAD", "no Lua"],
                     ["script", "load", "return 1"],
                     ["zadd", "z", "1"], ["ZADD", "z", "1", "a", "2"], ["ZCARD"], ["ZRANK", "z"], ["CONFIG", "GET"],
                     ["PUBLISH", "x"], ["EXISTS"], ["DEL"], ["SCAN"], ["PEXPIRE", "a"], ["PEXPIREAT", "a"], ["PTTL"],
+                    ["MGET"], ["HMGET", "a"], ["HGETALL"], ["RPUSH", "a"],
                 ]
                 for command in commands {
                     let difference = try comparison.run([Step.command(.plain(command))])

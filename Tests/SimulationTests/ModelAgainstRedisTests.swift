@@ -3,10 +3,11 @@
 #if os(Linux)
     import Foundation
     import Hiredis
-    import Redlock
     import RedlockSimulation
     import TestSupport
     import Testing
+
+    @testable import Redlock
 
     /// The simulated server answers as a real one does, whatever clients and operators do in whatever order.
     ///
@@ -18,18 +19,14 @@
         /// What the random steps must come across, or they compare less than they should.
         private static let commonOutcomes: Set = [
             "acquire: 0", "acquire: many", "acquire: few", "acquire: for ever",
-            "acquire: ERR value is not an integer or out of range",
-            "acquire: ERR increment or decrement would overflow",
-            "acquire: ERR the counter of fencing tokens is used up",
+            "acquire: ERR the fencing tokens are used up", "acquire: \(Lua.tokensLost)",
             "acquire: ERR invalid expire time in 'set' command",
-            "acquire: ERR user_script: attempt to perform arithmetic on a string value",
             "acquire: WRONGTYPE Operation against a key holding the wrong kind of value",
             "acquire: NOSCRIPT No matching script. Please use EVAL.",
-            "raise: 0", "raise: 1", "raise: ERR user_script: attempt to compare nil with number",
+            "raise: 0", "raise: 1",
             "acquireInTurn: 0", "acquireInTurn: many", "acquireInTurn: few", "acquireInTurn: for ever",
             "acquireSeveral: 0", "acquireSeveral: [many 0]", "acquireSeveral: [few 1]", "acquireSeveral: [few many]",
-            "acquireSeveral: ERR the counter of fencing tokens is used up",
-            "acquireSeveral: ERR user_script: bad argument #2 to 'max' (number expected, got nil)",
+            "acquireSeveral: ERR the fencing tokens are used up",
             "acquireShared: 0", "acquireShared: 1", "acquireShared: few", "acquireShared: for ever",
             "acquireShared: WRONGTYPE Operation against a key holding the wrong kind of value",
             "acquireSlot: 0", "acquireSlot: [many 0]", "acquireSlot: [many 1]", "acquireSlot: [few 0]",
@@ -40,7 +37,7 @@
             "keep: 0", "keep: 1", "keepShared: 0", "keepShared: 1",
             "repairShared: 0", "repairShared: 1", "releaseShared: 0", "releaseShared: 1", "releaseShared: many",
             "releasePlain: 0", "releasePlain: 1",
-            "repair: 0", "repair: 1", "repair: ERR user_script: attempt to compare nil with number",
+            "repair: 0", "repair: 1",
             "release: 0", "release: 1", "release: many",
             "release: WRONGTYPE Operation against a key holding the wrong kind of value",
             "enqueue: 0", "enqueue: [many 0]", "enqueue: [many 1]", "enqueue: [-2 0]", "enqueue: [-1 0]",
@@ -49,11 +46,11 @@
             "enqueue: WRONGTYPE Operation against a key holding the wrong kind of value",
             "leaveQueue: 0", "leaveQueue: 1",
             "leaveQueue: WRONGTYPE Operation against a key holding the wrong kind of value",
-            "read: [text many text 0 []]", "read: [text many text 1 []]", "read: [null -2 null 0 []]",
-            "read: [null -2 null null []]", "read: [null -2 null 0 [text many]]",
+            "read: [text many many 0 [] null]", "read: [null -2 null 0 [] null]", "read: [null -2 null null [] null]",
+            "read: [null -2 null 0 [text many] null]", "read: [text many many 0 [] many]",
             "removeForeign: 0", "removeForeign: 1",
-            "enrol: text", "replaceRecord: 0", "replaceRecord: 1", "raiseByHand: many",
-            "raiseByHand: ERR user_script: attempt to compare number with nil",
+            "enrol: text", "replaceRecord: 0", "replaceRecord: 1", "raiseBuckets: many", "park: 1",
+            "readBuckets: [1 many]", "readBuckets: [1 many many many]",
             "acquirePlain: OK", "acquirePlain: null",
         ]
         private static let firstSeed = UInt64(number("REDLOCK_MODEL_SEED") ?? 1)

@@ -15,6 +15,12 @@ struct RandomSteps {
 
     static let recordIDs = [0x89ab_cdef_0123_4567, 0x1234_5678_9012_3456].map { RecordID(bits: $0) }
 
+    /// The buckets of the names, and of their first slots.
+    private static let buckets = ["a", "b", "c"].flatMap { name in
+        (0..<3).map { "\(LockKind.slot($0, of: ResourceName(name)).bucket)" }
+    }
+    static let lookAtBuckets = ["HMGET", "tokens", TokenBuckets.floorField, TokenBuckets.timeField] + buckets
+
     init(seed: UInt64) {
         random = SeededRandom(seed: seed)
     }
@@ -59,6 +65,10 @@ struct RandomSteps {
             .max,
             .min
         )
+    }
+
+    private mutating func field() -> String {
+        chance(40) ? TokenBuckets.floorField : Self.buckets[Int.random(in: Self.buckets.indices, using: &random)]
     }
 
     private mutating func garbage() -> String {
@@ -137,11 +147,12 @@ struct RandomSteps {
                 recordID: chance(90) ? Self.recordIDs[0] : Self.recordIDs[1]
             )
         case 41..<80: return try .command(stepOfHolder(at: microseconds), isWhole: isWhole)
-        case 80..<86: return try recordStep(isWhole: isWhole, at: microseconds)
+        case 80..<83: return try .command(bucketStep(at: microseconds), isWhole: isWhole)
+        case 83..<86: return try recordStep(isWhole: isWhole, at: microseconds)
         case 86..<90: return try .command(acquisition(of: plainKeys(), at: microseconds))
         default:
             let keys = Driven.keys(resource())
-            return try plainStep(one(of: keys[.lock], keys[.fence], "node", "none"))
+            return try plainStep(one(of: keys[.lock], "tokens", "node", "none"))
         }
     }
 
@@ -181,31 +192,29 @@ struct RandomSteps {
         case 12..<34: return queueStep(keys.part(0), at: microseconds)
         case 34..<49: return .extend(Extend(keys: anyKeys, ownerToken: token, ttlMilliseconds: ttl))
         case 49..<60:
-            return .raise(Raise(keys: keys, ownerToken: token, blockEnd: counter, counterLifeMilliseconds: life))
-        case 60..<73:
-            return .repair(
-                Repair(
-                    keys: keys,
-                    ownerToken: token,
-                    ttlMilliseconds: ttl,
-                    blockEnd: counter,
-                    counterLifeMilliseconds: life
-                )
-            )
+            let note = chance(30) ? life : nil
+            return .raise(Raise(keys: keys, ownerToken: token, blockEnd: counter, noteMilliseconds: note))
+        case 60..<73: return .repair(Repair(keys: keys, ownerToken: token, ttlMilliseconds: ttl, blockEnd: counter))
         case 73..<84: return .read(anyKeys.part(0))
-        case 84..<90:
-            return .raiseByHand(
-                RaiseByHand(
-                    counterKey: keys.part(0)[.fence],
-                    raisedFencesKey: keys.profile.raisedFencesKey,
-                    atLeast: counter,
-                    counterLifeMilliseconds: life,
-                    nowMicroseconds: 1_767_225_600_000_000,
-                    minimumLeadMicroseconds: 1_000
-                )
+        case 84..<87: return bucketStep(at: microseconds)
+        case 87..<90:
+            return .park(
+                Park(keys: keys.part(0), member: member(), turnMilliseconds: turnMilliseconds(), isEnding: chance(30))
             )
         default: return .keep(Keep(keys: anyKeys, ownerToken: token, lifeMilliseconds: life))
         }
+    }
+
+    /// What a restoration or an operator sends.
+    private mutating func bucketStep(at microseconds: Int64) -> NodeCommand {
+        guard chance(75) else {
+            let first = one(of: ReadBuckets.floor, ReadBuckets.floor, 2_000)
+            return .readBuckets(
+                ReadBuckets(key: "tokens", minimumLeadMicroseconds: one(of: 0, 1_000), firstBucket: first)
+            )
+        }
+        let raised = chance(40) ? [(field(), counter(around: microseconds))] : []
+        return .raiseBuckets(RaiseBuckets(key: "tokens", fields: raised + [(TokenBuckets.floorField, 1)]))
     }
 
     private mutating func lock() -> LockKind {
@@ -242,13 +251,11 @@ struct RandomSteps {
                 ownerToken: ownerToken(),
                 ttlMilliseconds: ttlMilliseconds(),
                 recordIDs: Self.recordIDs,
-                seeding: TokenCounter.Seeding(
-                    proposedMicroseconds: chance(5) ? 1 << 53 : microseconds + distance,
-                    toleranceMicroseconds: 7_500_000,
-                    lifeMilliseconds: turn.isFair ? 20_000 : TokenCounter.lifeMilliseconds,
-                    isAutomatic: turn.isFair
+                proposal: TokenBuckets.Proposal(
+                    microseconds: chance(5) ? 1 << 53 : microseconds + distance,
+                    toleranceMicroseconds: 7_500_000
                 ),
-                tokenCount: one(of: TokenBuckets.tokensPerGrant, TokenBuckets.tokensPerGrant, 64, 256),
+                tokenCount: one(of: TokenBuckets.tokensPerGrant, TokenBuckets.tokensPerGrant, 1, 64, 256),
                 turn: keys.lock.isForOneHolder && chance(70) ? nil : turn,
                 firstSlot: one(of: 0, 0, 0, 1, 2)
             )
@@ -337,21 +344,21 @@ struct RandomSteps {
             of: "slots:\(name)",
             "slots:\(name)",
             "slot:000:\(name)",
-            "slot:001:\(name)",
-            "slot-fence:000:\(name)"
+            "slot:001:\(name)"
         )
-        let key = one(of: "lock:\(name)", "fence:\(name)", "fence:\(name)", "fence:\(name)", "node", queue, slot)
+        let key = one(of: "lock:\(name)", "lock:\(name)", "token:\(name)", "tokens", "node", queue, slot)
         switch Int.random(in: 0..<100, using: &random) {
         case 0..<40:
             record = recordText(at: microseconds)
             return try .plain("SET", "node", record)
         case 40..<60:
             return try chance(50) ? .plain("SET", key, garbage()) : .plain("SET", key, garbage(), "PX", "5000")
-        case 60..<70: return try .plain("SET", "fence:\(name)", String(counter(around: microseconds)), "PX", "5000")
+        case 60..<70:
+            return try .plain("HSET", "tokens", field(), chance(70) ? "\(counter(around: microseconds))" : garbage())
         // A lock that never ends.
         case 70..<75: return try .plain("SET", "lock:\(name)", ownerToken().secretText)
         case 75..<81:
-            return try .outside(["DEL", key], one(of: ["RPUSH", key, "x"], ["HSET", key, "x", "y"])) {
+            return try .outside(["DEL", key], one(of: ["RPUSH", key, "x"], ["SADD", key, "x"])) {
                 $0.putCollection(at: key)
             }
         case 81..<92: return try .outside(["DEL", key]) { $0.evict(key) }

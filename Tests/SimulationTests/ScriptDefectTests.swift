@@ -34,9 +34,15 @@ struct ScriptDefectTests {
     }
 
     /// Places in KEYS and ARGV are counted once, where the text is made from the parameters.
+    ///
+    /// The scripts that take rows of keys or arguments index them directly, which is faster.
     @Test
     func onlyTheLinesThatNameParametersCountPlaces() {
-        for script in Script.all {
+        let withRows = [
+            CommandScript.acquireBatch.script, CommandScript.releaseBatch.script,
+            CommandScript.releasePlainBatch.script, CommandScript.raiseBuckets.script,
+        ].map(\.digest)
+        for script in Script.all where !withRows.contains(script.digest) {
             for line in script.text.split(separator: "\n") where line.contains("KEYS") || line.contains("ARGV") {
                 #expect(line.wholeMatch(of: /local \w+ = (KEYS|ARGV)\[\d+\].*|for number = 1, .*/) != nil, "\(line)")
             }

@@ -31,15 +31,14 @@ struct ScriptedScenarioTests {
     }
 
     @Test
-    func aCounterOutlivesALongHoldAndThenExpires() {
+    func aBucketOutlivesALongHoldAndAnIdleTime() {
         let outcome = run(nodes: 3) { simulation in
-            var counters: [String] { simulation.nodes.compactMap { $0.server.value(at: "redlock:fence:r0") } }
-            simulation.hold("r0", by: 0, for: 700, ttl: 30)
-            let granted = counters
-            simulation.advance(699)
-            #expect(granted.count == 3 && counters == granted)
-            simulation.advance(302)
-            #expect(counters.isEmpty)
+            var bounds: [Int64] { simulation.nodes.map { $0.server.tokenBound(of: "r0") } }
+            let before = bounds
+            simulation.hold("r0", by: 0, for: 100, ttl: 30)
+            let granted = bounds
+            simulation.advance(500)
+            #expect(zip(before, granted).allSatisfy { $0 < $1 } && bounds == granted)
         }
         #expect(outcome.violation == nil)
     }
@@ -108,17 +107,15 @@ struct ScriptedScenarioTests {
             let (node, now) = (simulation.nodes[0], simulation.world.now)
             let file = node.server.snapshot()
             var random = SeededRandom(seed: 1)
+            var bounds: [Int64] { ["r0", "r1"].map(node.server.tokenBound) }
+            let before = bounds
             simulation.operate(PlannedFault(kind: .fence, time: now, duration: 0, chance: 0), &random)
-            simulation.runUntil(now + .second) {
-                ["r0", "r1"].contains {
-                    node.server.execute(["ZSCORE", "redlock:raised-fences", "redlock:fence:\($0)"]).string != nil
-                }
-            }
+            simulation.runUntil(now + .second) { bounds != before }
             if isRestart {
                 node.kill()
                 simulation.start(node, keeping: .snapshot(file))
             } else {
-                node.server.delete("redlock:raised-fences")
+                node.server.delete("redlock:tokens")
             }
             simulation.advance(1)
             #expect(simulation.judge.isTokenOrderWaived == isRestart)

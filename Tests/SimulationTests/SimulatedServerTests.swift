@@ -87,7 +87,7 @@ struct SimulatedServerTests {
         driven.clock.microseconds += 400_000
         server.restart(keeping: .allButTheLast(microseconds: 1_000_000))
         // The first grant was written before, and what came behind it never was.
-        #expect(server.keyNames == ["fence:a", "lock:a", "node"])
+        #expect(server.keyNames == ["lock:a", "node", "tokens"])
         #expect(driven.acquire(by: "c") == -1 - 8_100)
         #expect(driven.release(by: "a") == 1)
         #expect(driven.acquire(by: "c") == token + TokenBuckets.tokensPerGrant)
@@ -99,7 +99,7 @@ struct SimulatedServerTests {
         server.journalMicroseconds = 2_000_000
         #expect(driven.acquire(by: "a") > 0)
         server.restart(keeping: .allButTheLast(microseconds: 2_000_000))
-        #expect(server.keyNames == ["node"])
+        #expect(server.keyNames == ["node", "tokens"])
     }
 
     @Test
@@ -165,7 +165,7 @@ struct SimulatedServerTests {
         // It writes nothing, so the next one is meant.
         #expect(driven.release(by: "a") == 0)
         #expect(driven.acquire(by: "b") == .min)
-        #expect(server.keyNames == ["fence:a", "node"])
+        #expect(server.keyNames == ["node", "tokens"])
         #expect(driven.acquire(by: "b") == token + 2 * TokenBuckets.tokensPerGrant)
     }
 

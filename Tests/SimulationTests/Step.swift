@@ -77,7 +77,7 @@ struct Step {
 
     /// Everything that is there, and what some keys hold and how long they live.
     static func lookAtAll(_ keys: [String]) throws -> [Step] {
-        try [plain("SCAN", "0", "MATCH", "*", "COUNT", "500")]
+        try [plain("SCAN", "0", "MATCH", "*", "COUNT", "500"), command(.plain(RandomSteps.lookAtBuckets))]
             + keys.flatMap { key in
                 try [plain("GET", key), plain("ZRANGE", key, "0", "-1", "WITHSCORES"), plain("PTTL", key)]
             }

@@ -142,7 +142,7 @@ class Endurance:
 
     def wait_for_votes(self):
         wait_until(
-            lambda: time.sleep(1) or "3 of 3" in self.site.run("redlock doctor", False),
+            lambda: time.sleep(1) or "3 of 3" in self.site.run(f"{self.command} doctor", False),
             120,
         )
 
@@ -173,21 +173,22 @@ class Endurance:
 
     def hand_over(self):
         for name in "ab":
-            self.site.run(f"redlock elect --handover {name} chief")
+            self.site.run(f"{self.command} elect --handover {name} chief")
 
     def reload(self):
         for name in "ab":
             self.site.processes[f"worker-{name}"].send_signal(signal.SIGUSR2)
 
-    def upgrade(self, pause):
+    def upgrade(self):
+        """The update cuts off the previous release, and the shop of this release needs it."""
+        self.site.run("redlock init --update --yes")
         self.command = self.site.redlock
         for name in self.services:
             self.site.stop(name)
+        self.wait_for_votes()
+        for name in self.services:
             self.start(name)
-            time.sleep(pause)
         for name in self.shops:
-            self.shops[name] = None
-            self.site.stop(name)
             self.shops[name] = self.site.start_shop(name)
         self.site.run(f"redlock store migrate --store {self.site.store()}")
 
@@ -283,7 +284,7 @@ class Endurance:
         threading.Thread(target=self.serve_device, args=[device], daemon=True).start()
         for name in self.services:
             self.start(name)
-        self.shops = {name: site.start_shop(name) for name in ("shop-a", "shop-b")}
+        self.shops = dict.fromkeys(("shop-a", "shop-b"))
         site.run(
             f"redlock stock receive mug 1000000 --at warehouse --key a --store {store}"
         )
@@ -292,7 +293,7 @@ class Endurance:
         loads = [(self.claim, 0.5), (self.claim, 0.5), (self.buy, 1), (self.sample, 5)]
         threads = [self.repeat(*load) for load in loads]
         self.maintain(until=began + seconds / 9)
-        self.upgrade(pause=seconds / 90)
+        self.upgrade()
         self.maintain(until=began + seconds)
         self.is_running = False
         for thread in threads:

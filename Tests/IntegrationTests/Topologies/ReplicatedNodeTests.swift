@@ -72,7 +72,11 @@ struct ReplicatedNodeTests {
             let contention = Contention(nameCount: 12, longestHoldMilliseconds: 200)
             async let _ = (contention.run(on: clients[0]), contention.run(on: clients[1]))
             try await contention.progress()
-            for shard in await redis.primaries() { #expect(try await shard.commandCalls()["incrby"] ?? 0 > 0) }
+            for shard in await redis.primaries() {
+                // The floor, the time and the description are there before any grant.
+                let key = try #require(try await shard.send("KEYS", "redlock:*:tokens"))
+                #expect(Int(try await shard.send("HLEN", key) ?? "") ?? 0 > 3)
+            }
             try await redis.migrate(partition: 0)
             // A client that is still reading the layout must not enrol the slot with another one.
             let newcomer = try RedlockClient(nodes: redis.urls, configuration: .shortLeases)

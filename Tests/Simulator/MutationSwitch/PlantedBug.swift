@@ -30,7 +30,7 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case tokenUnconfirmed
     /// The token is the first that was answered instead of the highest.
     case tokenOfFirstAnswer
-    /// A counter that was lost goes on from the client's wall clock, if that is not wildly off.
+    /// Tokens follow the client's wall clock, if that is not wildly off.
     case proposedByWallClock
     /// A batch is granted although a node would have to raise its buckets.
     case jointRoundSkipsRaise

@@ -283,7 +283,11 @@ extension Mutant {
         Mutant(mistake: .client(.tokenOfFirstAnswer)) { $0.needsBuckets = true },
         Mutant(mistake: .client(.jointRoundSkipsRaise)) { $0.needsBuckets = true },
         Mutant(mistake: .client(.parkedGrantNotReleased), faults: [.cancellation]) { $0.isCrowded() },
-        Mutant(mistake: .client(.proposedByWallClock), faults: [.wallClock, .flush]) { $0.setNodes(1, quorum: 1) },
+        Mutant(mistake: .client(.proposedByWallClock), faults: [.wallClock, .counterLoss]) { scenario in
+            scenario.setNodes(1, quorum: 1)
+            (scenario.resourceCount, scenario.longestRest) = (1, scenario.nodeTimeout)
+            scenario.maximumTTL = scenario.nodeTimeout * 200
+        },
         Mutant(mistake: .client(.tokenReusedAtHandOver)) { $0.isCrowded() },
         Mutant(mistake: .client(.handedOverBeyondBlock)) { scenario in
             scenario.isCrowded()

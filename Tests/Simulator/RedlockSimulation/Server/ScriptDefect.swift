@@ -165,10 +165,10 @@ extension ScriptDefect {
             .acquireInTurn,
             .acquireSlot,
             .acquireSeveral,
-            .acquireBatch,
             piece: "if not marks[1] then",
             by: "if false then"
-        )
+        ),
+        Patch(.acquireBatch, piece: "if not marks[1] then", by: "if false then")
     )
 
     package static let acquireAnswersCounterWithoutRaising = ScriptDefect(

@@ -63,27 +63,33 @@ extension SimulatedServer {
     ///
     /// The pattern is what clients ask for: the beginning of a name, in which a backslash may stand before any character.
     func scan(_ words: Words) throws(CommandError) -> Reply {
-        guard words.count == 6, words.text(1) == "0", words.isOption("MATCH", at: 2), words.isOption("COUNT", at: 4)
+        let hasPattern: Bool = words.isOption("MATCH", at: 2)
+        guard words.count == (hasPattern ? 6 : 4), words.text(1) == "0", words.isOption("COUNT", at: words.count - 2)
         else {
             throw .syntax
         }
-        guard let prefix = Self.prefix(inPattern: words.text(3)) else {
+        guard let parts = Self.parts(ofPattern: hasPattern ? words.text(3) : "*"), parts.count <= 3, parts.last == ""
+        else {
             throw CommandError(text: "ERR a simulated server looks for the beginnings of names only")
         }
-        return .array([.text("0"), .array(keys.names(beginningWith: prefix).map(Reply.text))])
+        let names: [String] = keys.names(beginningWith: parts[0]).filter {
+            parts.count < 3 || $0.dropFirst(parts[0].count).contains(parts[1])
+        }
+        return .array([.text("0"), .array(names.map(Reply.text))])
     }
 
-    private static func prefix(inPattern pattern: String) -> String? {
-        var prefix = ""
+    /// The literal texts between the stars.
+    private static func parts(ofPattern pattern: String) -> [String]? {
+        var parts: [String] = [""]
         var rest = pattern[...]
         while let character = rest.popFirst() {
             switch character {
-            case "\\": prefix.append(rest.popFirst() ?? "\\")
-            case "*": return rest.isEmpty ? prefix : nil
+            case "\\": parts[parts.count - 1].append(rest.popFirst() ?? "\\")
+            case "*": parts.append("")
             case "?", "[": return nil
-            default: prefix.append(character)
+            default: parts[parts.count - 1].append(character)
             }
         }
-        return nil
+        return parts
     }
 }

@@ -233,8 +233,11 @@ struct Scenario: Sendable {
 
     private var plannedKinds: Set<FaultKind> { Set(faults.map(\.kind)) }
 
-    /// Whether the tokens begin a day ahead of the clocks.
-    var areTokensAhead: Bool { (seed % 5 == 2 || needsBuckets) && !hasOperator && topology == nil && setup == .proper }
+    /// Whether the tokens begin a day ahead of the clocks; not with a store, which would need an operator if they fall.
+    var areTokensAhead: Bool {
+        let hasStore: Bool = schedule != nil || servesSessions || sellsStock || usesPool || drivesSagas
+        return (seed % 5 == 2 || needsBuckets) && !hasStore && !hasOperator && topology == nil && setup == .proper
+    }
 
     /// Whether the set begins with the fencing counters of 0.4.0.
     var beginsWithCounters: Bool {

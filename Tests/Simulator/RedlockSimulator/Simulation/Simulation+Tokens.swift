@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Hiredis
 import LockCore
 import Redlock
 import RedlockSimulation
@@ -17,7 +18,13 @@ extension Simulation {
     /// The other nodes restore a minority, as long as they can be reached.
     func waiveTokensIfUnrestorable() {
         guard scenario.areTokensAhead, judge.countersWereLost else { return }
-        let lostCount: Int = nodes.count { $0.server.tokenBound(of: "") < leadingToken }
+        let lostCount: Int = nodes.count { node in
+            // A node that has granted without a floor should have been restored first.
+            let hasVoted: Bool =
+                node.server.execute(["HMGET", "redlock:tokens", TokenBuckets.timeField]) != .array([.null])
+            let bound: Int64 = node.server.tokenBound(of: "")
+            return bound < leadingToken && !(hasVoted && bound == 0)
+        }
         guard lostCount > scenario.nodeCount / 2 || !scenario.keepsNodesReachable else { return }
         judge.waiveTokenOrder("tokens ahead of the clock cannot be restored")
     }
