@@ -21,6 +21,8 @@ package struct CrontabSet: Sendable {
     package private(set) var commands: [ScheduledCommand] = []
     package private(set) var rejected: [CrontabFile] = []
     package let warnings: [String]
+    /// The text of each file, for a check.
+    package let texts: [String]
     private(set) var lines: [CrontabLine] = []
     private var usedFiles: Set<String> = []
     /// The files that cannot be read again, including rejected ones.
@@ -31,6 +33,7 @@ package struct CrontabSet: Sendable {
 
     init(_ files: [CrontabFile], paths: [String], warnings: [String], for purpose: Purpose) {
         (self.paths, self.warnings) = (paths, warnings + files.flatMap(\.warnings))
+        texts = purpose.isCheck ? files.map(\.text) : []
         for file in files where file.isConsumed { consumed[file.path] = file }
         var files: [CrontabFile] = files
         let previousByPath: [String: [CrontabLine]] = Dictionary(grouping: purpose.previous?.lines ?? [], by: \.path)

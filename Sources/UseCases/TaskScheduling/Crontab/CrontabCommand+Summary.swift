@@ -12,6 +12,7 @@ extension CrontabCommand {
         "systemctl",
         "wp", "yarn",
     ]
+    private static let shells: Set<Substring> = ["sh", "bash", "dash", "ksh", "zsh"]
     private static let separators: Set<Substring> = ["&&", "||", "|", "(", "{", "if", "then", "else"]
 
     static func isSecretOption(_ word: Substring) -> Bool {
@@ -21,8 +22,33 @@ extension CrontabCommand {
 
     /// The programs, subcommands, long options and plain paths, with `…` for everything else.
     package var summary: String {
-        // After a quote, an escape or a comment, words cannot be classified without a shell.
-        let plain: Substring = line.prefix { !"\"'`\\#<".contains($0) }
+        var shown: [Substring] = shownWords
+        if let (inner, isLast) = shellLine {
+            shown += inner.shownWords.drop { $0 == "…" }
+            if !isLast, shown.last != "…" { shown.append("…") }
+        }
+        let text: String = shown.joined(separator: " ")
+        return text.count > 120 ? text.prefix(119) + "…" : text
+    }
+
+    /// After a quote, an escape or a comment, words cannot be classified without a shell.
+    private var plain: Substring { line.prefix { !"\"'`\\#<".contains($0) } }
+
+    /// The quoted line that `sh -c` or `su -c` runs, and whether nothing follows it.
+    var shellLine: (command: CrontabCommand, isLast: Bool)? {
+        let rest: Substring = line[plain.endIndex...]
+        guard let quote = rest.first, "\"'".contains(quote), plain.last?.isBlank == true else { return nil }
+        let words: [Substring] = plain.split { "&|;".contains($0) }.last?.split(whereSeparator: \.isBlank) ?? []
+        let programs: [Substring] = words.filter { $0.first != "-" }.compactMap { $0.split(separator: "/").last }
+        guard let option = words.last, option.first == "-", option.last == "c",
+            option.dropFirst().allSatisfy(\.isLetter),
+            Self.shells.contains(programs.last ?? "") || ["su", "runuser"].contains(programs.first)
+        else { return nil }
+        let inner: Substring = rest.dropFirst().prefix { $0 != quote }
+        return (CrontabCommand(verbatim: inner), line[inner.endIndex...].count <= 1)
+    }
+
+    var shownWords: [Substring] {
         var shown: [Substring] = []
         // The previous word, if it is a program.
         var program: Substring = ""
@@ -32,7 +58,8 @@ extension CrontabCommand {
             let isLowercase: Bool = word.allSatisfy { ("a"..."z").contains($0) || "/._:-".contains($0) }
             let isPath: Bool = word.allSatisfy { $0.isLetter || $0.isNumber || "/._~$-".contains($0) }
             let isAfterSecretOption: Bool = shown.last.map(Self.isSecretOption) == true
-            let isProgram: Bool = isPath && (expectsProgram || Self.wrappers.contains(String(program)))
+            let isWrapped: Bool = Self.wrappers.contains(String(program)) || program == "bundle" && word == "exec"
+            let isProgram: Bool = isPath && (expectsProgram || isWrapped)
             let isShown: Bool =
                 word.first == "-"
                 ? isLowercase && word.hasPrefix("--")
@@ -46,8 +73,7 @@ extension CrontabCommand {
             if isShown || shown.last != "…" { shown.append(isShown ? whole : "…") }
         }
         if plain.endIndex != line.endIndex, shown.last != "…" { shown.append("…") }
-        let text: String = shown.joined(separator: " ")
-        return text.count > 120 ? text.prefix(119) + "…" : text
+        return shown
     }
 
     /// Identifies the program, also for a named task, and where the proposed name is that of many programs.

@@ -24,14 +24,45 @@ struct LedgerCommandOptions: ParsableArguments {
         try command.run(with: ledger.partialSettings, about: task) { try await body(try await OpenLedger($0)) }
     }
 
+    /// Pauses or resumes every task that is not in that state.
+    func changeAll(
+        isPausing: Bool,
+        _ change: @escaping @Sendable (ScheduleLedger, _ task: String, _ scheduler: String) async throws -> Void
+    ) throws -> Never {
+        try run { [printsJSON = output.json] ledger in
+            let tasks: [TaskStatus] = try await ledger.tasks().filter { !$0.isRetired }
+            guard !tasks.isEmpty else {
+                throw CommandFailure(
+                    exitCode: ExitStatus.conflict,
+                    code: "noTasks",
+                    "\(ledger.url) has no tasks of the scheduler \"\(ledger.scheduler)\": check --ledger and --name"
+                )
+            }
+            if let problem = try await ledger.ask({ try await $0.problems(of: $1) }).values.first { throw problem }
+            let names: [String] = tasks.filter { ($0.pausedSince == nil) == isPausing }.map(\.name)
+            for name in names { try await ledger.ask { try await change($0, name, $1) } }
+            let json: JSONObject = ["scheduler": ledger.scheduler, "tasks": names.map { $0 }, "paused": isPausing]
+            let lines: [String] =
+                names.isEmpty
+                ? [isPausing ? "every task was paused already" : "no task was paused"]
+                : names.map { "\($0) is \(isPausing ? "paused" : "resumed")" }
+            try StandardOutput.writeResult(
+                printsJSON ? json.jsonText : lines.map(Reporter.inOneLine).joined(separator: "\n")
+            )
+            return ExitStatus.success
+        }
+    }
+
     /// Changes what the ledger says of a task, and tells what that means.
     func change(
         _ task: String,
-        _ decide: @escaping @Sendable (OpenLedger) async throws -> ChangeAnswer
+        acceptsPrefix: Bool = true,
+        _ decide: @escaping @Sendable (OpenLedger, _ task: String) async throws -> ChangeAnswer
     ) throws -> Never {
         let printsJSON = output.json
         try run(about: task) { ledger in
-            let answer = try await decide(ledger)
+            let task: String = acceptsPrefix ? try await ledger.fullName(of: task) : task
+            let answer = try await decide(ledger, task)
             let fields: JSONObject = ["scheduler": ledger.scheduler, "task": task]
             let text = printsJSON ? (fields + answer.fields).jsonText : Reporter.inOneLine(answer.text)
             try StandardOutput.writeResult(text)

@@ -64,7 +64,7 @@ struct ScheduleBackfillCommand: ResourceCommand {
     @Flag(name: .long, help: "Cancel all backfills of the task.")
     var stop = false
 
-    @Argument(help: ArgumentHelp("The task name.", valueName: "task"))
+    @Argument(help: ArgumentHelp("The task name, or a unique prefix.", valueName: "task"))
     var task: String
 
     var names: [String] { [task] }
@@ -79,7 +79,7 @@ struct ScheduleBackfillCommand: ResourceCommand {
     func run() throws {
         let (task, pace) = (task, pace ?? .zero)
         guard let from else {
-            try common.change(task) { ledger in
+            try common.change(task) { ledger, task in
                 let task: String = try await ledger.currentName(of: task)
                 let count = try await ledger.ask { try await $0.endBackfills(of: task, in: $1) }
                 return ChangeAnswer(
@@ -96,7 +96,7 @@ struct ScheduleBackfillCommand: ResourceCommand {
         let end = isToday ? latest : to ?? latest
         let range = "\(ClockText.text(of: from, seenAt: now)) to \(ClockText.text(of: end, seenAt: now))"
         let key = key ?? TriggerKey.random()
-        try common.change(task) { ledger in
+        try common.change(task) { ledger, task in
             let status: TaskStatus? = try await ledger.status(of: task)
             let (name, absence): (String, String) = (status?.name ?? task, status?.absenceClause ?? "")
             let count = try await ledger.ask {

@@ -29,13 +29,13 @@ struct ScheduleCancelCommand: ResourceCommand {
     )
     var occurrence: String?
 
-    @Argument(help: ArgumentHelp("The task name.", valueName: "task"))
+    @Argument(help: ArgumentHelp("The task name, or a unique prefix.", valueName: "task"))
     var task: String
 
     var names: [String] { [task] }
 
     func run() throws {
-        try common.change(task) { [task, occurrence] ledger in
+        try common.change(task) { [occurrence] ledger, task in
             let task: String = try await ledger.currentName(of: task)
             let runs: [RunRecord] = try await ledger.ask { try await $0.cancel(task, in: $1, occurrence: occurrence) }
             let list: String = runs.map { "\($0.occurrence)" + ($0.worker.map { " on \($0)" } ?? "") }.joined(

@@ -4,6 +4,7 @@ import ArgumentParser
 import CommandSupport
 import CrontabDaemon
 import Foundation
+import Redlock
 import TaskScheduling
 
 /// `redlock schedule check`: finds the mistakes of a crontab before it is deployed.
@@ -21,16 +22,33 @@ struct ScheduleCheckCommand: ParsableCommand {
             EXAMPLES
               redlock schedule check crontab.txt
               redlock schedule check /etc/crontab /etc/cron.d
+              redlock schedule check crontab.txt --add-names >named.txt
             """
     )
 
     @OptionGroup var output: OutputOptions
 
+    @Flag(name: .long, help: "Print the file with name= above each unnamed task.")
+    var addNames: Bool = false
+
     @OptionGroup var files: CrontabFiles
+
+    func validate() throws {
+        guard !addNames || !output.json else {
+            throw ValidationError("--add-names prints a crontab, so it excludes --json")
+        }
+    }
 
     func run() throws {
         let crontabs: CrontabSet = files.load(for: .check)
         try CrontabSet.refuse(crontabs.rejected.filter { $0.rejection?.kind == .invalid }, printsErrors: !output.json)
+        if addNames {
+            guard crontabs.texts.count == 1 else {
+                throw UsageError("--add-names prints one file, and \(crontabs.texts.count) were found")
+            }
+            let text: String = Crontab.addingNames(to: crontabs.texts[0], entries: crontabs.commands.map(\.entry))
+            return try StandardOutput.writeResult(text.hasSuffix("\n") ? String(text.dropLast()) : text)
+        }
         let refusals: [String] = crontabs.rejected.compactMap(\.message).map {
             "\($0); a worker here would refuse the file"
         }

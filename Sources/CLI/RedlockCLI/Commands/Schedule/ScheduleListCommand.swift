@@ -97,7 +97,7 @@ struct ScheduleRunsCommand: ResourceCommand {
     )
     var last = 20
 
-    @Argument(help: ArgumentHelp("The task name.", valueName: "task"))
+    @Argument(help: ArgumentHelp("The task name, or a unique prefix.", valueName: "task"))
     var task: String
 
     var names: [String] { [task] }
@@ -109,6 +109,7 @@ struct ScheduleRunsCommand: ResourceCommand {
     func run() throws {
         let (task, since, last, printsJSON) = (task, since, last, common.output.json)
         try common.run(about: task) { ledger in
+            let task: String = try await ledger.fullName(of: task)
             let entries = try await ledger.entries(about: task, since: since, limit: last)
             let next = entries.isEmpty ? try await ledger.requireTask(task).next : nil
             let text = ScheduleAccountText(task: task, entries: entries, style: .standardOutput, next: next)

@@ -33,7 +33,7 @@ struct ScheduleLogsCommand: ResourceCommand {
     )
     var occurrence: String?
 
-    @Argument(help: ArgumentHelp("The task name.", valueName: "task"))
+    @Argument(help: ArgumentHelp("The task name, or a unique prefix.", valueName: "task"))
     var task: String
 
     var names: [String] { [task] }
@@ -44,6 +44,7 @@ struct ScheduleLogsCommand: ResourceCommand {
 
     func run() throws {
         try common.run(about: task) { [task, occurrence, last, printsJSON = common.output.json] ledger in
+            let task: String = try await ledger.fullName(of: task)
             let all: [RunOutput] = try await ledger.ask { try await $0.outputs(following: task, in: $1) }
             let outputs: [RunOutput] = all.filter {
                 occurrence == nil || $0.occurrence == occurrence
@@ -58,14 +59,14 @@ struct ScheduleLogsCommand: ResourceCommand {
         }
     }
 
-    private static func lines(of output: RunOutput) -> [String] {
+    static func lines(of output: RunOutput) -> [String] {
         let lines: [Substring] = output.text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
         let title: String =
             "==> \(output.occurrence), attempt \(output.attempt) on \(output.worker)\(output.isTruncated ? " (truncated)" : "")"
         return [title] + lines.dropLast(lines.last == "" ? 1 : 0).map(String.init)
     }
 
-    private static func json(of output: RunOutput) -> JSONObject {
+    static func json(of output: RunOutput) -> JSONObject {
         [
             "occurrence": output.occurrence,
             "attempt": output.attempt,

@@ -15,6 +15,7 @@ struct SchedulePauseCommand: ResourceCommand {
 
             EXAMPLES
               redlock schedule pause backup --note 'the disk is full'
+              redlock schedule pause --all --note 'database migration'
             """
     )
 
@@ -27,14 +28,22 @@ struct SchedulePauseCommand: ResourceCommand {
     )
     var note: String?
 
-    @Argument(help: ArgumentHelp("The task name.", valueName: "task"))
-    var task: String
+    @Flag(name: .long, help: "Pause every task; existing pauses keep their notes.")
+    var all: Bool = false
 
-    var names: [String] { [task] }
+    @Argument(help: ArgumentHelp("The task name, or a unique prefix.", valueName: "task"))
+    var task: String?
+
+    var names: [String] { task.map { [$0] } ?? [] }
+
+    func validate() throws {
+        guard all == (task == nil) else { throw ValidationError("give either a task or --all") }
+    }
 
     func run() throws {
-        let (task, note) = (task, note)
-        try common.change(task) { ledger in
+        let note: String? = note
+        guard let task else { try common.changeAll(isPausing: true) { try await $0.pause($1, in: $2, note: note) } }
+        try common.change(task) { ledger, task in
             let task: String = try await ledger.currentName(of: task)
             try await ledger.ask { try await $0.pause(task, in: $1, note: note) }
             let absence: String = try await ledger.status(of: task)?.absenceClause ?? ""
@@ -66,14 +75,24 @@ struct ScheduleResumeCommand: ResourceCommand {
     @Flag(name: .customLong("catch-up"), help: "Treat the pause as an outage.")
     var catchUp = false
 
-    @Argument(help: ArgumentHelp("The task name.", valueName: "task"))
-    var task: String
+    @Flag(name: .long, help: "Resume every paused task.")
+    var all: Bool = false
 
-    var names: [String] { [task] }
+    @Argument(help: ArgumentHelp("The task name, or a unique prefix.", valueName: "task"))
+    var task: String?
+
+    var names: [String] { task.map { [$0] } ?? [] }
+
+    func validate() throws {
+        guard all == (task == nil) else { throw ValidationError("give either a task or --all") }
+    }
 
     func run() throws {
-        let (task, catchUp) = (task, catchUp)
-        try common.change(task) { ledger in
+        let catchUp: Bool = catchUp
+        guard let task else {
+            try common.changeAll(isPausing: false) { try await $0.resume($1, in: $2, isCatchingUp: catchUp) }
+        }
+        try common.change(task) { ledger, task in
             let task: String = try await ledger.currentName(of: task)
             let wasPaused = try await ledger.status(of: task)?.pausedSince != nil
             try await ledger.ask { try await $0.resume(task, in: $1, isCatchingUp: catchUp) }
@@ -104,14 +123,14 @@ struct ScheduleAdoptCommand: ResourceCommand {
 
     @OptionGroup var common: LedgerCommandOptions
 
-    @Argument(help: ArgumentHelp("The task name.", valueName: "task"))
+    @Argument(help: ArgumentHelp("The task name, or a unique prefix.", valueName: "task"))
     var task: String
 
     var names: [String] { [task] }
 
     func run() throws {
         let task = task
-        try common.change(task) { ledger in
+        try common.change(task) { ledger, task in
             let task: String = try await ledger.currentName(of: task)
             try await ledger.ask { try await $0.adopt(task, in: $1) }
             return ChangeAnswer(
@@ -141,14 +160,15 @@ struct ScheduleForgetCommand: ResourceCommand {
     @Flag(name: .long, help: "Do not ask for confirmation.")
     var yes = false
 
-    @Argument(help: ArgumentHelp("The task name.", valueName: "task"))
+    @Argument(help: ArgumentHelp("The whole task name.", valueName: "task"))
     var task: String
 
     var names: [String] { [task] }
 
     func run() throws {
         let (task, isConfirmed) = (task, yes)
-        try common.change(task) { ledger in
+        // A repeated command must not delete another task.
+        try common.change(task, acceptsPrefix: false) { ledger, task in
             let question = "Delete the task \"\(task)\" of \"\(ledger.scheduler)\" and its run history?"
             guard isConfirmed || Confirmation.given(for: question) else {
                 throw CommandFailure(

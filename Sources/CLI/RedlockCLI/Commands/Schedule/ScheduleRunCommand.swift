@@ -69,7 +69,7 @@ struct ScheduleRunCommand: ParsableCommand {
               listening          address
 
             EXAMPLES
-              redlock schedule run crontab.txt --ledger sqlite:/var/lib/redlock/schedule.db
+              redlock schedule run crontab.txt --ledger postgresql://db.example.com/jobs
               REDLOCK_LEDGER=postgresql://db.example/x redlock schedule run crontab.txt
               redlock schedule run crontab.txt --name billing --grace 10m
             """

@@ -14,8 +14,8 @@ struct ScheduleTriggerCommand: ResourceCommand {
             A worker runs the task even if it is paused. If it is already running, while-running decides: the run \
             is queued, or refused with exit code 1. With --wait, the exit code is 0 only if the run succeeds.
 
-            With --json prints {"scheduler", "task", "answer": "accepted" | "repeated" | "refused", "run"}. With \
-            --wait, the run is as it ended.
+            With --json prints {"scheduler", "task", "answer": "accepted" | "repeated" | "refused", "run", \
+            "output"}. With --wait, the run is as it ended, and "output" is as in `redlock schedule logs`.
 
             EXAMPLES
               redlock schedule trigger backup
@@ -39,10 +39,10 @@ struct ScheduleTriggerCommand: ResourceCommand {
     )
     var note: String?
 
-    @Flag(name: .long, help: "Wait for the run to finish.")
+    @Flag(name: .long, help: "Wait for the run to finish, and print its stored output.")
     var wait = false
 
-    @Argument(help: ArgumentHelp("The task name.", valueName: "task"))
+    @Argument(help: ArgumentHelp("The task name, or a unique prefix.", valueName: "task"))
     var task: String
 
     var names: [String] { [task] }
@@ -51,13 +51,20 @@ struct ScheduleTriggerCommand: ResourceCommand {
         let (task, note, isWaiting, printsJSON) = (task, note, wait, common.output.json)
         let (key, reporter) = (key ?? TriggerKey.random(), common.output.reporter(resource: task))
         try common.run(about: task) { ledger in
-            let task: String = try await ledger.ask { try await $0.name(of: task, in: $1, forKey: key) }
+            let name: String = try await ledger.fullName(of: task)
+            let task: String = try await ledger.ask { try await $0.name(of: name, in: $1, forKey: key) }
             let answer = try await ledger.ask { try await $0.trigger(task, in: $1, key: key, note: note) }
             var text = ScheduleTriggerText(task: task, scheduler: ledger.scheduler, answer: answer)
             if case .accepted = answer, try await !ledger.hasWorker(for: ledger.currentName(of: task)) {
                 reporter.report(.warning("no running worker defines \(task): it runs when one starts"))
             }
             if isWaiting, text.occurrence != nil { text.ended = try await ledger.end(of: task, triggeredWith: key) }
+            if let run = text.ended {
+                // The exit code tells the outcome of the run, even if its output cannot be read.
+                text.output = try? await ledger.ask { try await $0.outputs(following: task, in: $1) }.last {
+                    $0.occurrence == run.occurrence.identifier && $0.attempt == run.attempt
+                }
+            }
             guard printsJSON || text.occurrence != nil else {
                 throw CommandFailure(exitCode: text.exitCode, code: "runsAlready", text.line)
             }

@@ -10,6 +10,7 @@ struct ScheduleTriggerText: View {
     let answer: TriggerAnswer
     /// The last attempt, if its end was waited for.
     var ended: RunRecord?
+    var output: RunOutput?
 
     /// What is to be waited for; nil if nothing runs for this wish.
     var occurrence: Occurrence? {
@@ -20,7 +21,7 @@ struct ScheduleTriggerText: View {
         }
     }
 
-    var lines: [String] { [line] }
+    var lines: [String] { (output.map(ScheduleLogsCommand.lines) ?? []).map(Reporter.inOneLine) + [line] }
 
     var line: String {
         let text =
@@ -59,6 +60,7 @@ struct ScheduleTriggerText: View {
             "answer": kind,
             "occurrence": occurrence?.identifier,
             "run": run.map { ScheduleRunText($0).json },
+            "output": output.map(ScheduleLogsCommand.json),
         ]
     }
 }

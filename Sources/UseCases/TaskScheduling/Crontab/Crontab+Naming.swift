@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+
+extension Crontab {
+    /// The text of a crontab, with `#: name=` above each task whose name is derived.
+    package static func addingNames(to text: String, entries: [Entry]) -> String {
+        let unnamed: [Entry] = entries.filter { $0.options.name == nil && showsSource(of: $0.name) }
+        let uses: [String: Int] = unnamed.reduce(into: [:]) { $0[$1.nameProposals.short, default: 0] += 1 }
+        var taken: Set<String> = Set(entries.map(\.name))
+        var lastNumbers: [String: Int] = [:]
+        var names: [Int: String] = [:]
+        for entry in unnamed {
+            // An edit does not carry over the used keys of a task without a schedule, so its name must stay.
+            guard ![.reboot, .never].contains(entry.timing.kind) else {
+                names[entry.line] = String(entry.name.prefix { $0 != "@" })
+                continue
+            }
+            let (short, long): (String, String) = entry.nameProposals
+            let stem: String = uses[short] == 1 ? short : long
+            var name: String = stem
+            while !taken.insert(name).inserted {
+                lastNumbers[stem, default: 1] += 1
+                name = "\(stem)-\(lastNumbers[stem, default: 1])"
+            }
+            names[entry.line] = name
+        }
+        return zip(1..., lines(of: text)).map { number, line in
+            names[number].map { "\(CrontabOptions.opening) name=\($0)\n\(line)" } ?? String(line)
+        }.joined(separator: "\n")
+    }
+}
+
+extension Crontab.Entry {
+    /// The program, and the program with its last subcommand; neither has a word that the summary hides.
+    fileprivate var nameProposals: (short: String, long: String) {
+        let main: CrontabCommand = command.shellLine?.command ?? command
+        let program: String = String(main.proposedName.prefix(28))
+        let subcommand: Substring? = main.shownWords.last {
+            $0.first?.isLetter == true && !$0.contains("/" as Character)
+        }
+        let parts: [Substring] = (subcommand ?? "").prefix(40).split { !$0.isLetter && !$0.isNumber }
+        return (program, ([program[...]] + parts.filter { $0 != program }).joined(separator: "-"))
+    }
+}
