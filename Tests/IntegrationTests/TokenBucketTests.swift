@@ -59,7 +59,8 @@ struct TokenBucketTests {
                 try await client.raiseFence(of: "a", toAtLeast: fence)
             }
             #expect(error?.code == .quorumUnavailable && "\(error!)".contains("is raised, but"))
-            #expect(try await client.withLock("a") { $0.fencingToken } > fence)
+            let token = try await client.withLock("a") { $0.fencingToken }
+            #expect(token > fence)
         }
     }
 

@@ -154,7 +154,9 @@ extension Simulation {
         for member in members { redeploy(member, with: target, state) }
     }
 
+    /// Clients enrol an empty node, but not a promoted one if no node has a record.
     private func hasRecords(of deployment: Deployment) -> Bool {
-        deployment.nodes.allSatisfy { nodes[$0].server.record == nil || isEnrolled(nodes[$0], in: deployment) }
+        deployment.nodes.contains { nodes[$0].server.record != nil }
+            && deployment.nodes.allSatisfy { nodes[$0].server.record == nil || isEnrolled(nodes[$0], in: deployment) }
     }
 }

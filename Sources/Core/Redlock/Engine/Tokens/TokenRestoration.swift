@@ -13,6 +13,8 @@ final class TokenRestoration {
     private var bounds: TokenBounds
     private var openSources: NodeSet = []
     private var failuresAllowed: Int = 0
+    /// How many more sources must have had buckets, so that every grant reached one of them.
+    private var missingWitnesses: Int = 0
     private var lastProblem: String = ""
 
     /// - Parameters:
@@ -36,7 +38,7 @@ final class TokenRestoration {
     /// Merges the buckets of the sources; a minority of them may fail.
     func start(from sources: NodeSet) {
         guard !sources.isEmpty else { return write(bounds.commands(key: context.profile.tokensKey)[...]) }
-        (openSources, failuresAllowed) = (sources, (sources.count - 1) / 2)
+        (openSources, failuresAllowed, missingWitnesses) = (sources, (sources.count - 1) / 2, (sources.count + 1) / 2)
         for source in sources { read(source, from: ReadBuckets.floor) }
     }
 
@@ -50,6 +52,7 @@ final class TokenRestoration {
         sender.send([.readBuckets(command)], to: source, form: .whole) { [self] result in
             switch result.map({ $0[0] }) {
             case .success(.array(let page)) where page.count >= 2 && page.allSatisfy({ $0.integer != nil }):
+                if firstBucket == ReadBuckets.floor, page[0] != .integer(0) || page.count > 2 { missingWitnesses -= 1 }
                 if let next = bounds.merge(page: page.compactMap(\.integer)), next > firstBucket {
                     return read(source, from: next)
                 }
@@ -61,8 +64,7 @@ final class TokenRestoration {
             guard failuresAllowed >= 0 else {
                 return completion(NodeFailure(.notServing, "too few nodes returned their tokens: \(lastProblem)"))
             }
-            // With no failure to spare, the sources are a majority only if the node itself counts.
-            if failuresAllowed == 0, !lastProblem.isEmpty { bounds.spreadHighestLead() }
+            if missingWitnesses > 0, !lastProblem.isEmpty { bounds.spreadHighestLead() }
             write(bounds.commands(key: context.profile.tokensKey)[...])
         }
     }
