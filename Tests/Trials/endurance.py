@@ -142,7 +142,8 @@ class Endurance:
 
     def wait_for_votes(self):
         wait_until(
-            lambda: time.sleep(1) or "3 of 3" in self.site.run(f"{self.command} doctor", False),
+            lambda: time.sleep(1)
+            or "3 of 3" in self.site.run(f"{self.command} doctor", False),
             120,
         )
 

@@ -78,15 +78,15 @@ package final class EventHub<Event: Sendable>: Sendable {
 
     /// The event is made only if there is a listener.
     @inlinable
-package func tell(_ event: @autoclosure () -> Event) {
-if hasListeners { deliver(event()) }
-}
+    package func tell(_ event: @autoclosure () -> Event) {
+        if hasListeners { deliver(event()) }
+    }
 
-/// Apart from `tell`, because a generic function looks up the metadata of all its types on entry.
-@usableFromInline @inline(never)
-package func deliver(_ event: Event) {
-for listener in state.withLock({ $0.listeners }) { listener.continuation.yield(event) }
-}
+    /// Apart from `tell`, because a generic function looks up the metadata of all its types on entry.
+    @usableFromInline @inline(never)
+    package func deliver(_ event: Event) {
+        for listener in state.withLock({ $0.listeners }) { listener.continuation.yield(event) }
+    }
 
     /// Ends the iterations; those that begin later end at once.
     package func close() {

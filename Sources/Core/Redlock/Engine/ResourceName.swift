@@ -8,20 +8,20 @@ package struct ResourceName: Hashable, Comparable, Sendable {
     static let maximumByteCount = 512
 
     package let text: String
-/// Computed once by the caller, for the bucket and for every lookup on the event loop.
-let digest: StableHash
+    /// Computed once by the caller, for the bucket and for every lookup on the event loop.
+    let digest: StableHash
 
     /// A name that was checked before, or that no caller gave.
     package init(_ text: String) {
-var digest: StableHash = StableHash()
-digest.combine(text)
-(self.text, self.digest) = (text, digest)
+        var digest: StableHash = StableHash()
+        digest.combine(text)
+        (self.text, self.digest) = (text, digest)
     }
 
     /// A name that a caller gave.
     init(validating text: String) throws(RedlockError) {
         try Self.validate(text)
-self.init(text)
+        self.init(text)
     }
 
     package static func == (one: ResourceName, other: ResourceName) -> Bool {

@@ -37,7 +37,9 @@ package struct BatchAnswers {
     let common: RESPValue
     private(set) var exceptions: [Int: RESPValue] = [:]
 
-    /// A single command is sent with its own script. An error, or 0 for another record, applies to all commands.
+    /// Reads a reply; that to a single command is from its own script.
+    ///
+    /// An error, or 0 for another record, applies to all commands.
     package init(_ reply: RESPValue, count: Int) {
         guard count > 1, reply.error == nil, reply != .integer(0) else {
             common = reply

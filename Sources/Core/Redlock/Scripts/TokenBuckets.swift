@@ -40,9 +40,10 @@ extension ResourceName {
 }
 
 extension LockKind {
-    /// The bucket of the first name. The slots of a name have consecutive buckets, beginning with that of the name.
+    /// The bucket of the first name.
     ///
-    /// Every slot also passes the first, so that a raised fence applies to all.
+    /// The slots of a name have consecutive buckets, beginning with that of the name. Every slot also passes that one, so that a raised
+    /// fence applies to all.
     package var bucket: Int { (firstName.bucket + (slotNumber ?? 0)) % TokenBuckets.count }
 }
 

@@ -10,7 +10,7 @@ package struct StableHash: Sendable {
     /// Adds the bytes of the text.
     package mutating func combine(_ text: String) {
         var text: String = text
-text.withUTF8 { bytes in for byte in bytes { combine(byte) } }
+        text.withUTF8 { bytes in for byte in bytes { combine(byte) } }
     }
 
     /// Adds one byte.

@@ -50,7 +50,7 @@ struct LeaseHeap {
         while true {
             var smallest = index
             for child in min(2 * index + 1, count)..<min(2 * index + 3, count)
-where elements[child].nextDue < elements[smallest].nextDue { smallest = child }
+            where elements[child].nextDue < elements[smallest].nextDue { smallest = child }
             guard smallest != index else { return }
             exchange(index, smallest)
             index = smallest

@@ -70,7 +70,9 @@ extension Lua {
         end
         """
 
-    /// Lets an attempt go on that is parked on `mailbox`. Needs `turnTime`.
+    /// Lets an attempt go on that is parked on `mailbox`.
+    ///
+    /// Needs `turnTime`.
     static let ring: String =
         "if redis.pcall('RPUSH', mailbox, '') == 1 then redis.pcall('PEXPIRE', mailbox, turnTime) end"
 
