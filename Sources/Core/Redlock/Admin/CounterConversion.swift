@@ -64,7 +64,7 @@ struct CounterConversion {
         guard let now = try await ask(node, .time).serverMicroseconds else {
             throw NodeFailure(.protocolViolation, "the server answered TIME with something else")
         }
-        var bounds: TokenBounds = TokenBounds(floor: 0, validUntil: now + quarantineMilliseconds * 1_000)
+        var bounds: TokenBounds = TokenBounds(floor: 0, now: now, quarantineMilliseconds: quarantineMilliseconds)
         let mark: String? = try await ask(node, .plain(["MGET", markKey])).array?.first?.string
         bounds.raise(nil, to: Self.boundOfExpiredCounters(mark: mark ?? "", now: now))
 

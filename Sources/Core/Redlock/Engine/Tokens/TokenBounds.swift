@@ -10,7 +10,12 @@ struct TokenBounds {
     /// The time until which the bounds hold, in microseconds: that of the node's first vote.
     let validUntil: Int64
 
-    init(floor: Int64, validUntil: Int64) { (self.floor, self.validUntil) = (floor, validUntil) }
+    /// The time of the restoration; no grant that follows it can be earlier.
+    private let now: Int64
+
+    init(floor: Int64, now: Int64, quarantineMilliseconds: Int64) {
+        (self.floor, self.now, validUntil) = (floor, now, now + quarantineMilliseconds * 1_000)
+    }
 
     /// - Parameter bucket: nil for all.
     mutating func raise(_ bucket: Int?, to token: Int64) {
@@ -41,7 +46,7 @@ struct TokenBounds {
     func commands(key: String) -> [RaiseBuckets] {
         let fields: [(name: String, value: Int64)] =
             buckets.sorted { $0.key < $1.key }.map { ("\($0)", $1) }
-            + [(TokenBuckets.timeField, validUntil), (TokenBuckets.floorField, max(1, floor))]
+            + [(TokenBuckets.timeField, now), (TokenBuckets.floorField, max(1, floor))]
         return stride(from: 0, to: fields.count, by: RaiseBuckets.capacity).map {
             RaiseBuckets(key: key, fields: Array(fields[$0...].prefix(RaiseBuckets.capacity)))
         }

@@ -32,7 +32,7 @@ final class TokenRestoration {
         let wall: Int64 = context.surroundings.wallMicroseconds
         let now: Int64 = nowMicroseconds ?? wall
         // The floor never falls, so the earlier clock counts: a machine that has just booted may be far ahead.
-        bounds = TokenBounds(floor: min(now, wall), validUntil: now + quarantineMilliseconds * 1_000)
+        bounds = TokenBounds(floor: min(now, wall), now: now, quarantineMilliseconds: quarantineMilliseconds)
     }
 
     /// Merges the buckets of the sources; a minority of them may fail.
