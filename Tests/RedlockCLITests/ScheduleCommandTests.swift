@@ -20,7 +20,7 @@ struct ScheduleCommandTests {
             let worker = try await site.worker(crontab, "--no-log-prefix")
             let answer = try await site.schedule("trigger", "greet", "--key", "v1", "--wait")
             #expect(answer.exitCode == 1, "\(answer)")
-            #expect(answer.output == "greet failed (trigger/v1): exit code 3\n")
+            #expect(answer.output.hasSuffix("\nhello  there\none\ntwo\ngreet failed (trigger/v1): exit code 3\n"))
             #expect(worker.output == "\(site.folder.path)\nhello  there\none\ntwo\n")
             let found = site.text("found").split(separator: "\n").map(String.init)
             for variable in ["TASK=greet", "OCCURRENCE=trigger/v1", "ATTEMPT=1", "IS_RECOVERY=0", "PREVIOUS_SUCCESS="] {
