@@ -73,7 +73,9 @@
         }
 
         /// Each generation inherits a file lock, which is free only when none is left.
-        @Test
+        ///
+        /// The killer races the generations for the processors.
+        @Test(.tags(.load))
         func aProcessThatKeepsRespawningEnds() async throws {
             try await withFolder { folder in
                 try await withEnrolledRedis(nodes: 1) { redis in
