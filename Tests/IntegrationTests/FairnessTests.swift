@@ -26,9 +26,10 @@ struct FairnessTests {
     private func overtakings(_ options: LockOptions, _ redis: LocalRedisSet, _ holder: RedlockClient) async throws
         -> Int
     {
-        let clients = try await RedlockClient.connected(2, to: redis, configuration: Self.longTurns)
         var overtakings = 0
         for _ in 0..<15 {
+            // A client that has waited before parks its attempt, which leaves a newcomer no moment at all.
+            let clients = try await RedlockClient.connected(2, to: redis, configuration: Self.longTurns)
             let lease = try await holder.acquire("report")
             let waiting = Task {
                 let lease = try await clients[0].acquire("report", options: options)
@@ -50,8 +51,8 @@ struct FairnessTests {
             try await Task.sleep(for: .milliseconds(5))
             await lease.release()
             if try await newcomer.value < waiting.value { overtakings += 1 }
+            for client in clients { await client.shutdown() }
         }
-        for client in clients { await client.shutdown() }
         return overtakings
     }
 

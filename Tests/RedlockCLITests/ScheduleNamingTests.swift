@@ -34,7 +34,7 @@ struct ScheduleNamingTests {
     @Test
     func namesAreAddedOnce() async throws {
         let lines = [
-            "CRON_TZ=UTC", "#: name=report", "0 1 * * * true", "#: catch-up=6h", "0 2 * * * /usr/bin/backup hunter2",
+            "CRON_TZ=UTC", "#: name=report", "0 1 * * * true", "#: catch-up=6h", "0 2 * * * /usr/bin/backup nightly",
             "0 3 * * * bash -lc 'bundle exec rake reports:daily'",
             "0 4 * * * bash -lc 'bundle exec rake invoices:send'",
             "0 5 * * * report", "#Ansible: rotate", "0 6 * * * logrotate", "@reboot warm-up",
