@@ -73,7 +73,7 @@ export SWIFT_DETERMINISTIC_HASHING = 1
 
 .NOTPARALLEL:
 .PHONY: help build release install uninstall deb dist alerts endurance test test-only test-full lint check format docs examples demo shop report
-.PHONY: benchmarks bench trials trial simulator simulate mutated-simulator mutants mutant-controls quickstart necessity model soak sanitize maintenance failovers late-kills gates cron-comparison clean
+.PHONY: benchmarks bench trials trial simulator simulate mutated-simulator mutants mutant-controls quickstart necessity model deploys soak sanitize maintenance failovers late-kills gates cron-comparison clean
 .PHONY: upgrade previous-release requirements python-packages requirements-for-simulator requirements-for-tests
 
 help: ## Lists these targets (the default)
@@ -262,6 +262,9 @@ necessity: mutated-simulator ## Breaks every assumption, with the guard against 
 
 model: mutated-simulator ## Tries everything that can happen to a small set of nodes (twenty minutes once built)
 	@$(MUTATED_SIMULATOR) model
+
+deploys: mutated-simulator ## Checks 2,000 sequences of crontab deploys against a model, and its mutants
+	@$(MUTATED_SIMULATOR) deploys
 
 soak: requirements-for-tests ## Runs the long form of the tests of load and deadlines
 	$(FULL) REDLOCK_SOAK=1 swift test --no-parallel $(FULL_FLAGS) --filter "SoakTests|LossTests"

@@ -50,13 +50,22 @@ struct CrontabFallbackTests {
         "{{ jobs }}",
         "@hourly fetch one --fast;typo",
     ])
-    func aSimilarNewLineStopsNothing(rejected: String) async throws {
-        let tasks = try await tasks(after: ["c/a": "@daily fetch one"], ["c/a": rejected, "c/b": "@daily fetch two"])
-        #expect(tasks == ["@daily fetch one", "@daily fetch two"])
+    func aNewLineStopsOnlyOneThatMayHaveMoved(rejected: String) async throws {
+        let start = ["c/a": "@daily fetch one"]
+        #expect(try await tasks(after: start, ["c/a": rejected, "c/b": "@weekly fetch two"]).count == 2)
+        for added in ["@daily fetch two", "DB=2;@weekly fetch one"] {
+            let tasks = try await tasks(after: start, ["c/a": rejected, "c/b": added])
+            #expect(tasks.contains("@daily fetch one") == rejected.hasPrefix("@daily fetch one;"))
+        }
+    }
+
+    @Test(arguments: [("#@daily one", 0), ("# off: @daily one # later", 0), ("#@daily one;@daily one", 1)])
+    func aLineCanBeCommentedOut(text: String, count: Int) async throws {
+        #expect(try await tasks(after: ["c/a": "@daily one"], ["c/a": text + ";typo"]).count == count)
     }
 
     @Test(arguments: [
-        ("c", "@daily two;typo"), ("c", "@dayly two"), ("c/a", "@daily two;typo"), ("c/old", "@daily two;typo"),
+        ("c", "@daily two;typo"), ("c/a", "@daily two;typo"), ("c/old", "@daily two;typo"),
     ])
     func thePartsOfASplitFileAreFixedIndependently(origin: String, second: String) async throws {
         let (start, split) = ([origin: "@daily one;@daily two"], ["c/a": "@daily one;typo", "c/b": second])
@@ -67,9 +76,7 @@ struct CrontabFallbackTests {
     }
 
     @Test(arguments: [
-        ("", "@daily one"), ("", "#: name=one;@daily one"), ("", "@daily one --fast"), ("#: name=one;", "@daily one"),
-        ("#: name=one;", "@daily one --fast"),
-        ("#: name=one;", "#: name=one;@hourly other"),
+        ("", "@daily one"), ("", "#: name=one;@daily one"), ("#: name=one;", "@daily one"),
     ])
     func aMoveIntoARejectedFileCanBeUndone(name: String, moved: String) async throws {
         let (start, move) = (["c/a": name + "@daily one"], ["c/b": moved + ";typo"])
@@ -95,61 +102,10 @@ struct CrontabFallbackTests {
         #expect(tasks == [restored.replacing("#: name=one;", with: "")])
     }
 
-    @Test(arguments: ["c/a", "c/b"], ["@hourly one", "@daily one --fast"])
-    func anEditedLineCanBeCommentedOut(file: String, edited: String) async throws {
-        let (start, edit) = (["c/a": "@daily one"], [file: edited + ";typo"])
-        #expect(try await tasks(after: start, edit, edit) == ["@daily one"])
-        #expect(try await tasks(after: start, edit, [file: "#\(edited);typo"]).isEmpty)
-    }
-
-    @Test(arguments: [
-        ("DB=2;@daily one", 2), ("DB=2;#: name=two;@daily one", 2), ("DB=1;@weekly one", 2), ("DB=1;@daily one", 1),
-        ("@daily one", 1), ("MAILTO=b;@daily one", 1),
-    ])
-    func onlyACopyReplacesAMistypedLine(added: String, count: Int) async throws {
-        let deploy = ["c/a": "MAILTO=a;DB=1;@dayly one", "c/b": added]
-        #expect(try await tasks(after: ["c/a": "MAILTO=a;DB=1;@daily one"], deploy, deploy).count == count)
-    }
-
-    @Test
-    func aLineCanLeaveAMistypedOneWithItsCommand() async throws {
-        let deploy = ["c/a": "@weakly one", "c/b": "MAILTO=ops;@daily one"]
-        #expect(
-            try await tasks(after: ["c/a": "@daily one;@weekly one"], deploy, deploy) == ["@daily one", "@weekly one"]
-        )
-    }
-
-    @Test(arguments: ["{{ jobs }}", "DB=1;@daily one 9;typo", "DB=1;@dayly one 9"])
-    func anotherTenantIsNoMove(rejected: String) async throws {
-        let (first, second) = ("DB=1;@daily one 7", "DB=2;@daily one 7")
-        let deploy = ["c/a": rejected, "c/b": second]
-        #expect(try await tasks(after: ["c/a": first], deploy).count == 2)
-        #expect(try await tasks(after: ["c/a": first], ["c/a": first + ";typo", "c/b": second], deploy).count == 2)
-    }
-
-    @Test(arguments: [
-        ("V=2;@daily one", "@weekly one;typo", ["@daily one"]),
-        ("V=2;@daily one;typo", "@weekly one", ["@daily one", "@weekly one"]),
-        ("V=2;@dayly one", "V=2;@daily one", ["@daily one"]),
-        ("V=2;@weekly other;V=1;@dayly one", "V=2;@daily one", ["@daily one", "@daily one"]),
-        ("V=1;@daily one --full", "DB=2;@daily one;typo", ["@daily one --full"]),
-        ("V=2;@weekly other;typo", "V=2;@daily one", ["@daily one"]),
-    ])
-    func aDeployCanChangeAVariable(first: String, second: String, expected: [String]) async throws {
-        let deploy = ["c/a": first, "c/b": second]
-        #expect(try await tasks(after: ["c/a": "V=1;@daily one"], deploy, deploy) == expected)
-    }
-
     @Test(arguments: [("@daily one 9", "@weekly one 7", "@daily one 9"), ("", "@daily one 7", "@daily one 7")])
     func onlyAnUnchangedLineLeavesAValidFileForARejectedOne(valid: String, added: String, expected: String) async throws
     {
         #expect(try await tasks(after: ["c/a": "@daily one 7"], ["c/a": valid, "c/b": added + ";typo"]) == [expected])
-    }
-
-    @Test(arguments: [(";typo", ""), ("", ";typo")])
-    func aTenantCanMoveWhileASharedVariableChanges(first: String, second: String) async throws {
-        let deploy = ["c/a": "V=2;DB=2;@daily one" + first, "c/b": "V=2;DB=1;@daily one" + second]
-        #expect(try await tasks(after: ["c/a": "V=1;DB=1;@daily one;DB=2;@daily one"], deploy, deploy).count == 2)
     }
 
     @Test

@@ -41,10 +41,10 @@ struct ScheduleNamingTests {
         ]
         let original = lines.joined(separator: "\r\n") + "\r\n"
         let named = try await check(original, "--add-names").output
-        let reboot = try #require(try await check(original).output.firstMatch(of: /warm-up~\w+/)).0
+
         #expect(
             named.matches(of: /name=(\S+)/).map(\.1) == [
-                "report", "backup", "bundle-reports-daily", "bundle-invoices-send", "report-2", reboot,
+                "report", "backup", "bundle-reports-daily", "bundle-invoices-send", "report-2", "warm-up",
             ]
         )
         #expect(

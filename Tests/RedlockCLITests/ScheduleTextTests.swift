@@ -47,7 +47,9 @@ struct ScheduleTextTests {
     }
 
     private func status(_ name: String, _ record: TaskRecord) throws -> TaskStatus {
-        TaskStatus(name, record, at: UnixTime(Self.now), by: try Self.task().timetable)
+        var record = record
+        record.name = name
+        return TaskStatus(name, record, at: UnixTime(Self.now), by: try Self.task().timetable)
     }
 
     @Test
@@ -125,18 +127,12 @@ struct ScheduleTextTests {
         )
         #expect(list.lines.contains("      no worker defines it: `redlock schedule forget old` deletes it"))
 
-        let removed = try record { record, _, now in record.retire(at: now) }
-        for (silence, isRestored) in [(3, true), (300, false)] {
-            let text = try lines(removed, [try worker("web-1", silence: silence)]).joined()
-            #expect(text.contains("its line is restored") == isRestored)
-        }
-
         // The clock of the ledger was a year ahead when its last time was claimed.
         let ahead = try record { record, timetable, now in
             record.cursor = timetable.place(at: now + .seconds(31_536_000))
         }
         let remark = try lines(ahead, [try worker("web-1", silence: 3)])[2]
-        #expect(remark.contains("skipped until ") && remark.contains("`redlock schedule resume sync`"), "\(remark)")
+        #expect(remark.contains("skipped until ") && remark.contains("`redlock schedule forget sync`"), "\(remark)")
 
         let absent = try lines(waiting, [try worker("web-1", silence: 300), try worker("web-2", silence: 400)])
         #expect(absent.last?.hasPrefix("no worker is running, so no task starts; web-1 was last seen ") == true)
@@ -159,8 +155,8 @@ struct ScheduleTextTests {
         let report = WorkerReport(
             worker: name,
             clockOffset: Int64(clockOffset) * 1_000,
-            definitions: ["sync": .init(digest: "ab12")],
-            seen: now - .seconds(silence)
+            seen: now - .seconds(silence),
+            offer: Offer(tasks: ["sync": try Self.task().offer])
         )
         return try #require(WorkerStatus(report, at: now))
     }

@@ -156,7 +156,7 @@
                 // The second task is triggered after the first, and is new at each start.
                 for start in 1...2 {
                     let worker = try await site.worker(
-                        "CRON_TZ=UTC\n@reboot echo up >>boots\n@reboot echo \(start) >start\n"
+                        "CRON_TZ=UTC\n#: name=boot\n@reboot echo up >>boots\n#: name=start-\(start)\n@reboot echo \(start) >start\n"
                     )
                     try await eventually { site.text("start") == "\(start)\n" && site.text("boots") != "" }
                     worker.send(SIGTERM)

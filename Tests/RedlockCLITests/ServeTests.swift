@@ -236,7 +236,7 @@
                 _ = try await old.result()
                 let new = try await schedule.worker("#: name=new\n" + line)
                 let site = try await Site(["--allow-actions", "--store", "sqlite:\(path)"], redis: schedule.redis.urls)
-                let page = try await site.waitFor("continues as new", at: "/")
+                let page = try await site.waitFor("name=new", at: "/")
                 #expect(page.contains("kind=pause") && !page.contains("kind=resume"))
                 _ = try await schedule.schedule("pause", "new", "--note", "corrupts data")
                 let form = "kind=resume&name=\(name)&group=default&store=\(path)"

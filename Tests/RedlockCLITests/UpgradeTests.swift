@@ -54,6 +54,8 @@
             try await withStore(store, "\(version)/ledger") { url, folder in
                 try await withEnrolledRedis(nodes: 1) { (redis) async throws in
                     let environment = ["REDLOCK_LEDGER": url, "REDLOCK_REDIS": redis[0].url]
+                    // The records are converted once the heartbeat of the fixture's worker has expired.
+                    try await eventually { try await run("schedule list", environment).exitCode == 0 }
                     let list = try await run("schedule list", environment).output
                     #expect(
                         list.contains("succeeded") && list.contains("exit code 1") && list.contains("\"broken\""),
@@ -158,7 +160,9 @@
                 try await withEnrolledRedis(nodes: 1) { (redis) async throws in
                     let environment = ["REDLOCK_LEDGER": url, "REDLOCK_REDIS": redis[0].url]
                     let (old, new) = ("echo~85721553", "echo~d7a5e94f")
-                    #expect(try await run("schedule runs \(old)", environment).output.contains("trigger/once"))
+                    try await eventually("the heartbeats of the old workers expire") {
+                        try await run("schedule runs \(old)", environment).output.contains("trigger/once")
+                    }
                     if deploy == "rollout" {
                         #expect(try await run("schedule failures", environment).output.contains("/srv/cron/broken"))
                     }
@@ -170,7 +174,7 @@
                     )
                     try await eventually("the edited line has the pause of the old one") {
                         let list = try await run("schedule list", environment).output
-                        return list.contains("continues as \(new)") && list.contains(/(?s)d7a5e94f +paused.*"audit"/)
+                        return !list.contains(old + " ") && list.contains(/(?s)d7a5e94f +paused.*"audit"/)
                     }
                     #expect(try await run("schedule trigger \(new) --key once --wait", environment).exitCode == 0)
                     #expect(
@@ -321,7 +325,7 @@
         func aTaskThatANewerVersionHasWrittenSaysSo() async throws {
             try await withStore(.sqlite, "./ledger") { url, _ in
                 try await SQLiteDatabase(path: String(url.dropFirst(7))).run(
-                    "INSERT INTO schedule_tasks VALUES ('default', 'newer', '{}', 0)"
+                    "INSERT INTO schedule_tasks VALUES ('default', 'newer', '{}', 0, NULL)"
                 )
                 let result = try await run("schedule pause newer --ledger \(url) --json")
                 #expect(
@@ -349,9 +353,9 @@
             _ body: (_ url: String, _ folder: URL) async throws -> Void
         ) async throws {
             try await withFolder { folder in
-                // The upgrade step for the stores of releases before 0.3.0.
+                // The upgrade step for ledgers, and for the other stores of releases before 0.3.0.
                 func migrated(_ url: String) async throws -> String {
-                    if name.contains(/^(\.|0\.2\.0)\//) {
+                    if name.contains(/^(\.|0\.2\.0)\/|\/(ledger|rename|rollout)$/) {
                         #expect(try await run("store migrate --store \(url)").exitCode == 0)
                     }
                     return url

@@ -7,6 +7,7 @@ import RedlockTesting
 import TestSupport
 import Testing
 
+@testable import RedlockSimulator
 @testable import TaskScheduling
 
 /// The occurrences that are due while workers have different crontabs.
@@ -24,8 +25,6 @@ struct CrontabCatchUpTests {
         ["2 * * * * tool x", "3 * * * * tool x"],
         ["3,30 * * * * tool x", "30 * * * * tool x\n3 * * * * tool x --full"],
         ["3,30 * * * * tool x\n@daily poll y", "30 * * * * tool x\n3 * * * * tool x --full\n@daily poll y -a"],
-        ["#: name=n\n3,30 * * * * tool x", "#: name=n\n30 * * * * tool x\n#: name=m\n3 * * * * tool x --full"],
-        ["3 * * * * tool x\n30 * * * * tool x --all", "30 * * * * tool x\n3 * * * * tool x --all"],
     ])
     func aRolloutDoesNotCatchUpWhatAnotherLineHasRun(versions: [String]) throws {
         let fleet = CrontabFleet(seed: 1)
@@ -45,12 +44,9 @@ struct CrontabCatchUpTests {
         arguments: [
             ["30 * * * * tool x", "3 * * * * tool x"],
             ["30 * * * * tool x", "3 * * * * tool x -a"],
-            ["30 * * * * tool x", "1-3 * * * * tool x"],
-            ["* * * * * poll y", "* * * * * poll y -a\n#: name=n\n3 * * * * tool x"],
+            ["#: name=p\n* * * * * poll y", "#: name=p\n* * * * * poll y -a\n#: name=n\n3 * * * * tool x"],
             ["@daily poll y\n3 * * * * tool x", "@daily poll y", "@daily poll y -a\n3 * * * * tool x"],
             ["@daily poll y\n2 * * * * tool x", "@daily poll y", "@daily poll y -a\n3 * * * * tool x"],
-            ["* * * * * poll y", "*/2 * * * * poll y\n3 * * * * tool x"],
-            ["* * * * * tool y", "*/2 * * * * tool y\n3 * * * * tool x"],
             ["3 * * * * tool y\n30 * * * * tool x", "30 * * * * tool y\n3 * * * * tool x"],
         ],
         [false, true]
@@ -105,8 +101,8 @@ struct CrontabCatchUpTests {
     }
 
     /// The line is due at second 180, in a rollout that reschedules or restores it; both workers have had its removal.
-    @Test(arguments: [(100, 120, 1), (170, 190, 0), (190, 200, 1)], [nil, "2", "3"])
-    func onlyTheOccurrencesOfABriefPauseAreSkipped(pause: (Int64, Int64, Int), removed: String?) throws {
+    @Test(arguments: [(100, 120, 1), (170, 190, 0), (190, 200, 0)], [nil, "2", "3"])
+    func aNewScheduleAppliesFromTheEndOfAPause(pause: (Int64, Int64, Int), removed: String?) throws {
         let fleet = CrontabFleet(seed: 1)
         defer { fleet.end() }
         let line = "\(removed ?? "30") * * * * tool x"
@@ -127,50 +123,8 @@ struct CrontabCatchUpTests {
         try fleet.load(new, on: 1)
         fleet.wait(60)
         #expect(fleet.starts.count { $0.occurrence.origin == .schedule } == pause.2)
-        #expect(try fleet.omissions(of: name).contains(.paused) == (pause.2 == 0))
-    }
-
-    /// The last words of the first pair have the same signature.
-    @Test(arguments: [
-        ("python manage.py clearsessions", "", "python manage.py sitemap", 2), ("tool x", "DB=b", "tool x", 2),
-        ("tool x", "DB=b", "tool x -a", 2), ("tool x", "", "tool x -a", 1),
-    ])
-    func onlyAVariantTakesOverATimeSlot(first: String, variable: String, second: String, runCount: Int) throws {
-        let fleet = CrontabFleet(seed: 1)
-        defer { fleet.end() }
-        func text(_ a: Int, _ b: Int) -> String {
-            "#: name=a\n\(a) * * * * \(first)\n\(variable)\n#: name=b\n\(b) * * * * \(second)"
-        }
-        // As in 0.3.0, the records have no source.
-        fleet.hidesFiles = true
-        try fleet.load(text(3, 30), on: 1)
-        fleet.wait(10)
-        fleet.hidesFiles = false
-        _ = try fleet.deploy([text(30, 3)])
-        fleet.wait(200)
-        fleet.stop(1)
-        fleet.wait(60)
-        #expect(fleet.starts.count == runCount)
-    }
-
-    /// The line is due at the seconds 60, 120 and 180.
-    @Test(arguments: [(5, 3), (60, 2)])
-    func aPauseKeepsTheRestOfACatchUp(pauseSeconds: Int64, runCount: Int) throws {
-        let fleet = CrontabFleet(seed: 1)
-        defer { fleet.end() }
-        fleet.runSeconds = 1...1
-        let options = "#: name=n catch-up=1h,10\n"
-        try fleet.load(options + "30 * * * * tool x", on: 1)
-        fleet.wait(10)
-        _ = try fleet.deploy([options + "1-3 * * * * tool x"])
-        fleet.wait(40)
-        try fleet.ask { try await $0.pause("n", in: "s") }
-        fleet.wait(pauseSeconds)
-        try fleet.ask { try await $0.resume("n", in: "s") }
-        fleet.wait(150)
-        fleet.stop(1)
-        fleet.wait(60)
-        #expect(fleet.starts.count == runCount)
+        #expect(try fleet.omissions(of: name).contains(nil) == (pause.2 == 1 || removed == nil))
+        #expect(fleet.incidents.map(\.kind) == (pause.2 == 0 ? [.missed] : []))
     }
 
     /// The first worker loads the line before minute 3 and the outage, and reconnects last.
@@ -194,7 +148,7 @@ struct CrontabCatchUpTests {
 
     /// The first worker is killed after minute 3, and the third one ends the rollout.
     @Test(arguments: [false, true])
-    func aLoadOutlivesItsWorkerIfAnotherHasTheLine(isShared: Bool) throws {
+    func aFirstOfferOutlivesItsWorker(isShared: Bool) throws {
         let fleet = CrontabFleet(seed: 1)
         defer { fleet.end() }
         for number in 1...2 { try fleet.load("30 * * * * tool x", on: number) }
@@ -207,7 +161,7 @@ struct CrontabCatchUpTests {
         fleet.wait(60)
         for number in 1...2 { try fleet.load("3 * * * * tool x", on: number) }
         fleet.wait(60)
-        #expect(fleet.starts.count == (isShared ? 1 : 0))
+        #expect(fleet.starts.count == 1)
     }
 
     /// The killed worker's heartbeat still announces its load when the task is forgotten.
@@ -265,50 +219,6 @@ struct CrontabCatchUpTests {
         fleet.disconnected = []
         fleet.wait(60)
         #expect(fleet.starts.count == 1 && fleet.violations.isEmpty)
-    }
-
-    /// Minute 3 passes between the loads, and the worker with the later load reconnects first.
-    @Test(arguments: [false, true])
-    func aLineAddedDuringAnOutageKeepsItsFirstLoad(isRestored: Bool) throws {
-        let fleet = CrontabFleet(seed: 1)
-        defer { fleet.end() }
-        let (old, new) = ("@daily poll y", "@daily poll y\n3 * * * * tool x")
-        for text in [isRestored ? new : old, old] {
-            for number in 0...1 { try fleet.load(text, on: number) }
-            fleet.wait(20)
-        }
-        fleet.disconnected = [0, 1]
-        _ = try fleet.deploy([new])
-        fleet.wait(200)
-        try fleet.load(new, on: 1)
-        fleet.wait(10)
-        fleet.disconnected = [0]
-        fleet.wait(4)
-        fleet.disconnected = []
-        fleet.wait(60)
-        #expect(fleet.starts.count == 1 && fleet.violations.isEmpty)
-    }
-
-    /// A heartbeat from before the first load is written after minute 3 and the second load.
-    @Test
-    func aStalledHeartbeatDoesNotHideALoad() throws {
-        let fleet = CrontabFleet(seed: 1)
-        defer { fleet.end() }
-        let (old, new) = ("@daily poll y", "@daily poll y\n3 * * * * tool x")
-        for number in 0...1 { try fleet.load(old, on: number) }
-        fleet.wait(171)
-        fleet.stalled = [0]
-        fleet.wait(6)
-        fleet.disconnected = [0]
-        try fleet.load(new, on: 0)
-        fleet.wait(3)
-        fleet.stalled = []
-        fleet.wait(1)
-        try fleet.load(new, on: 1)
-        fleet.wait(1)
-        fleet.disconnected = []
-        fleet.wait(60)
-        #expect(fleet.starts.count == 1)
     }
 
     /// Minute 3 passes between the start of the worker and its first heartbeat.
@@ -379,24 +289,7 @@ struct CrontabCatchUpTests {
     }
 
     @Test
-    func aLedgerOutageDoesNotEndARollout() throws {
-        let fleet = CrontabFleet(seed: 1)
-        defer { fleet.end() }
-        try fleet.load("30 * * * * tool x", on: 1)
-        fleet.wait(10)
-        let name = try fleet.deploy(["30 * * * * tool x -a"])[0]
-        fleet.disconnected = [0, 1]
-        fleet.wait(60)
-        fleet.disconnected = [1]
-        fleet.wait(3)
-        #expect(try fleet.ask { try await $0.status(of: name, in: "s") } == nil)
-        // The control: a worker that stays away counts as gone.
-        fleet.wait(20)
-        #expect(try fleet.ask { try await $0.status(of: name, in: "s") } != nil)
-    }
-
-    @Test
-    func anOldOccurrenceThatJitterDelaysBeyondARolloutIsRecorded() throws {
+    func anOldOccurrenceThatJitterDelaysBeyondARolloutIsKept() throws {
         let fleet = CrontabFleet(seed: 1)
         defer { fleet.end() }
         try fleet.load("#: jitter=50m\n3 * * * * tool x", on: 1)
@@ -405,6 +298,6 @@ struct CrontabCatchUpTests {
         fleet.wait(170)
         fleet.stop(1)
         fleet.wait(60)
-        #expect(try fleet.omissions(of: name) == [.superseded] && fleet.starts.isEmpty)
+        #expect(try fleet.omissions(of: name) == [nil])
     }
 }

@@ -3,6 +3,7 @@
 import Redlock
 import TestSupport
 
+@testable import RedlockSimulator
 @testable import TaskScheduling
 
 extension CrontabFleet {
@@ -19,7 +20,7 @@ extension CrontabFleet {
     }
 
     /// Loads each version in turn, and returns the names of their first tasks.
-    func deploy(_ versions: [String]) throws -> [String] {
+    func deploy(_ versions: some Sequence<String>) throws -> [String] {
         try versions.compactMap { text in
             try load(text, on: 0)
             wait(20)
@@ -30,7 +31,7 @@ extension CrontabFleet {
     /// The reason of each entry in the history; nil for a run.
     func omissions(of task: String) throws -> [Omission.Reason?] {
         try ask {
-            try await $0.storage.account(of: TaskKey(scheduler: "s", task: task), since: nil, through: nil, limit: 9)
+            try await $0.account(of: task, in: "s", limit: 9)
         }.map { if case .omission(let omission) = $0 { omission.reason } else { nil } }
     }
 

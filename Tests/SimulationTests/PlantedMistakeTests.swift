@@ -27,7 +27,10 @@ struct PlantedMistakeTests {
             if case .client(let bug) = mutant.mistake { bug } else { nil }
         }
         #expect(
-            Set(planted + WaitingRun.mistaken.compactMap(\.mistake) + FailoverRun.mutated.compactMap(\.mutant))
+            Set(
+                planted + WaitingRun.mistaken.compactMap(\.mistake) + FailoverRun.mutated.compactMap(\.mutant)
+                    + DeploysCommand.mutants.map(\.bug)
+            )
                 == Set(PlantedBug.allCases)
         )
         #expect(Mutant.all.count >= 25)

@@ -75,9 +75,9 @@ struct ScheduleIncidentTests {
     @Test
     func aLineThatWaitsLongForItsPredecessorIsAnIncident() throws {
         defer { fleet.end() }
-        fleet.runSeconds = 900...900
+        fleet.runSeconds = 2_000...2_000
         try run("1 0 * * * tool job\n", for: 70, on: 0..<1)
-        try run("* * * * * nohup tool job\n", for: 300, on: 0..<1)
+        try run("* * * * * nohup tool job\n", for: 920, on: 0..<1)
         #expect(fleet.starts.count == 1 && kinds == [.blocked])
     }
 
@@ -87,7 +87,7 @@ struct ScheduleIncidentTests {
         try run(line, for: 30, on: 0..<1)
         fleet.stop(0)
         fleet.wait(40)
-        try run("* * * * * wipe all\n", for: 20)
+        try run("0-59 * * * * wipe all\n", for: 20)
         #expect(fleet.starts.isEmpty && kinds == [.missed])
     }
 

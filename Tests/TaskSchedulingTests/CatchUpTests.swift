@@ -54,7 +54,7 @@ struct CatchUpTests {
             catchUp: .all(within: .seconds(3_600), atMost: 5)
         )
         for time in stride(from: 100.0, to: 1_000, by: 35) {
-            let slot = task.record.nextSlot(by: task.timetable)
+            let slot = task.record.earliestStart(by: task.timetable)?.slot
             task.finish(task.start(at: time, slot: slot), at: time + 1)
             #expect(task.record.open.count <= 5)
         }

@@ -154,7 +154,7 @@ struct DefinitionTests {
         let registration = try task.deploy(revision: revision, support: .all, at: 1) { $0.jitter = jitter }
         #expect(registration == .outdated(revision: 7))
         let holder = task.newHolder()
-        #expect(task.claim(holder, revision: revision, at: 10) == .outdated(revision: 7))
+        #expect(task.claim(holder, revision: revision, at: 10) == .outdated)
         guard case .run = task.claim(holder, revision: 7, at: 10) else {
             Issue.record("a worker with the same revision was given nothing")
             return

@@ -138,7 +138,7 @@ struct DeliveryTests {
         task.finish(second, as: Self.fail, at: 21)
         task.finish(first, at: 22)
         #expect(task.start(at: 26, slot: 0) == nil)
-        #expect(task.record.nextSlot(by: task.timetable) == 1)
+        #expect(task.record.earliestStart(by: task.timetable)?.slot == 1)
         #expect(task.start(at: 26, slot: 1)?.text == "20")
     }
 

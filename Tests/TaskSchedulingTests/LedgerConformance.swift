@@ -39,6 +39,8 @@ struct LedgerConformance: Sendable {
         try await conformance.checkForgetting()
         try await conformance.checkPurging()
         try await conformance.checkWorkers()
+        try await conformance.checkDeploys()
+        try await conformance.checkReservations()
         try await conformance.checkSeparation()
         try await conformance.checkChanges()
     }
@@ -51,9 +53,10 @@ struct LedgerConformance: Sendable {
 
     // MARK: Decisions
 
-    /// Many decisions at a time about a few tasks, which no ledger knows before: none is lost, and none sees what another sees.
+    /// Many decisions at a time about a few tasks: none is lost, and none sees what another sees.
     private func checkDecisionsOneByOne() async throws {
         let (taskCount, decisionCount) = (4, 40)
+        for number in 0..<taskCount { try await change(key("count \(number)"), in: ledger) { _, _ in } }
         let numbers = try await withThrowingTaskGroup(of: (Int, Int).self) { group in
             for decision in 0..<taskCount * decisionCount {
                 let ledger = decision.isMultiple(of: 2) ? ledger : secondLedger
@@ -140,7 +143,7 @@ struct LedgerConformance: Sendable {
     /// The time is not older than the record: a decision that waited for another one sees the time after that.
     private func checkClock() async throws {
         let task = key("clock")
-        // The first time, the record is not there yet.
+        try await change(task, in: ledger) { _, _ in }
         for _ in 0..<2 {
             let (hasBegun, isAsked) = (AtomicFlag(), AtomicFlag())
             try await withThrowingTaskGroup(of: Void.self) { group in
@@ -186,12 +189,12 @@ struct LedgerConformance: Sendable {
                 return record
             }
         }
-        let all = try await secondLedger.tasks(of: scheduler, named: nil)
+        let all = try await secondLedger.tasks(of: scheduler, .all)
         try expect(all.records.filter { names.contains($0.key) } == records, "records came back changed, or not at all")
         try expect(all.records.count > names.count, "records of other tasks are missing")
-        let some = try await secondLedger.tasks(of: scheduler, named: [names[0], names[2], "read"])
+        let some = try await secondLedger.tasks(of: scheduler, .only([names[0], names[2], "read"]))
         try expect(some.records == records.filter { $0.key != names[1] }, "other records were read than asked for")
-        let none = try await secondLedger.tasks(of: scheduler, named: [])
+        let none = try await secondLedger.tasks(of: scheduler, .only([]))
         try expect(none.records.isEmpty, "records were read, and none was asked for")
         try expect(none.now >= some.now && some.now >= all.now, "the time goes back")
         try expect(all.now >= records[names[2]]?.pause?.since ?? all.now, "the time is from before the last change")
@@ -294,13 +297,8 @@ struct LedgerConformance: Sendable {
                 record.news = [.run(Self.run("ended", minute: 1)), .omission(Self.omission(minute: 2))]
             }
         }
-        let before = try await ledger.tasks(of: scheduler, named: []).now
-        let answers = [try await secondLedger.forget(task), try await ledger.forget(task)]
-        let reading = try await ledger.decide(about: task, lookingUp: nil) { _, reading in reading }
-        try expect(reading.lastForget.map { $0 >= before } == true, "a decision does not see the time of a forget")
-        let lastForget = try await ledger.lastForget(of: scheduler)
-        try expect(lastForget == reading.lastForget, "a starting worker does not see the time of a forget")
-        try expect(answers == [true, false], "a task was forgotten twice, with the answers \(answers)")
+        try await secondLedger.clearAccount(of: task)
+        try await ledger.delete(task)
         let (forgotten, kept) = (try await record(of: task), try await record(of: other))
         try expect(forgotten == nil, "a task that was forgotten is still there")
         try expect(kept?.failuresInARow == 7, "another task was forgotten as well")
@@ -349,55 +347,107 @@ struct LedgerConformance: Sendable {
     // MARK: Workers
 
     private func checkWorkers() async throws {
-        var first = WorkerReport(
-            worker: "it's \"worker\" 1",
-            clockOffset: -250,
-            definitions: ["it's": .init(digest: "ab12", revision: 3), "größe 🔒": .init(digest: "cd34", revision: nil)],
-            seen: nil
-        )
-        let second = WorkerReport(worker: "worker 2", clockOffset: 1 << 40, definitions: [:], seen: nil)
-        let firstReports = try await report(first, in: ledger)
-        try expect(firstReports == [first], "a worker does not find its own report alone: \(firstReports)")
-        // A worker's time does not count if it is ahead of the ledger's.
-        var secondWithTime = second
-        secondWithTime.seen = UnixTime(milliseconds: 1 << 50)
-        let secondReports = try await report(secondWithTime, in: secondLedger)
+        var first = WorkerReport("it's \"worker\" 1")
+        first.clockOffset = -250
+        first.offer = Offer(tasks: [
+            "it's": .init(digest: "ab12", revision: 3), "größe 🔒": .init(digest: "cd34", line: "x"),
+        ])
+        first.offerID = "first"
+        let second = WorkerReport("worker 2")
+        func report(_ worker: WorkerReport, in ledger: any LedgerStorage) async throws -> [String?] {
+            try await ledger.report(worker, of: scheduler, counter: nil).reports.map(\.offerID)
+        }
+        var heartbeat = first
+        heartbeat.offer = nil
+        try expect(try await report(heartbeat, in: ledger) == [], "a heartbeat counts without its offer")
+        try expect(try await report(first, in: ledger) == ["first"], "a worker does not find its own report alone")
         try expect(
-            secondReports == [first, second],
-            "a worker does not find the reports of the others: \(secondReports)"
+            try await report(second, in: secondLedger) == ["first", second.offerID],
+            "a worker does not find the others"
         )
-        first.definitions = ["it's": .init(digest: "ef56", revision: 4)]
-        first.clockOffset = 0
-        let thirdReports = try await report(first, in: ledger)
+        heartbeat.clockOffset = 7
+        _ = try await report(heartbeat, in: ledger)
+
+        let workers = try await secondLedger.workers(of: scheduler, within: .seconds(60))
+        try expect(workers.reports.map(\.offer) == [first.offer, second.offer], "a heartbeat has lost its offer")
+        try expect(workers.reports.map(\.clockOffset) == [7, 0], "a heartbeat did not replace the one before")
         try expect(
-            thirdReports == [first, second],
-            "a report did not take the place of the one before: \(thirdReports)"
+            workers.reports.allSatisfy { $0.seen.map { .zero ... .seconds(60) ~= workers.now - $0 } == true },
+            "the ledger does not say by its clock when workers were seen"
         )
-        let seen = try await secondLedger.workers(of: scheduler).reports.sorted { $0.worker < $1.worker }
-        try expect(
-            seen.map(\.worker) == [first.worker, second.worker] && seen.first?.definitions == first.definitions,
-            "a look does not find what the workers said: \(seen)"
-        )
-        for name in ["", "/forgotten"] { _ = try await ledger.forget(TaskKey(scheduler: scheduler, task: name)) }
-        first.seen = try await ledger.tasks(of: scheduler, named: []).now - .seconds(9)
-        let workers = try await ledger.report(first, of: scheduler)
-        try expect(workers.reports.contains(first), "a delayed heartbeat got a later time: \(workers)")
-        try expect(workers.lastForget != nil, "a heartbeat does not see the time of a forget")
     }
 
-    /// What all workers said, in the order of their names, without the times, which are looked at here.
-    private func report(_ worker: WorkerReport, in ledger: any LedgerStorage) async throws -> [WorkerReport] {
-        let workers = try await ledger.report(worker, of: scheduler)
-        let ages = workers.reports.map { report in report.seen.map { workers.now - $0 } }
-        try expect(
-            ages.allSatisfy { $0.map { .zero ... .seconds(60) ~= $0 } ?? false },
-            "the ledger does not say by its clock when workers were seen: \(workers)"
-        )
-        return workers.reports.sorted { $0.worker < $1.worker }.map { report in
-            var report = report
-            report.seen = nil
-            return report
+    // MARK: Deploys and reservations
+
+    private func checkDeploys() async throws {
+        let (scheduler, record) = (scheduler + " deploys", try Self.record())
+        try await withThrowingDiscardingTaskGroup { group in
+            for number in 0..<20 {
+                group.addTask {
+                    try await [ledger, secondLedger][number % 2].decide(in: scheduler, about: ["a", "b"]) {
+                        deployment in
+                        deployment.state.version += 1
+                        for id in ["a", "b"] { deployment.records[id, default: record].failuresInARow += 1 }
+                    }
+                    try await ledger.decide(about: TaskKey(scheduler: scheduler, task: "a"), lookingUp: nil) {
+                        record,
+                        _ in
+                        record?.failuresInARow += 1
+                    }
+                }
+            }
         }
+        _ = try? await ledger.decide(in: scheduler, about: ["b"]) { deployment in
+            (deployment.state.version, deployment.deletions) = (0, ["b"])
+            throw Undo()
+        }
+        let tasks = try await secondLedger.tasks(of: scheduler, .all)
+        try expect(
+            tasks.state.version == 20 && tasks.records.mapValues(\.failuresInARow) == ["a": 40, "b": 20],
+            "deploys overlapped, or one that threw an error was kept"
+        )
+        var counters: [Int64] = []
+        for floor in [nil, 0, 1, 3] as [Int64?] {
+            counters.append(try await ledger.report(WorkerReport("w"), of: scheduler, counter: floor).counter)
+        }
+        try expect(counters == [0, 1, 2, 2], "the counter rises while it is behind, or not at all: \(counters)")
+    }
+
+    private func checkReservations() async throws {
+        let (scheduler, template) = (scheduler + " queue", try Self.record())
+        let now = try await ledger.decide(in: scheduler, about: []) { deployment in
+            for (id, seconds) in ["a": -30, "b": -20, "c": -10, "excluded": -40, "later": 600, "never": nil] {
+                deployment.records[id] = template
+                deployment.records[id]?.wakeTime = seconds.map { deployment.now + .seconds($0) }
+            }
+            return deployment.now
+        }
+        func reserve(_ count: Int, counter: Int64 = 0, latest: Int = 3_600) async throws -> ([String], UnixTime?) {
+            let request = ReservationRequest(
+                count: count,
+                duration: .seconds(900),
+                excluded: ["excluded"],
+                counter: counter,
+                latestTime: now + .seconds(latest)
+            )
+            let reservations = try await secondLedger.reserve(request, in: scheduler)
+            return (reservations.tasks.records.keys.sorted(), reservations.next)
+        }
+        try expect(try await reserve(9, counter: 1).0 == [], "a ledger that is behind reserves tasks")
+        try expect(try await reserve(9, latest: -1).0 == [], "a ledger whose clock is ahead reserves tasks")
+        try expect(try await reserve(2) == (["a", "b"], now - .seconds(10)), "the oldest tasks are not reserved first")
+        let overdue = try await ledger.tasks(of: scheduler, .overdue(by: .seconds(5), and: ["never"])).records
+        try expect(overdue.keys.sorted() == ["c", "excluded", "never"], "other tasks are overdue: \(overdue.keys)")
+        for (id, isEnded) in ["a": true, "b": false] {
+            try await ledger.decide(about: TaskKey(scheduler: scheduler, task: id), lookingUp: nil) { record, _ in
+                record?.endsReservation = isEnded
+            }
+        }
+        try expect(try await reserve(9) == (["a", "c"], now + .seconds(600)), "a reservation ended, or did not")
+    }
+
+    private static func record() throws -> TaskRecord {
+        TaskRecord(definition, revision: nil, at: minute(0), by: try definition.validated(as: "t"))
     }
 
     // MARK: Schedulers
@@ -413,7 +463,7 @@ struct LedgerConformance: Sendable {
             }
         }
         func expectOther(_ what: String) async throws {
-            let records = try await ledger.tasks(of: other.scheduler, named: nil).records
+            let records = try await ledger.tasks(of: other.scheduler, .all).records
             try expect(records.mapValues(\.failuresInARow) == [task.task: 1], "\(what) changed the tasks of another")
             let account = try await ledger.account(of: other, since: nil, through: nil, limit: 10)
             try expect(account == [.run(Self.run("ended", minute: 2))], "\(what) changed the account of another")
@@ -421,10 +471,10 @@ struct LedgerConformance: Sendable {
         try await expectOther("a scheduler")
         _ = try await ledger.purge(task.scheduler, endedBefore: Self.minute(60))
         try await expectOther("the purge of a scheduler")
-        _ = try await ledger.forget(task)
+        try await ledger.delete(task)
         try await expectOther("a scheduler that forgot a task")
-        let report = WorkerReport(worker: "another worker", clockOffset: 0, definitions: [:], seen: nil)
-        let workers = try await ledger.report(report, of: other.scheduler).reports
+        let report = WorkerReport("another worker")
+        let workers = try await ledger.report(report, of: other.scheduler, counter: nil).reports
         try expect(workers.map(\.worker) == [report.worker], "a scheduler sees the workers of another")
     }
 
@@ -435,8 +485,7 @@ struct LedgerConformance: Sendable {
         { record, _ in record.pause(note: "it's", at: minute(1)) },
         { record, timetable in record.resume(isCatchingUp: true, at: minute(1), by: timetable) },
         { record, _ in _ = record.trigger(key: "k", note: nil, former: nil, at: minute(1)) },
-        { record, _ in record.definition.timeLimit = 1_000 },
-        { record, _ in record.adoptDefinitionOfWorkers(at: minute(1)) },
+
         { record, timetable in
             let (first, last) = (minute(-9), minute(-3))
             record.backfill(
@@ -483,7 +532,7 @@ struct LedgerConformance: Sendable {
                 }
                 try await wait(for: "change \(number + 1) of an operator") { seen.value == number + 1 }
             }
-            _ = try await ledger.forget(task)
+            try await ledger.delete(task)
             try await wait(for: "a task that was forgotten") { seen.value == nil }
             group.cancelAll()
         }
@@ -524,7 +573,7 @@ struct LedgerConformance: Sendable {
     }
 
     private func record(of task: TaskKey, in ledger: (any LedgerStorage)? = nil) async throws -> TaskRecord? {
-        try await (ledger ?? self.ledger).tasks(of: task.scheduler, named: [task.task]).records[task.task]
+        try await (ledger ?? self.ledger).tasks(of: task.scheduler, .only([task.task])).records[task.task]
     }
 
     /// Changes the record of a task, which is made if there is none.

@@ -31,8 +31,8 @@ struct MemoryLedgerTests {
         let ledger = MemoryLedger(wallTime: { time.value })
         let task = TaskKey(scheduler: "s", task: "t")
         func report(_ worker: String) async throws -> [String] {
-            let report = WorkerReport(worker: worker, clockOffset: 0, definitions: [:], seen: nil)
-            return try await ledger.report(report, of: "s").reports.map(\.worker)
+            let report = WorkerReport(worker)
+            return try await ledger.report(report, of: "s", counter: nil).reports.map(\.worker)
         }
         #expect(try await report("b") == ["b"])
         time.change { $0 += .seconds(3_600) }
@@ -40,12 +40,12 @@ struct MemoryLedgerTests {
         time.change { $0 += .seconds(1) }
         // Workers hear nothing of the other one any more, and people still do.
         #expect(try await report("a") == ["a"])
-        #expect(try await ledger.workers(of: "s").reports.map(\.worker) == ["a", "b"])
+        #expect(try await ledger.workers(of: "s", within: .seconds(86_400)).reports.map(\.worker) == ["a", "b"])
         time.change { $0 += .seconds(86_401) }
-        #expect(try await ledger.workers(of: "s").reports.isEmpty)
+        #expect(try await ledger.workers(of: "s", within: .seconds(86_400)).reports.isEmpty)
         let now = try await ledger.decide(about: task, lookingUp: nil) { _, reading in reading.now }
         #expect(now == UnixTime(milliseconds: 91_002_000))
-        #expect(try await ledger.tasks(of: "s", named: nil).now == now)
+        #expect(try await ledger.tasks(of: "s", .all).now == now)
     }
 
     /// The machine of an operator may lack what a schedule needs, such as a region of the time zone database.
@@ -87,7 +87,7 @@ struct MistakenLedger: LedgerStorage {
     enum Mistake: CaseIterable, Sendable {
         case decisionsOverlap, keepsWhatFailed, readsTheClockFirst, losesNews, findsNoFormerRun, mixesSchedulers
         case readsAllTasks, tellsTheOldestFirst, tellsOfAllTimes, tellsAll, forgetsNothing, purgesAll, purgesRecords
-        case tellsNoOtherWorkers, tellsOfNoChange
+        case tellsNoOtherWorkers, tellsOfNoChange, reservesTwice, reservesExcluded, countsWhenBehind
     }
 
     var ledger = MemoryLedger()
@@ -131,26 +131,43 @@ struct MistakenLedger: LedgerStorage {
         }
     }
 
-    func schedulers() async throws -> Set<String> {
-        try await ledger.schedulers()
+    func decide<Answer: Sendable>(
+        in scheduler: String,
+        about identifiers: Set<String>,
+        _ decision: @escaping @Sendable (inout Deployment) throws -> Answer
+    ) async throws -> Answer {
+        try await ledger.decide(in: self.scheduler(scheduler), about: identifiers, decision)
     }
 
-    func tasks(of scheduler: String, named names: Set<String>?) async throws -> LedgerTasks {
-        try await ledger.tasks(of: self.scheduler(scheduler), named: mistake == .readsAllTasks ? nil : names)
+    func reserve(_ request: ReservationRequest, in scheduler: String) async throws -> Reservations {
+        let mistaken = ReservationRequest(
+            count: request.count,
+            duration: mistake == .reservesTwice ? .zero : request.duration,
+            excluded: mistake == .reservesExcluded ? [] : request.excluded,
+            counter: request.counter,
+            latestTime: request.latestTime
+        )
+        return try await ledger.reserve(mistaken, in: self.scheduler(scheduler))
     }
 
-    func report(_ worker: WorkerReport, of scheduler: String) async throws -> LedgerWorkers {
-        let workers = try await ledger.report(worker, of: self.scheduler(scheduler))
+    func schedulers() async throws -> Set<String> { try await ledger.schedulers() }
+
+    func tasks(of scheduler: String, _ selection: TaskSelection) async throws -> LedgerTasks {
+        try await ledger.tasks(of: self.scheduler(scheduler), mistake == .readsAllTasks ? .all : selection)
+    }
+
+    func report(_ worker: WorkerReport, of scheduler: String, counter: Int64?) async throws -> LedgerWorkers {
+        let workers = try await ledger.report(
+            worker,
+            of: self.scheduler(scheduler),
+            counter: mistake == .countsWhenBehind ? 0 : counter
+        )
         guard mistake == .tellsNoOtherWorkers else { return workers }
         return LedgerWorkers(now: workers.now, reports: workers.reports.filter { $0.worker == worker.worker })
     }
 
-    func lastForget(of scheduler: String) async throws -> UnixTime? {
-        try await ledger.lastForget(of: self.scheduler(scheduler))
-    }
-
-    func workers(of scheduler: String) async throws -> LedgerWorkers {
-        let workers = try await ledger.workers(of: self.scheduler(scheduler))
+    func workers(of scheduler: String, within age: Duration) async throws -> LedgerWorkers {
+        let workers = try await ledger.workers(of: self.scheduler(scheduler), within: age)
         return mistake == .tellsNoOtherWorkers ? LedgerWorkers(now: workers.now, reports: []) : workers
     }
 
@@ -166,9 +183,9 @@ struct MistakenLedger: LedgerStorage {
         return mistake == .tellsTheOldestFirst ? account.reversed() : account
     }
 
-    func forget(_ task: TaskKey) async throws -> Bool {
-        if mistake == .forgetsNothing { return true }
-        return try await ledger.forget(TaskKey(scheduler: scheduler(task.scheduler), task: task.task))
+    func clearAccount(of task: TaskKey) async throws {
+        if mistake == .forgetsNothing { return }
+        try await ledger.clearAccount(of: TaskKey(scheduler: scheduler(task.scheduler), task: task.task))
     }
 
     func purge(_ scheduler: String, endedBefore time: UnixTime) async throws -> Int {
@@ -176,8 +193,8 @@ struct MistakenLedger: LedgerStorage {
         let time = mistake == .purgesAll ? UnixTime(milliseconds: .max) : time
         let count = try await ledger.purge(scheduler, endedBefore: time)
         if mistake == .purgesRecords {
-            for task in try await ledger.tasks(of: scheduler, named: nil).records.keys {
-                _ = try await ledger.forget(TaskKey(scheduler: scheduler, task: task))
+            for task in try await ledger.tasks(of: scheduler, .all).records.keys {
+                try await ledger.delete(TaskKey(scheduler: scheduler, task: task))
             }
         }
         return count

@@ -82,7 +82,7 @@ struct OperatorTests {
     func aTriggerObeysTheRuleForWhatRuns() throws {
         func answers(_ rule: WhileRunning) throws -> [Bool] {
             let task = try RecordedTask(whileRunning: rule)
-            task.start(at: 10, slot: task.record.nextSlot(by: task.timetable))
+            task.start(at: 10, slot: task.record.earliestStart(by: task.timetable)?.slot)
             return (1...3).map {
                 if case .accepted = task.trigger("\($0)", at: 11) { true } else { false }
             }

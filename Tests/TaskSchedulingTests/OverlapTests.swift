@@ -71,7 +71,7 @@ struct OverlapTests {
     func asManyRunAsAreAllowed() throws {
         let task = try RecordedTask(whileRunning: .allow(2))
         let first = task.start(at: 10, slot: 0)
-        #expect(task.record.nextSlot(by: task.timetable) == 1)
+        #expect(task.record.earliestStart(by: task.timetable)?.slot == 1)
         let second = task.start(at: 20, slot: 1)
         #expect(task.nextStart == nil)
         #expect(task.start(at: 30, slot: 2) == nil)

@@ -157,7 +157,7 @@ extension RecordWorld {
     private var wantedSlots: Set<Int?> {
         var slots = Set(record.open.filter { $0.state == .running }.map(\.slot))
         if let start = record.nextStart(by: currentTimetable), start <= .second(Double(time)) {
-            slots.insert(record.nextSlot(by: currentTimetable))
+            slots.insert(record.earliestStart(by: currentTimetable)?.slot)
         }
         return slots
     }
@@ -417,7 +417,7 @@ extension RecordWorld {
             throw RecordViolation("what waits never starts: \(record.open.map(\.text))")
         }
         guard let start = record.nextStart(by: currentTimetable) else { return }
-        let slot = record.nextSlot(by: currentTimetable)
+        let slot = record.earliestStart(by: currentTimetable)?.slot
         let holder = RunRecord.Holder(
             attemptIdentifier: "progress",
             worker: "",
@@ -432,7 +432,7 @@ extension RecordWorld {
         )
         if case .run = answer { return }
         let next = record.nextStart(by: currentTimetable)
-        guard next ?? start + .seconds(1) > start || record.nextSlot(by: currentTimetable) != slot else {
+        guard next ?? start + .seconds(1) > start || record.earliestStart(by: currentTimetable)?.slot != slot else {
             throw RecordViolation("a worker is told to start something at \(start), and is given nothing")
         }
     }

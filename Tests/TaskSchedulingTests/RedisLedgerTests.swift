@@ -77,7 +77,7 @@ struct RedisLedgerTests {
     @Test
     func withoutVersionsDecisionsAreLost() async throws {
         var scripts = RedisLedgerScripts()
-        scripts.keep = scripts.keep.replacing("~= ARGV[2]", with: "== false")
+        scripts.keep = scripts.keep.replacing("~= ARGV[start + 1]", with: "== false")
         try #require(scripts.keep != RedisLedgerScripts().keep)
         #expect(try await Self.countTogether(scripts).count < 200)
     }
@@ -106,7 +106,7 @@ struct RedisLedgerTests {
                 }
                 try await group.waitForAll()
             }
-            let record = try await ledgers[0].tasks(of: "s", named: nil).records["t"]
+            let record = try await ledgers[0].tasks(of: "s", .all).records["t"]
             return (record?.failuresInARow ?? 0, decisionCount.value)
         }
     }
@@ -116,22 +116,23 @@ struct RedisLedgerTests {
     func whatComesLateIsRefused() async throws {
         try await Self.withServer { server in
             let ledger = try await RedisLedger(server.url)
-            let missing = try await ledger.read(Self.task)
+            func read() async throws -> RedisLedger.Reading { try await ledger.read(.only(["t"]), of: "s") }
+            let missing = try await read()
             try await Self.add(in: ledger)
-            var version = try await ledger.read(Self.task)
-            var late = try #require(version.record)
+            var reading = try await read()
+            var late = try #require(reading.tasks.records["t"])
             late.pause(note: nil, at: Self.start)
             // It changes nothing.
             try await ledger.decide(about: Self.task, lookingUp: nil) { _, _ in }
-            #expect(try await !ledger.keep(late, of: Self.task, inPlaceOf: version))
+            #expect(try await !ledger.keep(["t": late], of: "s", after: reading))
+            #expect(try await !ledger.keep(["t": late], of: "s", after: missing))
 
-            version = try await ledger.read(Self.task)
-            #expect(try await ledger.forget(Self.task))
-            #expect(try await !ledger.keep(late, of: Self.task, inPlaceOf: version))
-            #expect(try await !ledger.keep(late, of: Self.task, inPlaceOf: missing))
+            reading = try await read()
+            try await ledger.delete(Self.task)
+            #expect(try await !ledger.keep(["t": late], of: "s", after: reading))
             try await Self.add(in: ledger)
-            #expect(try await !ledger.keep(late, of: Self.task, inPlaceOf: version))
-            let record = try await ledger.tasks(of: "s", named: nil).records["t"]
+            #expect(try await !ledger.keep(["t": late], of: "s", after: reading))
+            let record = try await ledger.tasks(of: "s", .all).records["t"]
             #expect(record != nil && record?.pause == nil)
         }
     }
@@ -219,7 +220,7 @@ struct RedisLedgerTests {
             let changes = ledger.changes(of: "s")
             let listener = Task {
                 for await _ in changes {
-                    let record = try? await ledger.tasks(of: "s", named: nil).records["t"]
+                    let record = try? await ledger.tasks(of: "s", .all).records["t"]
                     isPaused.change { $0 = record?.pause != nil }
                 }
             }
@@ -258,13 +259,15 @@ struct RedisLedgerTests {
     func aServerThatBeginsToLoseRecordsIsRefusedWithTheNextReport() async throws {
         try await Self.withServer { server in
             let ledger = try await RedisLedger(server.url)
-            let report = WorkerReport(worker: "w", clockOffset: 0, definitions: [:])
-            _ = try await ledger.report(report, of: "s")
+            let report = WorkerReport("w")
+            _ = try await ledger.report(report, of: "s", counter: nil)
             try await server.send("CONFIG", "SET", "appendonly", "no")
-            let error = await #expect(throws: StorageError.self) { try await ledger.report(report, of: "s") }
+            let error = await #expect(throws: StorageError.self) {
+                try await ledger.report(report, of: "s", counter: nil)
+            }
             #expect(error?.message.contains("appendonly yes") == true, "\(String(describing: error))")
             try await server.send("CONFIG", "SET", "appendonly", "yes")
-            _ = try await ledger.report(report, of: "s")
+            _ = try await ledger.report(report, of: "s", counter: nil)
         }
     }
 
@@ -277,7 +280,7 @@ struct RedisLedgerTests {
     func aNewerLayoutIsRefused() async throws {
         try await Self.withServer { server in
             _ = try await RedisLedger(server.url)
-            try await server.send("SET", RedisLedgerKeys.layout, "2")
+            try await server.send("SET", RedisLedgerKeys.layout, "3")
             let error = await #expect(throws: StorageError.self) { try await RedisLedger(server.url) }
             #expect(error?.code == .newerSchema)
         }
@@ -299,7 +302,7 @@ struct RedisLedgerTests {
             #expect(error?.code == .unreachable, "\(String(describing: error))")
             try Self.send(repair, to: server)
             _ = try await Self.untilAnswered(by: ledger) { $0?.failuresInARow += 1 }
-            #expect(try await ledger.tasks(of: "s", named: nil).records["t"]?.failuresInARow == 1)
+            #expect(try await ledger.tasks(of: "s", .all).records["t"]?.failuresInARow == 1)
         }
     }
 
@@ -346,8 +349,8 @@ struct RedisLedgerTests {
         try await Self.withServer { server in
             let ledger = try await RedisLedger(server.url)
             func report(_ worker: String) async throws -> [String] {
-                let report = WorkerReport(worker: worker, clockOffset: 0, definitions: [:], seen: nil)
-                return try await ledger.report(report, of: "s").reports.map(\.worker).sorted()
+                let report = WorkerReport(worker)
+                return try await ledger.report(report, of: "s", counter: nil).reports.map(\.worker).sorted()
             }
             for worker in ["a", "b"] { _ = try await report(worker) }
             let workers = RedisLedgerKeys(scheduler: "s").workers

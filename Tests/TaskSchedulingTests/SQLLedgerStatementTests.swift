@@ -66,9 +66,9 @@
             try await SQLLedgerTests.finish("a", in: storage)
             _ = try await ledger.trigger("t", in: "s", key: "k")
             _ = try await ledger.status(of: "s")
-            _ = try await storage.tasks(of: "s", named: ["t"])
+            _ = try await storage.tasks(of: "s", .only(["t"]))
             _ = try await ledger.account(of: "t", in: "s")
-            _ = try await storage.report(WorkerReport(worker: "w", clockOffset: 0, definitions: [:]), of: "s")
+            _ = try await storage.report(WorkerReport("w"), of: "s", counter: nil)
             _ = try await ledger.purge("s", olderThan: .seconds(1))
             _ = try await ledger.forget("t", in: "s")
 

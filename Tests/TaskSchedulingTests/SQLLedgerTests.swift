@@ -80,7 +80,7 @@
                     }
                     try await group.waitForAll()
                 }
-                let record = try await ledgers[0].tasks(of: "s", named: nil).records["t"]
+                let record = try await ledgers[0].tasks(of: "s", .all).records["t"]
                 count.change { $0 = record?.failuresInARow ?? 0 }
             }
             return count.value
@@ -104,11 +104,11 @@
                 other.known.doubt(Self.task)
                 try await other.decide(about: Self.task, lookingUp: nil) { _, _ in }
                 #expect(try await !keepLate())
-                #expect(try await other.forget(Self.task))
+                try await other.delete(Self.task)
                 #expect(try await !keepLate())
                 #expect(try await Self.claim("a", token: 1, in: other))
                 #expect(try await !keepLate())
-                #expect(try await other.tasks(of: "s", named: nil).records["t"]?.failuresInARow == 0)
+                #expect(try await other.tasks(of: "s", .all).records["t"]?.failuresInARow == 0)
             }
         }
 
@@ -118,9 +118,9 @@
             try await Kind.postgreSQL.withDatabase { open in
                 let ledger = try await SQLLedger(open())
                 #expect(try await Self.claim("a", token: 1, in: ledger))
-                let now = try await ledger.tasks(of: "s", named: nil).now
+                let now = try await ledger.tasks(of: "s", .all).now
                 for error in [Duration.seconds(-3_600), .seconds(3_600)] {
-                    _ = try await ledger.tasks(of: "s", named: nil)
+                    _ = try await ledger.tasks(of: "s", .all)
                     ledger.known.observe(now + error, asked: .now)
                     let time = try await ledger.decide(about: Self.task, lookingUp: nil) { _, reading in reading.now }
                     #expect(abs((time - now).milliseconds) < 600_000)
@@ -197,19 +197,19 @@
                     try #require(count == 1, "no record has \(text)")
                 }
                 // What newer code adds and older code need not know.
-                try await replace(#""version":1"#, by: #""version":1,"weather":{"isNice":true}"#)
-                #expect(try await ledger.tasks(of: "s", named: nil).records["t"]?.open.count == 1)
-                try await replace(#""version":1"#, by: #""version":2"#)
+                try await replace(#""version":2"#, by: #""version":2,"weather":{"isNice":true}"#)
+                #expect(try await ledger.tasks(of: "s", .all).records["t"]?.open.count == 1)
+                try await replace(#""version":2"#, by: #""version":3"#)
                 let error = await #expect(throws: ScheduleError.self) {
                     try await Self.claim("b", token: 2, in: ledger)
                 }
                 #expect(error?.code == .newerSchema)
                 #expect(error?.message.contains("\"t\"") == true && error?.message.contains("update") == true)
                 // Workers go on with the other tasks.
-                let tasks = try await ledger.tasks(of: "s", named: nil)
+                let tasks = try await ledger.tasks(of: "s", .all)
                 #expect(tasks.records.isEmpty && tasks.problems.mapValues(\.code) == ["t": .newerSchema])
                 // It can be forgotten.
-                #expect(try await ledger.forget(Self.task))
+                #expect(try await ScheduleLedger(ledger).forget("t", in: "s"))
                 #expect(try await Self.claim("b", token: 2, in: ledger))
             }
         }
@@ -262,8 +262,8 @@
                 let database = try await open()
                 let ledger = try await SQLLedger(database)
                 func report(_ worker: String) async throws -> [String] {
-                    let report = WorkerReport(worker: worker, clockOffset: 0, definitions: [:], seen: nil)
-                    return try await ledger.report(report, of: "s").reports.map(\.worker)
+                    let report = WorkerReport(worker)
+                    return try await ledger.report(report, of: "s", counter: nil).reports.map(\.worker)
                 }
                 for worker in ["a", "b", "c"] { _ = try await report(worker) }
                 try await database.write { transaction in

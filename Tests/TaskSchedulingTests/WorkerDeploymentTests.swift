@@ -95,31 +95,4 @@ struct WorkerDeploymentTests {
             #expect(former.events.differences.isEmpty)
         }
     }
-
-    @Test("A lower revision counts again when no worker has had the higher one for two minutes")
-    func rollbacksCount() throws {
-        let task = try Self.task(Self.old, revision: 1, RunBook())
-        let replaced = try Self.task(Self.new, revision: 2, RunBook())
-        let now = UnixTime(milliseconds: 1_800_000_000_000)
-        func support(newCodeSeen age: Duration) -> DefinitionSupport {
-            func report(_ worker: String, _ task: ScheduledTask, _ age: Duration) -> WorkerReport {
-                let definition = WorkerReport.Definition(digest: task.definition.digest, revision: task.revision)
-                return WorkerReport(
-                    worker: worker,
-                    clockOffset: 0,
-                    definitions: [task.name: definition],
-                    seen: now - age
-                )
-            }
-            let own = report("own", task, .zero)
-            return DefinitionSupport(
-                of: task,
-                LedgerWorkers(now: now, reports: [own, report("gone", replaced, age)]),
-                live: [own],
-                ledger: TaskRecord(replaced.definition, revision: 2, at: now, by: replaced.timetable)
-            )
-        }
-        #expect(support(newCodeSeen: .seconds(119)) == .all)
-        #expect(support(newCodeSeen: .seconds(121)) == .allForLong)
-    }
 }

@@ -86,7 +86,7 @@ struct WorkerKnownDefectsTests {
             try await workers[0].run {
                 try await eventually("the task is known") { book.count > 0 }
                 // For this one, nothing has run since.
-                let old = try await site.ledger.storage.tasks(of: "s", named: nil)
+                let old = try await site.ledger.storage.tasks(of: "s", .all)
                 workers[1].link.state.change { $0.oldTasks = old }
                 try await workers[1].run {
                     try await eventually("ten runs") { book.count >= 10 }

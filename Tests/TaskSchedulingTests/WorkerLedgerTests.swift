@@ -29,7 +29,7 @@ struct WorkerLedgerTests {
             // Where there is nothing to adopt, the wish does not wait for the next deploy.
             try await ledger.adopt("t", in: "s")
             try await eventually("the wish is over", within: .seconds(20)) {
-                try await ledger.storage.tasks(of: "s", named: nil).records["t"]?.adoptionWish == nil
+                try await ledger.storage.tasks(of: "s", .all).records["t"]?.adoptionWish == nil
             }
         }
     }
@@ -63,9 +63,7 @@ struct WorkerLedgerTests {
             // It counts as alive for a minute and a half, and its definition for two minutes.
             delay.change { $0 = .seconds(100) }
             try await site.know(former)
-            let definition = WorkerReport.Definition(digest: former.definition.digest, revision: 7)
-            let report = WorkerReport(worker: "former", clockOffset: 0, definitions: ["t": definition])
-            _ = try await memory.report(report, of: "s")
+            _ = try await memory.report(WorkerReport("former", tasks: [former]), of: "s", counter: nil)
             delay.change { $0 = .zero }
             try await workers.run {
                 try await eventually("both workers know the ledger") { workers.allSatisfy(\.isReady) }
@@ -90,7 +88,7 @@ struct WorkerLedgerTests {
             try workers.add(Self.task())
             try await workers.run {
                 try await eventually("all workers know of each other") {
-                    (0..<20).allSatisfy { subject in workers.count { $0.isFirst(for: subject) } == 1 }
+                    workers.allSatisfy { $0.isReady && $0.scheduler.view.standing.workers.count == 3 }
                 }
                 var remainders: [[String]] = []
                 for worker in workers {
@@ -122,13 +120,9 @@ struct WorkerLedgerTests {
 }
 
 extension Worker {
-    fileprivate func isFirst(for subject: Int) -> Bool { scheduler.view.isFirst(for: "\(subject)") }
-
     /// Whether the worker has reported, and compared its definitions with those of the ledger.
-    fileprivate var isReady: Bool { (0..<100).contains(where: isFirst) }
+    fileprivate var isReady: Bool { scheduler.view.obstacles.isEmpty }
 
     /// Whether the worker would run the task.
-    fileprivate var takesPart: Bool {
-        scheduler.view.outlook(on: "t", place: 0, at: scheduler.runtime.now()) != nil
-    }
+    fileprivate var takesPart: Bool { isReady && !scheduler.view.isExcluded("t") }
 }

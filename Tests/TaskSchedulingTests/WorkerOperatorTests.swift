@@ -140,17 +140,9 @@ struct WorkerOperatorTests {
                 try await book.note(run) { try await Task.sleep(for: .seconds(60)) }
             }
             try workers.add(task)
-            let definition = WorkerReport.Definition(digest: task.definition.digest, revision: nil)
-            _ = try await ledger.report(
-                WorkerReport(worker: "gone", clockOffset: 0, definitions: ["t": definition]),
-                of: "s"
-            )
+            _ = try await ledger.report(WorkerReport("gone", tasks: [task]), of: "s", counter: nil)
             ahead.change { $0 = .zero }
-            /// Those for which the first worker leaves a task to have it begin.
-            func ranked() -> Set<String>? {
-                let scheduler = workers[0].scheduler
-                return scheduler.view.outlook(on: "t", place: 0, at: scheduler.runtime.now())?.0.ranking.workers
-            }
+            func ranked() -> [String] { workers[0].scheduler.view.standing.workers }
             try await workers[1].run {
                 try await eventually("its runs") { book.count == 2 }
                 try await workers[0].run {

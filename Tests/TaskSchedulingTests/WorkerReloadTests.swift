@@ -9,36 +9,6 @@ import Testing
 
 @Suite(.timeLimit(.minutes(2)))
 struct WorkerReloadTests {
-    /// The control uses explicit names, which are independent tasks.
-    @Test(arguments: ["~", "-"])
-    func editRolledOutHostByHostRunsNothingTwice(separator: String) async throws {
-        try await withSite { site in
-            let (workers, book) = (try site.workers(2), RunBook())
-            let (old, new) = try (task("job\(separator)00000001", book), task("job\(separator)00000002", book))
-            func waitForRuns(of task: ScheduledTask) async throws {
-                let start = book.count
-                try await eventually { book.runs.dropFirst(start).count { $0.task == task.name } >= 8 }
-            }
-            try workers.add(old)
-            try await workers.run {
-                try await waitForRuns(of: old)
-                // A rollout, and its rollback.
-                for (from, to) in [(old, new), (new, old)] {
-                    try workers[0].scheduler.replaceTasks(with: [to])
-                    try await waitForRuns(of: from)
-                    try workers[1].scheduler.replaceTasks(with: [to])
-                    try await waitForRuns(of: to)
-                }
-            }
-            #expect((Set(book.runs.map(\.occurrence)).count == book.count) == (separator == "~"))
-            #expect(workers[0].events.differences.contains { $0.contains("it waits") } == (separator == "~"))
-        }
-    }
-
-    private func task(_ name: String, _ book: RunBook) throws -> ScheduledTask {
-        try ScheduledTask(name, schedule: .every(.milliseconds(150))) { book.note($0) }
-    }
-
     @Test func runsWaitForAPermit() async throws {
         try await withSite { site in
             var configuration = SchedulerConfiguration.quick

@@ -87,7 +87,8 @@ struct Site {
         let client = try RedlockClient(nodes: redis.urls, configuration: locks)
         let link = LedgerLink(to: ledger.storage)
         // A run is completed in a transaction only where the worker sees the ledger itself.
-        let ownLedger = ledger.storage is SQLLedger ? ledger : ScheduleLedger(link)
+        var ownLedger = ledger.storage is SQLLedger ? ledger : ScheduleLedger(link)
+        ownLedger.isPersistent = ledger.isPersistent
         let scheduler = try TaskScheduler(
             client,
             name: "s",
@@ -210,7 +211,7 @@ final class LedgerLink: LedgerStorage {
         var hidesOthers = false
         /// How far the host of the worker seems to be ahead of the ledger.
         var hostAhead = Duration.zero
-        /// Records that the worker is shown in place of the newest ones.
+        /// Records that the worker is given in place of those that it has reserved.
         var oldTasks: LedgerTasks?
         /// How often the ledger was asked.
         var callCount = 0
@@ -244,34 +245,52 @@ final class LedgerLink: LedgerStorage {
         return try await ledger.decide(about: task, lookingUp: identifier, decision)
     }
 
-    func schedulers() async throws -> Set<String> {
-        try await ledger.schedulers()
+    func decide<Answer: Sendable>(
+        in scheduler: String,
+        about identifiers: Set<String>,
+        _ decision: @escaping @Sendable (inout Deployment) throws -> Answer
+    ) async throws -> Answer {
+        _ = try call()
+        return try await ledger.decide(in: scheduler, about: identifiers, decision)
     }
 
-    func tasks(of scheduler: String, named names: Set<String>?) async throws -> LedgerTasks {
+    func reserve(_ request: ReservationRequest, in scheduler: String) async throws -> Reservations {
         let state = try call()
-        let tasks = try await ledger.tasks(of: scheduler, named: names)
-        return LedgerTasks(now: tasks.now - state.hostAhead, records: state.oldTasks?.records ?? tasks.records)
+        let reservations = try await ledger.reserve(request, in: scheduler)
+        let now = reservations.tasks.now - state.hostAhead
+        return Reservations(
+            tasks: LedgerTasks(now: now, records: state.oldTasks?.records ?? reservations.tasks.records),
+            next: reservations.next
+        )
     }
 
-    func report(_ worker: WorkerReport, of scheduler: String) async throws -> LedgerWorkers {
+    func schedulers() async throws -> Set<String> { try await ledger.schedulers() }
+
+    func tasks(of scheduler: String, _ selection: TaskSelection) async throws -> LedgerTasks {
         let state = try call()
-        var worker = worker
-        if state.hostAhead != .zero { worker.seen = nil }
-        let workers = try await ledger.report(worker, of: scheduler)
+        let tasks = try await ledger.tasks(of: scheduler, selection)
+        return LedgerTasks(now: tasks.now - state.hostAhead, records: tasks.records, state: tasks.state)
+    }
+
+    func report(_ worker: WorkerReport, of scheduler: String, counter: Int64?) async throws -> LedgerWorkers {
+        let state = try call()
+        let workers = try await ledger.report(worker, of: scheduler, counter: counter)
         let reports = workers.reports.filter { !state.hidesOthers || $0.worker == worker.worker }.map { report in
             var report = report
             report.seen = report.seen.map { $0 - state.hostAhead }
             return report
         }
-        return LedgerWorkers(now: workers.now - state.hostAhead, reports: reports)
+        return LedgerWorkers(
+            now: workers.now - state.hostAhead,
+            reports: reports,
+            state: workers.state,
+            counter: workers.counter
+        )
     }
 
-    func lastForget(of scheduler: String) async throws -> UnixTime? {
-        try await ledger.lastForget(of: scheduler)
+    func workers(of scheduler: String, within age: Duration) async throws -> LedgerWorkers {
+        try await ledger.workers(of: scheduler, within: age)
     }
-
-    func workers(of scheduler: String) async throws -> LedgerWorkers { try await ledger.workers(of: scheduler) }
 
     func account(of task: TaskKey, since start: UnixTime?, through end: UnixTime?, limit: Int) async throws
         -> [AccountEntry]
@@ -279,11 +298,24 @@ final class LedgerLink: LedgerStorage {
         try await ledger.account(of: task, since: start, through: end, limit: limit)
     }
 
-    func forget(_ task: TaskKey) async throws -> Bool { try await ledger.forget(task) }
+    func clearAccount(of task: TaskKey) async throws { try await ledger.clearAccount(of: task) }
 
     func purge(_ scheduler: String, endedBefore time: UnixTime) async throws -> Int {
         try await ledger.purge(scheduler, endedBefore: time)
     }
 
     func changes(of scheduler: String) -> AsyncStream<Void> { ledger.changes(of: scheduler) }
+}
+
+extension WorkerReport {
+    init(_ worker: String, tasks: [ScheduledTask] = []) {
+        let offer = Offer(tasks: Dictionary(uniqueKeysWithValues: tasks.map { ($0.name, $0.offer) }))
+        self.init(worker: worker, clockOffset: 0, offerID: "offer of \(worker)", offer: offer)
+    }
+}
+
+extension LedgerStorage {
+    func delete(_ task: TaskKey) async throws {
+        try await decide(in: task.scheduler, about: [task.task]) { $0.deletions = [task.task] }
+    }
 }

@@ -68,7 +68,6 @@ public struct Run: FencedGrant {
     /// Which of the places it has in which occurrences run at the same time, from 0; nil if the task runs one at a time.
     public let slot: Int?
 
-    let startTime: UnixTime?
     let cancellation: RunCancellation
     let lease: Lease<Fenced>
     let completion: RunCompletion

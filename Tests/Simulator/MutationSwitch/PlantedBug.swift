@@ -175,6 +175,16 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case outdatedCodeClaims
     /// A purge deletes runs that began long ago and have not ended.
     case liveRunPurged
+    /// A new line catches up although a line that it may replace has run.
+    case replacedLinesIgnored
+    /// The time of a first offer lives only in its worker.
+    case firstOfferNotStored
+    /// What a deploy skips opens no incident.
+    case deployMissUnreported
+    /// A new command is not paused when a paused line leaves.
+    case pauseNotPassedOn
+    /// A worker starts a task whose command is not the one in effect.
+    case otherCommandStarts
 
     // MARK: Sessions
 

@@ -59,7 +59,7 @@ import Foundation
                 logger: logger
             )
             let tasks = try plan.tasks.map { task in
-                try ScheduledTask(
+                var scheduled = try ScheduledTask(
                     task.name + task.suffix,
                     revision: task.revision,
                     schedule: task.schedule,
@@ -69,8 +69,14 @@ import Foundation
                 ) { run in
                     try await perform(task, run, redlock.runtime, database)
                 }
+                if !task.suffix.isEmpty {
+                    let line = try Crontab("CRON_TZ=UTC\n@hourly \(task.name)", .init()).entries[0]
+                    scheduled.source = TaskSource(line, in: "/crontab")
+                }
+                return scheduled
             }
-            try scheduler.replaceTasks(with: tasks)
+            let scope = CrontabScope(host: worker)
+            try scheduler.replaceTasks(with: tasks, from: scope)
             Task { [incidents = scheduler.incidentHub.listen()] in
                 for await incident in incidents {
                     let first = incident.occurrence?.scheduledFor.milliseconds ?? 0
@@ -81,10 +87,10 @@ import Foundation
             Task {
                 while true {
                     try await Task.sleep(for: plan.lockTTL * Double.random(in: 0.5...1.5))
-                    let dropped = tasks.prefix(tasks.count / 2).randomElement()?.name
-                    try scheduler.replaceTasks(with: tasks.filter { $0.name != dropped })
+                    let dropped = tasks.prefix(tasks.count / 2).filter { $0.source == nil }.randomElement()?.name
+                    try scheduler.replaceTasks(with: tasks.filter { $0.name != dropped }, from: scope)
                     try await Task.sleep(for: .milliseconds(50))
-                    try scheduler.replaceTasks(with: tasks)
+                    try scheduler.replaceTasks(with: tasks, from: scope)
                 }
             }
             let group = ServiceGroup(

@@ -37,12 +37,7 @@ package struct OpenLedger: Sendable {
         try TaskScheduler(client, name: scheduler, ledger: ledger, worker: worker, configuration: configuration)
     }
 
-    /// The name that a crontab line has after its edits.
-    package func currentName(of task: String) async throws -> String {
-        try await ask { try await $0.currentName(of: task, in: $1) }
-    }
-
-    /// The task that continues a line after its edits.
+    /// The task that has or had a name.
     package func status(of task: String) async throws -> TaskStatus? {
         try await ask { try await $0.status(of: task, in: $1) }
     }

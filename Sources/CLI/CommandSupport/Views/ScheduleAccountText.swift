@@ -83,6 +83,7 @@ package struct ScheduleAccountText: View {
         case .missed: "no worker could start it in time"
         case .paused: "it was paused"
         case .superseded: "its schedule was changed or removed, or was not yet in effect"
+        case .restored: "the ledger was restored or replaced, so it may have run"
         }
     }
 

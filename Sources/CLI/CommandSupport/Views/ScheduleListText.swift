@@ -53,7 +53,7 @@ package struct ScheduleListText: View {
         let last = task.last.map(ScheduleRunText.init)
         return [
             task.name,
-            task.pausedSince == nil ? next ?? "-" : task.isRetired ? "-" : "paused",
+            task.pausedSince == nil ? next ?? "-" : "paused",
             task.last.map { ClockText.brief(of: $0.occurrence.scheduledFor, seenAt: time) } ?? "",
             last?.lateness ?? "",
             last?.outcome ?? (task.running.isEmpty ? "has not run yet" : "runs for the first time"),
@@ -91,9 +91,14 @@ package struct ScheduleListText: View {
             let times = task.backfillCount == 1 ? "1 time" : "\(task.backfillCount) times"
             remarks.append("backfill: \(times) still to run again")
         }
-        if let successor = task.successor {
-            remarks.append("edited; continues as \(successor)")
-        } else if let since = task.pausedSince {
+        let differing: [String] = workers.filter { $0.isThere && !$0.isDraining && task.differs(on: $0) }.map(\.name)
+        if !differing.isEmpty {
+            remarks.append(
+                "another version, which is not in effect, is on \(differing.prefix(4).joined(separator: ", "))"
+            )
+        }
+        if task.isRetired { remarks.append("no longer in the crontab") }
+        if let since = task.pausedSince {
             let note = task.pauseNote.map { ": \"\($0)\"" } ?? ""
             remarks.append("paused since \(ClockText.brief(of: since, seenAt: time))\(note)")
         }
@@ -108,7 +113,7 @@ package struct ScheduleListText: View {
 
     /// Why a task does not start, as far as the ledger shows it; the last line tells if there is no worker at all.
     package func remarkOnDelay(of task: TaskStatus) -> String? {
-        guard task.successor == nil,
+        guard
             task.source == nil || task.running.isEmpty
                 || workers.contains(where: { $0.isThere && $0.tasks.contains(task.name) })
         else { return nil }
@@ -116,13 +121,10 @@ package struct ScheduleListText: View {
         guard present.isEmpty || present.contains(where: { $0.tasks.contains(task.name) }) else {
             return "no worker defines it: `redlock schedule forget \(task.name)` deletes it"
         }
-        if task.isRetired, present.contains(where: { !$0.isDraining && $0.tasks.contains(task.name) }) {
-            return "its line is restored, and waits for a rollout or a run to end"
-        }
         if task.doneThrough.timeIntervalSince(time) > 86_400 {
             let end = ClockText.brief(of: task.doneThrough, seenAt: time)
             return
-                "skipped until \(end), because the ledger's clock was ahead: run `redlock schedule resume \(task.name)`"
+                "skipped until \(end), because the ledger's clock was ahead: run `redlock schedule forget \(task.name)`"
         }
         guard let next = task.earliestStart, time.timeIntervalSince(next) > Self.patience else { return nil }
         let since = "due since \(ClockText.brief(of: next, seenAt: time))"
@@ -148,7 +150,7 @@ package struct ScheduleListText: View {
             "file": task.source?.file,
             "line": task.source?.line,
             "command": task.source?.command,
-            "successor": task.successor,
+            "successor": nil as String?,
             "revision": task.revision,
             "nextMilliseconds": task.next,
             "pausedSinceMilliseconds": task.pausedSince,
@@ -167,6 +169,6 @@ package struct ScheduleListText: View {
 extension TaskStatus {
     /// Qualifies the confirmation of a change that no worker will act on.
     package var absenceClause: String {
-        isRetired && successor == nil ? "; it is not in any crontab, and will not run until its line is restored" : ""
+        isRetired ? "; it is not in any crontab, and will not run until its line is restored" : ""
     }
 }

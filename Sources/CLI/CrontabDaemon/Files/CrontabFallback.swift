@@ -10,28 +10,48 @@ package struct CrontabLine: Sendable {
     let origin: String
     /// The path that has the line now; a directory if it may be in any of its rejected files.
     package var path: String
-    /// Its latest text in a rejected file.
-    var editedText: Substring?
-    /// Whether a valid file has gained a copy of it while its own file was rejected.
-    var isCopied: Bool = false
+    /// Whether a valid file has gained a line with its command or its schedule while its own file was rejected.
+    var hasRival: Bool = false
+
+    /// The keys by which a deploy pairs this line with a named or an unnamed one; two names need the same command.
+    fileprivate func keys(forNamed isNamed: Bool) -> [[String?]] {
+        [[entry.user, entry.command.line, entry.command.input]]
+            + (isNamed && self.isNamed ? [] : [[entry.user, entry.expression]])
+    }
+
+    fileprivate var isNamed: Bool { !Crontab.showsSource(of: entry.name) }
 }
 
 /// Decides which lines of the previous load continue because their file is rejected.
 struct CrontabFallback {
+    /// The lines of rejected files, as words.
+    private struct Text {
+        var commented: Set<[Substring]> = []
+        var active: Set<[Substring]> = []
+
+        init(_ files: [CrontabFile]) {
+            for line in files.flatMap({ Crontab.lines(of: $0.text) }) {
+                guard line.first(where: { !$0.isWhitespace }) == "#" else {
+                    active.insert(words(line))
+                    continue
+                }
+                // Remarks may precede and follow the task.
+                for part in line.split(separator: "#").map(words) {
+                    commented.formUnion(part.indices.prefix(12).map { Array(part[$0...]) })
+                }
+            }
+        }
+    }
+
     private let files: [CrontabFile]
     private let byPath: [String: [CrontabFile]]
-    /// The rejected files that can keep lines, by their path and by that of their directory.
-    private let rejected: [String: RejectedText]
-    private let variables: [String: FileVariables]
+    /// The rejected files that can keep lines.
+    private let keeping: [CrontabFile]
 
     init(_ files: [CrontabFile]) {
         self.files = files
         byPath = Dictionary(grouping: files, by: \.path)
-        let keeping: [CrontabFile] = files.filter { ![nil, .untrusted].contains($0.rejection?.kind) }
-        rejected = Dictionary(grouping: keeping, by: \.path)
-            .merging(Dictionary(grouping: keeping) { Self.parent(of: $0.path) }) { file, _ in file }
-            .mapValues(RejectedText.init)
-        variables = rejected.isEmpty ? [:] : byPath.mapValues { FileVariables($0[0].text) }
+        keeping = files.filter { ![nil, .untrusted].contains($0.rejection?.kind) }
     }
 
     static func parent(of path: String) -> String { String(path[..<(path.lastIndex(of: "/") ?? path.startIndex)]) }
@@ -46,64 +66,47 @@ struct CrontabFallback {
         }
     }
 
-    /// The lines that are neither commented out nor replaced by a line of a valid file.
+    /// The lines of rejected files, except those that are gone from the text and are commented out or may have moved to a valid file.
     func retained(_ lines: [CrontabLine], rejectedBefore: [CrontabFile]) -> [CrontabLine] {
-        guard !rejected.isEmpty, !lines.isEmpty else { return [] }
-        let ordered: [CrontabFile] = files.filter { $0.rejection == nil } + files.filter { $0.rejection != nil }
-        let new: [CrontabLine] = ordered.flatMap(\.lines)
-        let tracking: LineTracking = track(lines, in: new, rejectedBefore: rejectedBefore)
-        typealias Jobs = [String: [Crontab.Entry]]
-        func validJobs(_ indices: some Sequence<Int>) -> Jobs {
-            Dictionary(
-                grouping: indices.filter { rejected[new[$0].path] == nil }.map { new[$0].entry },
-                by: \.commandAndSchedule
+        guard !keeping.isEmpty else { return [] }
+        let texts: [String: Text] = Dictionary(grouping: keeping, by: \.path)
+            .merging(Dictionary(grouping: keeping) { Self.parent(of: $0.path) }) { file, _ in file }.mapValues(
+                Text.init
             )
+        let known: Set<[Substring]> = Set(lines.map { [$0.path[...]] + words($0.text) })
+        let gained: [CrontabLine] = files.filter { $0.rejection == nil }.flatMap(\.lines).filter {
+            !known.contains([$0.path[...]] + words($0.text))
         }
-        let (valid, added): (Jobs, Jobs) = (validJobs(new.indices), validJobs(tracking.unmatchedNew))
-        return lines.indices.compactMap { index in
-            var line: CrontabLine = lines[index]
-            let copies: [Crontab.Entry] = (line.isCopied ? valid : added)[line.entry.commandAndSchedule] ?? []
-            line.isCopied = copies.prefix(LineTracking.reach).contains { variablesAllowMove(of: line, to: $0) }
-            if let successor = tracking.successors[index] {
-                (line.path, line.editedText) = (new[successor].path, new[successor].text)
-            } else if line.isCopied, !mayRemain(line) {
-                return nil
-            }
-            return rejected[line.path]?.disables(line) == false ? line : nil
+        let rivals: [Bool: Set<[String?]>] = [true, false].reduce(into: [:]) { rivals, isNamed in
+            rivals[isNamed] = Set(gained.flatMap { $0.keys(forNamed: isNamed) })
         }
-    }
-
-    private func track(_ lines: [CrontabLine], in new: [CrontabLine], rejectedBefore: [CrontabFile]) -> LineTracking {
+        let copies: Set<[Substring]> = Set(gained.map { words($0.text) })
         // A copy that was already rejected must not keep a deleted line running.
-        let copies: Set<[String]> = Set(rejectedBefore.flatMap { file in file.entries.map { [file.path, $0.name] } })
-        func canArrive(_ index: Int) -> Bool {
-            rejected[new[index].path] == nil || !copies.contains([new[index].path, new[index].entry.name])
-        }
-        // A valid file may have its own edit of the line, which the previous version must not duplicate.
-        func becomesRejected(_ from: Int, _ to: Int) -> Bool {
-            byPath[lines[from].path] != nil && rejected[lines[from].path] == nil && rejected[new[to].path] != nil
-        }
-        func canMove(_ from: Int, _ to: Int) -> Bool {
-            guard canArrive(to), variablesAllowMove(of: lines[from], to: new[to].entry) else { return false }
-            return lines[from].entry.commandAndSchedule == new[to].entry.commandAndSchedule
-                || !mayRemain(lines[from]) && !becomesRejected(from, to)
-        }
-        var tracking: LineTracking = LineTracking(
-            from: lines.map { ($0.entry, $0.origin) },
-            to: new.map { ($0.entry, $0.path) }
+        let stale: Set<[Substring]> = Set(rejectedBefore.flatMap(\.lines).map { [$0.path[...]] + words($0.text) })
+        let arrivals: [[Substring]: String] = Dictionary(
+            keeping.flatMap(\.lines).filter { !stale.contains([$0.path[...]] + words($0.text)) }.map {
+                (words($0.text), $0.path)
+            }
+        ) { first, _ in first }
+        let valid: Set<[Substring]> = Set(
+            files.filter { $0.rejection == nil }.flatMap(\.lines).map { [$0.path[...]] + words($0.text) }
         )
-        tracking.matchNames(canArrive: canArrive)
-        tracking.matchEdits { lines[$0].path == lines[$0].origin && !becomesRejected($0, $1) && canMove($0, $1) }
-        // Rollbacks and edits in a valid file take precedence over moves into a rejected one.
-        tracking.old = lines.map { ($0.entry, $0.path) }
-        tracking.matchNames(canArrive: canArrive)
-        tracking.matchEdits(canMove: canMove)
-        return tracking
+        return lines.compactMap { line in
+            var line: CrontabLine = line
+            let own: [Substring] = words(line.text)
+            if texts[line.path]?.active.contains(own) != true, !valid.contains([line.path[...]] + own),
+                !copies.contains(own)
+            {
+                line.path = arrivals[own] ?? line.path
+            }
+            guard let text = texts[line.path] else { return nil }
+            line.hasRival = line.hasRival || rivals[line.isNamed]?.isDisjoint(with: line.keys(forNamed: false)) == false
+            let isCommented: Bool = text.commented.contains(words(line.text.prefix { $0 != "#" }))
+            // A line that has moved into a rejected file may have returned to its own.
+            let isPresent: Bool = text.active.contains(own) && line.path == line.origin
+            return isPresent || !line.hasRival && (!isCommented || text.active.contains(own)) ? line : nil
+        }
     }
-
-    private func variablesAllowMove(of line: CrontabLine, to entry: Crontab.Entry) -> Bool {
-        (variables[line.path] ?? FileVariables()).allowsMove(of: line.entry, to: entry)
-    }
-
-    private func mayRemain(_ line: CrontabLine) -> Bool { rejected[line.path]?.mayContain(line) == true }
 }
+
+private func words(_ text: Substring) -> [Substring] { text.split(whereSeparator: \.isWhitespace) }

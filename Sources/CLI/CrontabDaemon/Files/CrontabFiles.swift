@@ -42,7 +42,7 @@ package struct CrontabFiles: ParsableArguments {
         }.filter {
             seen.insert($0.rejection?.kind == .untrusted ? $0.path : Self.resolved($0.path)).inserted
         }
-        return CrontabSet(files, paths: paths, warnings: warnings, for: purpose)
+        return CrontabSet(files, warnings: warnings, for: purpose)
     }
 
     /// Changes whenever a file is edited, replaced, added or removed.

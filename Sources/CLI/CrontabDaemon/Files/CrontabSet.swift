@@ -28,11 +28,9 @@ package struct CrontabSet: Sendable {
     /// The files that cannot be read again, including rejected ones.
     private(set) var consumed: [String: CrontabFile] = [:]
     private var addressees: [String: ScheduledCommand] = [:]
-    private var namesInComments: Set<String> = []
-    private let paths: [String]
 
-    init(_ files: [CrontabFile], paths: [String], warnings: [String], for purpose: Purpose) {
-        (self.paths, self.warnings) = (paths, warnings + files.flatMap(\.warnings))
+    init(_ files: [CrontabFile], warnings: [String], for purpose: Purpose) {
+        self.warnings = warnings + files.flatMap(\.warnings)
         texts = purpose.isCheck ? files.map(\.text) : []
         for file in files where file.isConsumed { consumed[file.path] = file }
         var files: [CrontabFile] = files
@@ -46,9 +44,7 @@ package struct CrontabSet: Sendable {
         )
         for file in files {
             var used: [CrontabLine] = file.lines
-            if file.rejection == nil {
-                namesInComments.formUnion(Crontab.namesInComments(of: file.text))
-            } else {
+            if file.rejection != nil {
                 rejected.append(file)
                 let kept: [CrontabLine] = [file.path, CrontabFallback.parent(of: file.path)].flatMap {
                     retained.removeValue(forKey: $0) ?? []
@@ -104,9 +100,7 @@ package struct CrontabSet: Sendable {
         }
         return CrontabScope(
             host: HostIdentity.name,
-            paths: paths.map(CrontabPath.absolute),
             rejections: Dictionary(reasons) { first, _ in first },
-            namesInComments: namesInComments,
             usedFiles: Set(usedFiles.map(CrontabPath.absolute))
         )
     }

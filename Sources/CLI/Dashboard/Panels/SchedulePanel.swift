@@ -25,7 +25,7 @@ struct SchedulePanel: Panel {
             for task in tasks {
                 var strip = formerPanel?.strips[task.name] ?? TaskStrip()
                 let start: UnixTime = UnixTime(strip.beginReading(at: now))
-                try await ledger.scanAccount(of: task.name, in: scheduler, since: start) { strip.count($0) }
+                try await ledger.scanAccount(of: task.identifier, in: scheduler, since: start) { strip.count($0) }
                 strips[task.name] = strip
             }
             let list = ScheduleListText(
@@ -141,13 +141,11 @@ struct SchedulePanel: Panel {
             return [
                 .html("\(Markup.name(task.name))<small>\(String(describing: task.schedule))</small>"),
                 strips[task.name]?.markup ?? "", lastRun(of: task),
-                isPaused && task.successor == nil
+                isPaused
                     ? .state("paused", .doubtful)
                     : .brief(task.next.map { ClockText.brief(of: $0, seenAt: list.time) }),
                 .prose(list.remarks(on: task).joined(separator: "; ")),
-                task.successor != nil
-                    ? ""
-                    : viewer.link(to: Action(isPaused ? .resume : .pause, task.name, of: list.scheduler, in: store)),
+                viewer.link(to: Action(isPaused ? .resume : .pause, task.name, of: list.scheduler, in: store)),
             ]
         }
         return .html("<p>\(workers.lines.joined(separator: "; "))</p>\(table)\(selection.remark)\(TaskStrip.legend)")

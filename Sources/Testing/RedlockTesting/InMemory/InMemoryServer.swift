@@ -75,6 +75,10 @@ final class InMemoryServer {
                 "server_name:in-memory\nrun_id:in-memory\nrole:master\nconnected_slaves:0\nmaxmemory:0\naof_enabled:0\nevicted_keys:0\n"
             )
         case "EVAL" where words[1] == Script.probe.text: return .integer(1)
+        case "EVAL" where words[1] == RedlockClient.markScript:
+            let (key, mark): (Key, String) = (Key(words[3]), words[4...].joined(separator: " "))
+            if StoreMark(records[key]).flatMap({ StoreMark(mark)?.replaces($0) }) != false { records[key] = mark }
+            return .text(records[key])
         case "SCRIPT" where words[1] == "EXISTS": return .array(words.dropFirst(2).map { _ in .integer(0) })
         case "PTTL": return .integer(life(of: key) ?? -2)
         case "CONFIG": return .array([])

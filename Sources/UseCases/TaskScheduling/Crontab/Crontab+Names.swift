@@ -7,7 +7,7 @@ import Redlock
 /// They identify history in ledgers, so the derivation must never change.
 extension Crontab {
     /// What distinguishes lines with the same command, in order of use.
-    static let distinctions: [@Sendable (Entry) -> String] = [
+    private static let distinctions: [@Sendable (Entry) -> String] = [
         { $0.commandAndSchedule },
         { String($0.environment.digest(at: $0.dialect.scope(of: $0.line))) },
     ]
@@ -37,15 +37,6 @@ extension Crontab {
 
     static func isDerived(_ name: String) -> Bool {
         name.dropLast(8).last == "~" && name.suffix(8).allSatisfy(\.isHexDigit)
-    }
-
-    /// The names that the comments of a file give, also to lines that are commented out.
-    package static func namesInComments(of text: String) -> [String] {
-        lines(of: text).map { $0.drop(while: \.isBlank) }.filter { $0.first == "#" }.compactMap { line in
-            guard let options = line.firstRange(of: CrontabOptions.opening) else { return ansibleName(in: line) }
-            return line[options.upperBound...].split(whereSeparator: \.isBlank).first { $0.hasPrefix("name=") }
-                .map { String($0.dropFirst("name=".count)) }
-        }
     }
 
     /// The name in an `#Ansible:` comment, with dashes for what a name cannot contain.

@@ -9,11 +9,6 @@ extension Crontab {
         var lastNumbers: [String: Int] = [:]
         var names: [Int: String] = [:]
         for entry in unnamed {
-            // An edit does not carry over the used keys of a task without a schedule, so its name must stay.
-            guard ![.reboot, .never].contains(entry.timing.kind) else {
-                names[entry.line] = String(entry.name.prefix { $0 != "@" })
-                continue
-            }
             let (short, long): (String, String) = entry.nameProposals
             let stem: String = uses[short] == 1 ? short : long
             var name: String = stem

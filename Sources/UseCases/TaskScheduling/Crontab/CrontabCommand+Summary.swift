@@ -75,31 +75,4 @@ extension CrontabCommand {
         if plain.endIndex != line.endIndex, shown.last != "…" { shown.append("…") }
         return shown
     }
-
-    /// Identifies the program, also for a named task, and where the proposed name is that of many programs.
-    var programHash: Int {
-        let generic: Set<String> = ["task", "nohup", "chronic", "cronic", "setsid", "time", "run-one", "run-parts"]
-        var name: String = proposedName
-        if generic.contains(name) {
-            let words: [Substring] = mainCommand.filter {
-                $0.first != "-" && $0 != "$" && !$0.contains("=" as Character) && Int($0) == nil
-            }
-            let files: [String] = words.map { String($0.split(separator: "/").last ?? "") }
-            name = files.first { !generic.contains($0) && !Self.wrappers.contains($0) } ?? name
-        }
-        return StableHash(name, "").number(below: 4_096)
-    }
-
-    /// The rest of a longer command counts as one word.
-    static let signatureLength: Int = 128
-
-    /// One of 94 characters for each word: enough to recognise an edit, and too little to recover a secret.
-    var signature: String {
-        let all: [Substring] = line.split(maxSplits: Self.signatureLength - 1, whereSeparator: \.isBlank)
-        // Unrelated jobs share their redirections.
-        let words: [Substring] = zip([""] + all, all).filter {
-            $0.last != ">" && !$1.prefix(2).contains(">" as Character)
-        }.map(\.1)
-        return String(decoding: words.map { UInt8(33 + StableHash(String($0), "").number(below: 94)) }, as: UTF8.self)
-    }
 }

@@ -11,9 +11,11 @@ package struct ScheduleIncident: Hashable, Sendable, Codable {
         case missed
         /// A crontab cannot be used.
         case rejected
-        /// A task waits for a worker that has other files, or for the run of its predecessor.
+        /// A task waits for a worker that has another version or for the run of its predecessor, or has inherited a pause.
         case blocked
         case timeZone
+        /// The ledger is not that of the scheduler, or was restored.
+        case ledger
     }
 
     package let kind: Kind
@@ -25,7 +27,7 @@ package struct ScheduleIncident: Hashable, Sendable, Codable {
     /// The occurrence that hangs, or the first that was missed.
     package var occurrence: Occurrence?
     /// The last missed occurrence, or when the workers no longer had the problem.
-    var end: UnixTime?
+    package var end: UnixTime?
     /// The process that has taken on the notification.
     var reporter: String?
     /// What the heartbeats announce while a problem lasts.
@@ -36,9 +38,6 @@ package struct ScheduleIncident: Hashable, Sendable, Codable {
 
 /// An incident that lasts while any worker announces it in its heartbeat.
 struct WorkerProblem: Sendable {
-    /// The record with these incidents, and the entry of a heartbeat; no task can have this name.
-    static let recordName: String = "[incidents]"
-
     let kind: ScheduleIncident.Kind
     let subject: String
     let reason: String
@@ -48,27 +47,16 @@ struct WorkerProblem: Sendable {
     var key: String { String(StableHash("\(kind) \(subject)", cause).state, radix: 36) }
 }
 
-extension WorkerReport {
-    /// Stored among the definitions, which all versions of the ledger have room for.
-    var problemKeys: [String] {
-        get { definitions[WorkerProblem.recordName]?.digest.split(separator: " ").map(String.init) ?? [] }
-        set {
-            definitions[WorkerProblem.recordName] =
-                newValue.isEmpty ? nil : Definition(digest: newValue.joined(separator: " "))
-        }
-    }
-}
-
 extension ScheduleLedger {
     /// The retained incidents of a scheduler, oldest first.
     package func incidents(of scheduler: String) async throws -> [(incident: ScheduleIncident, isOpen: Bool)] {
-        let tasks: LedgerTasks = try await storage.tasks(of: scheduler, named: nil)
-        let renames = TaskRenames(tasks.records)
-        return tasks.records.flatMap { name, record in
-            (record.incidents ?? []).map { incident in
-                let current: TaskRecord? = incident.kind == .missed ? tasks.records[renames.currentName(of: name)] : nil
-                return (incident: incident, isOpen: (current ?? record).isOpen(incident, at: tasks.now))
-            }
-        }.sorted { ($0.incident.time, $0.incident.subject) < ($1.incident.time, $1.incident.subject) }
+        let tasks: LedgerTasks = try await tasks(of: scheduler)
+        let shared: [(incident: ScheduleIncident, isOpen: Bool)] = tasks.state.incidents.map { incident in
+            (incident, incident.end.map { $0 > tasks.now } ?? true)
+        }
+        return
+            (shared
+            + tasks.records.values.flatMap { record in record.incidents.map { ($0, record.isOpen($0, at: tasks.now)) } })
+            .sorted { ($0.incident.time, $0.incident.subject) < ($1.incident.time, $1.incident.subject) }
     }
 }

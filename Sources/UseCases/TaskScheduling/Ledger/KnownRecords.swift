@@ -23,31 +23,32 @@ final class KnownRecords: Sendable {
     private let entries = Mutex<[TaskKey: Entry]>([:])
     /// The tasks of which the ledger may still get what this process has decided: no answer came.
     private let doubts = Mutex<Set<TaskKey>>([])
-    private let definitions = Mutex<[String: (text: String, value: [String: WorkerReport.Definition])]>([:])
+    /// The workers of one deploy share their offer.
+    private let offers: Mutex<[String: Offer]> = Mutex([:])
+    private let lastState: Mutex<(text: String, value: SchedulerState)?> = Mutex(nil)
     private let clock = Mutex(LedgerClock())
     let updatesInFlight: Atomic<Int> = Atomic(0)
 
     /// What the ledger's clock shows now, at least; nil before its first answer.
     var time: UnixTime? { clock.withLock { $0.time(at: .now) } }
 
-    /// The definitions that a worker has told as a text: with every report the same, until its next deploy.
-    ///
-    /// - Throws: ``ScheduleError`` with `newerSchema`.
-    func definitions(_ text: String, of worker: String) throws(ScheduleError) -> [String: WorkerReport.Definition] {
-        if let known = definitions.withLock({ $0[worker] }), known.text == text { return known.value }
-        // The workers of one deploy share their definitions, and the ledger lists those of the last hour.
-        let shared = definitions.withLock { $0.values.first { $0.text == text } }
-        let subject: String = "the heartbeat of the worker \"\(worker)\""
-        let value: [String: WorkerReport.Definition] =
-            if let shared { shared.value } else {
-                try text.ledgerValue([String: WorkerReport.Definition].self, named: subject)
-            }
-        definitions.withLock { definitions in
-            // Workers that are gone are not missed.
-            if definitions.count > 1_000 { definitions.removeAll() }
-            definitions[worker] = shared ?? (text, value)
+    func offer(_ text: String, of worker: String) throws(ScheduleError) -> Offer {
+        if let known = offers.withLock({ $0[text] }) { return known }
+        let offer: Offer = try text.ledgerValue(Offer.self, named: "the heartbeat of the worker \"\(worker)\"")
+        offers.withLock { offers in
+            if offers.count > 20 { offers.removeAll() }
+            offers[text] = offer
         }
-        return value
+        return offer
+    }
+
+    /// - Parameter text: nil if the scheduler has no state yet.
+    func state(_ text: String?) throws(ScheduleError) -> SchedulerState {
+        guard let text else { return SchedulerState() }
+        if let known = lastState.withLock(\.self), known.text == text { return known.value }
+        let state: SchedulerState = try text.ledgerValue(SchedulerState.self, named: "the state of the scheduler")
+        lastState.withLock { $0 = (text, state) }
+        return state
     }
 
     /// Notes that a decision about a task may still come to the ledger.
@@ -103,15 +104,18 @@ final class KnownRecords: Sendable {
         of scheduler: String,
         at now: UnixTime
     ) -> LedgerTasks {
-        var records: [String: TaskRecord] = Dictionary(minimumCapacity: texts.count)
-        var problems: [String: ScheduleError] = [:]
+        var tasks: LedgerTasks = LedgerTasks(now: now)
         for (task, text, version) in texts {
             do throws(ScheduleError) {
-                records[task] = try record(text, of: TaskKey(scheduler: scheduler, task: task), version)
+                tasks.records[task] = try record(text, of: TaskKey(scheduler: scheduler, task: task), version)
             } catch {
-                problems[task] = error
+                if LedgerUpgrade.isFirstFormat(text) {
+                    tasks.firstFormat[task] = text
+                } else {
+                    tasks.problems[task] = error
+                }
             }
         }
-        return LedgerTasks(now: now, records: records, problems: problems)
+        return tasks
     }
 }

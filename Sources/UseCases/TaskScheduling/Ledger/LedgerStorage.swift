@@ -25,24 +25,34 @@ package protocol LedgerStorage: Sendable {
         _ decision: @escaping @Sendable (inout TaskRecord?, LedgerReading) throws -> Answer
     ) async throws -> Answer
 
-    /// The names of the schedulers that have tasks.
+    /// Changes the state of a scheduler and several tasks in one step, or nothing.
+    ///
+    /// No two such decisions about a scheduler overlap. The decision may add records whose IDs are free, and may run more than once.
+    func decide<Answer: Sendable>(
+        in scheduler: String,
+        about identifiers: Set<String>,
+        _ decision: @escaping @Sendable (inout Deployment) throws -> Answer
+    ) async throws -> Answer
+
+    /// Hides the tasks that have been due longest from other requests, until the reservation ends or the record changes.
+    ///
+    /// A reservation is a hint: the decision that starts a run does not depend on it.
+    func reserve(_ request: ReservationRequest, in scheduler: String) async throws -> Reservations
+
+    /// The names of the schedulers that have tasks or a state.
     func schedulers() async throws -> Set<String>
 
-    /// The records of a scheduler's tasks.
+    /// The state of a scheduler, and records that are no older.
+    func tasks(of scheduler: String, _ selection: TaskSelection) async throws -> LedgerTasks
+
+    /// Stores a heartbeat, and the offer if it has one.
     ///
-    /// - Parameter names: of the tasks that are asked for; nil for all.
-    func tasks(of scheduler: String, named names: Set<String>?) async throws -> LedgerTasks
+    /// - Parameter counter: the ledger's counter rises unless it is below this value, or the value is nil.
+    /// - Returns: all workers of the last hour, this one included, without their offers.
+    func report(_ worker: WorkerReport, of scheduler: String, counter: Int64?) async throws -> LedgerWorkers
 
-    /// Writes down what a worker says of itself, and tells what the others said last.
-    ///
-    /// - Returns: all workers of the scheduler that have said something for the last hour, this one included.
-    func report(_ worker: WorkerReport, of scheduler: String) async throws -> LedgerWorkers
-
-    /// What the workers of a scheduler have said of themselves for the last day.
-    func workers(of scheduler: String) async throws -> LedgerWorkers
-
-    /// When a task of the scheduler was last forgotten.
-    func lastForget(of scheduler: String) async throws -> UnixTime?
+    /// The workers that were seen within a time, with their offers.
+    func workers(of scheduler: String, within age: Duration) async throws -> LedgerWorkers
 
     /// The account of a task, the newest entries first.
     ///
@@ -53,12 +63,8 @@ package protocol LedgerStorage: Sendable {
     func account(of task: TaskKey, since start: UnixTime?, through end: UnixTime?, limit: Int) async throws
         -> [AccountEntry]
 
-    /// Deletes the record of a task and its account. A worker that still has the task adds it again, as a new one.
-    ///
-    /// The same step stores the time, as ``LedgerWorkers/lastForget``.
-    ///
-    /// - Returns: whether there was one.
-    func forget(_ task: TaskKey) async throws -> Bool
+    /// Deletes the whole account of a task.
+    func clearAccount(of task: TaskKey) async throws
 
     /// Deletes entries of the account that ended before a time, and what workers said more than a day ago; records stay, so that
     /// nothing runs again.
@@ -75,6 +81,7 @@ package protocol LedgerStorage: Sendable {
 /// A task in a ledger, which several schedulers may share.
 package struct TaskKey: Hashable, Sendable {
     package let scheduler: String
+    /// Its permanent ID.
     package let task: String
 }
 
@@ -86,62 +93,68 @@ package struct LedgerReading: Sendable {
     var isMeasured = true
     /// The newest attempt that the account has of the occurrence that was looked up; nil if there is none.
     let former: RunRecord?
-    /// When a task of the scheduler was last forgotten; read only if the task has no record.
-    var lastForget: UnixTime?
+}
+
+/// Which records to read, by their IDs.
+package enum TaskSelection: Sendable {
+    case all
+    case only(Set<String>)
+    /// Those that have been waiting for a reservation for some time, and others.
+    case overdue(by: Duration, and: Set<String>)
+}
+
+package struct ReservationRequest: Sendable {
+    let count: Int
+    let duration: Duration
+    /// The IDs of the tasks that the worker cannot run.
+    let excluded: Set<String>
+    /// Nothing is reserved if the ledger's counter is lower, because it may have been restored.
+    let counter: Int64
+    /// Nothing is reserved if the ledger's clock is later, because the reservation would outlast its correction.
+    let latestTime: UnixTime
+}
+
+package struct Reservations: Sendable {
+    package let tasks: LedgerTasks
+    /// When the next task that is not excluded can be reserved.
+    let next: UnixTime?
 }
 
 /// Records as they were at one moment.
 package struct LedgerTasks: Sendable {
     let now: UnixTime
-    /// By the names of the tasks; those that the ledger does not know are missing.
-    let records: [String: TaskRecord]
-    /// What is wrong with records that this version cannot read, by the names of the tasks; they are missing as well.
+    /// By ID; those that the ledger does not know are missing.
+    package var records: [String: TaskRecord] = [:]
+    /// What is wrong with records that this version cannot read, by ID; they are missing as well.
     var problems: [String: ScheduleError] = [:]
+    /// The records in the first format, which need a ``LedgerUpgrade``.
+    var firstFormat: [String: String] = [:]
+    var state: SchedulerState = SchedulerState()
 }
 
 /// What workers said of themselves.
 package struct LedgerWorkers: Sendable {
     let now: UnixTime
     let reports: [WorkerReport]
-    /// When a task of the scheduler was last forgotten, which deleted the evidence of its runs until then.
-    var lastForget: UnixTime?
+    /// Read only with a heartbeat, as is the counter.
+    var state: SchedulerState = SchedulerState()
+    var counter: Int64 = 0
 }
 
 /// What a worker says of itself, every few seconds.
 package struct WorkerReport: Hashable, Sendable, Codable {
-    /// What limits the catch-up from a worker's load times.
-    struct LoadContext: Hashable, Sendable, Codable {
-        /// The stored time of the last `forget` that the worker has seen, which may be from a wrong clock.
-        var lastForget: UnixTime?
-        /// Earlier occurrences may have run under a forgotten task, or may precede the load.
-        var skipsThrough: UnixTime?
-        /// The sum of the steps of the ledger's clock while schedules were pending, in milliseconds.
-        var clockStep: Int64 = 0
-
-        mutating func skip(through time: UnixTime) { skipsThrough = max(skipsThrough ?? time, time) }
-    }
-
-    /// A definition in the code of a worker.
-    struct Definition: Hashable, Sendable, Codable {
-        var digest: String
-        var revision: Int?
-        /// Since when the worker has had a schedule that is not yet in effect.
-        var pendingSince: UnixTime?
-        /// Accompanies `pendingSince`.
-        var loadContext: LoadContext?
-
-        func matches(_ other: Definition?) -> Bool { digest == other?.digest && revision == other?.revision }
-    }
-
     var worker: String
     /// How far the clock of the worker's host is ahead of the ledger's, in milliseconds.
     var clockOffset: Int64
-    /// What its code has, by the names of the tasks.
-    var definitions: [String: Definition]
-    /// When it said so, by the ledger's clock.
-    ///
-    /// The ledger stores the earlier of this and its own time, so that a delayed write does not make old contents look current.
-    var seen: UnixTime?
+    /// Changes with the offer; nil in the first format.
+    var offerID: String?
     /// Whether it only lets its runs come to their end; nil stands for no.
     var isDraining: Bool?
+    /// When it said so, by the ledger's clock.
+    var seen: UnixTime?
+    var offer: Offer?
+    /// The definitions in the first format, as JSON.
+    var firstFormat: String?
+
+    private enum CodingKeys: CodingKey { case worker, clockOffset, offerID, isDraining }
 }

@@ -39,10 +39,28 @@ package final class MemoryLedger: LedgerStorage {
         var accounts: [TaskKey: Account] = [:]
         /// What workers said last, by schedulers and their own names.
         var reports: [String: [String: WorkerReport]] = [:]
-        /// By scheduler.
-        var lastForgets: [String: UnixTime] = [:]
+        /// The wake times, as reservations have postponed them.
+        var queue: [TaskKey: UnixTime] = [:]
+        var schedulers: [String: SchedulerState] = [:]
+        var counters: [String: Int64] = [:]
         /// One hub for each listener, in the order in which they came: in that order they are told.
         var listeners: [(scheduler: String, hub: EventHub<Void>)] = []
+
+        mutating func keep(_ record: TaskRecord, of task: TaskKey) {
+            guard record != records[task] else { return }
+            for entry in record.news { accounts[task, default: Account()].add(entry) }
+            (records[task], queue[task]) = (record.stored, record.wakeTime)
+        }
+
+        func records(of scheduler: String, where isWanted: (TaskKey) -> Bool) -> [String: TaskRecord] {
+            records.reduce(into: [:]) {
+                if $1.key.scheduler == scheduler, isWanted($1.key) { $0[$1.key.task] = $1.value }
+            }
+        }
+
+        func reports(of scheduler: String, since time: UnixTime) -> [WorkerReport] {
+            reports[scheduler, default: [:]].values.filter { $0.seen ?? time >= time }.sorted { $0.worker < $1.worker }
+        }
 
         func hubs(of scheduler: String) -> [EventHub<Void>] {
             listeners.filter { $0.scheduler == scheduler }.map(\.hub)
@@ -71,62 +89,98 @@ package final class MemoryLedger: LedgerStorage {
             let kept = state.records[task]
             let former = identifier.flatMap { state.accounts[task]?.runs[$0]?.last }
             var decided = kept
-            let lastForget: UnixTime? = kept == nil ? state.lastForgets[task.scheduler] : nil
-            let answer = try decision(&decided, LedgerReading(now: now, former: former, lastForget: lastForget))
-            guard var record = decided else { return (answer, []) }
+            let answer = try decision(&decided, LedgerReading(now: now, former: former))
+            guard let record = decided else { return (answer, []) }
             let listeners = record.calls(forAttentionAfter: kept) ? state.hubs(of: task.scheduler) : []
-            for entry in record.news { state.accounts[task, default: Account()].add(entry) }
-            record.news = []
-            state.records[task] = record
+            state.keep(record, of: task)
             return (answer, listeners)
         }
         for listener in listeners { listener.tell(()) }
         return answer
     }
 
-    package func schedulers() async throws -> Set<String> {
-        state.withLock { Set($0.records.keys.map(\.scheduler)) }
-    }
-
-    package func tasks(of scheduler: String, named names: Set<String>?) async throws -> LedgerTasks {
-        state.withLock { state in
-            var records: [String: TaskRecord] = [:]
-            for (key, record) in state.records where key.scheduler == scheduler && names?.contains(key.task) ?? true {
-                records[key.task] = record
+    package func decide<Answer: Sendable>(
+        in scheduler: String,
+        about identifiers: Set<String>,
+        _ decision: @escaping @Sendable (inout Deployment) throws -> Answer
+    ) async throws -> Answer {
+        try Task.checkCancellation()
+        let (answer, listeners): (Answer, [EventHub<Void>]) = try state.withLock { state in
+            var deployment: Deployment = Deployment(
+                now: now,
+                state: state.schedulers[scheduler] ?? SchedulerState(),
+                records: state.records(of: scheduler) { identifiers.contains($0.task) }
+            )
+            let answer: Answer = try decision(&deployment)
+            state.schedulers[scheduler] = deployment.state
+            for (id, record) in deployment.records { state.keep(record, of: TaskKey(scheduler: scheduler, task: id)) }
+            for id in deployment.deletions {
+                let key: TaskKey = TaskKey(scheduler: scheduler, task: id)
+                (state.records[key], state.queue[key]) = (nil, nil)
             }
-            return LedgerTasks(now: now, records: records)
+            return (answer, state.hubs(of: scheduler))
         }
+        for listener in listeners { listener.tell(()) }
+        return answer
     }
 
-    package func report(_ worker: WorkerReport, of scheduler: String) async throws -> LedgerWorkers {
+    package func reserve(_ request: ReservationRequest, in scheduler: String) async throws -> Reservations {
         try Task.checkCancellation()
         return state.withLock { state in
-            let now = self.now
-            var report = worker
-            report.seen = min(worker.seen ?? now, now)
-            var reports = state.reports[scheduler] ?? [:]
-            reports[worker.worker] = report
-            let workers = LedgerWorkers(
-                now: now,
-                reports: reports.values.sorted { $0.worker < $1.worker },
-                lastForget: state.lastForgets[scheduler]
-            )
-            let kept = workers.heard(within: LedgerWorkers.longestAge).reports
-            state.reports[scheduler] = Dictionary(uniqueKeysWithValues: kept.map { ($0.worker, $0) })
-            return workers.heard(within: LedgerWorkers.longestAgeForWorkers)
+            var tasks: LedgerTasks = LedgerTasks(now: now)
+            let queue: [(key: TaskKey, value: UnixTime)] = state.queue.filter {
+                $0.key.scheduler == scheduler && !request.excluded.contains($0.key.task)
+            }.sorted { ($0.value, $0.key.task) < ($1.value, $1.key.task) }
+            let isFit: Bool =
+                state.counters[scheduler, default: 0] >= request.counter && tasks.now <= request.latestTime
+            for (key, time) in queue.prefix(isFit ? request.count : 0) where time <= tasks.now {
+                (tasks.records[key.task], state.queue[key]) = (state.records[key], tasks.now + request.duration)
+            }
+            return Reservations(tasks: tasks, next: queue.compactMap { state.queue[$0.key] }.min())
         }
     }
 
-    package func lastForget(of scheduler: String) async throws -> UnixTime? {
-        state.withLock { $0.lastForgets[scheduler] }
+    package func schedulers() async throws -> Set<String> {
+        state.withLock { Set($0.records.keys.map(\.scheduler)).union($0.schedulers.keys) }
     }
 
-    package func workers(of scheduler: String) async throws -> LedgerWorkers {
+    package func tasks(of scheduler: String, _ selection: TaskSelection) async throws -> LedgerTasks {
         state.withLock { state in
-            let reports = (state.reports[scheduler] ?? [:]).values.sorted { $0.worker < $1.worker }
-            return LedgerWorkers(now: now, reports: reports, lastForget: state.lastForgets[scheduler])
-                .heard(within: LedgerWorkers.longestAge)
+            let now: UnixTime = now
+            let records: [String: TaskRecord] = state.records(of: scheduler) { key in
+                switch selection {
+                case .all: true
+                case .only(let identifiers): identifiers.contains(key.task)
+                case .overdue(let age, let others): others.contains(key.task) || state.queue[key] ?? now <= now - age
+                }
+            }
+            return LedgerTasks(now: now, records: records, state: state.schedulers[scheduler] ?? SchedulerState())
         }
+    }
+
+    package func report(_ worker: WorkerReport, of scheduler: String, counter: Int64?) async throws -> LedgerWorkers {
+        try Task.checkCancellation()
+        return state.withLock { state in
+            let now: UnixTime = now
+            var report: WorkerReport = worker
+            (report.seen, report.offer) = (now, worker.offer ?? state.reports[scheduler]?[worker.worker]?.offer)
+            if worker.offer != nil || state.reports[scheduler]?[worker.worker]?.offerID == worker.offerID {
+                state.reports[scheduler, default: [:]][worker.worker] = report
+            }
+            if state.counters[scheduler, default: 0] >= counter ?? .max { state.counters[scheduler, default: 0] += 1 }
+            var reports: [WorkerReport] = state.reports(of: scheduler, since: now - LedgerWorkers.longestAgeForWorkers)
+            for index in reports.indices { reports[index].offer = nil }
+            return LedgerWorkers(
+                now: now,
+                reports: reports,
+                state: state.schedulers[scheduler] ?? SchedulerState(),
+                counter: state.counters[scheduler, default: 0]
+            )
+        }
+    }
+
+    package func workers(of scheduler: String, within age: Duration) async throws -> LedgerWorkers {
+        state.withLock { LedgerWorkers(now: now, reports: $0.reports(of: scheduler, since: now - age)) }
     }
 
     package func account(of task: TaskKey, since start: UnixTime?, through end: UnixTime?, limit: Int) async throws
@@ -138,22 +192,17 @@ package final class MemoryLedger: LedgerStorage {
         }
     }
 
-    package func forget(_ task: TaskKey) async throws -> Bool {
+    package func clearAccount(of task: TaskKey) async throws {
         try Task.checkCancellation()
-        let listeners: [EventHub<Void>]? = state.withLock { state in
-            state.accounts[task] = nil
-            guard state.records.removeValue(forKey: task) != nil else { return nil }
-            state.lastForgets[task.scheduler] = now
-            return state.hubs(of: task.scheduler)
-        }
-        for listener in listeners ?? [] { listener.tell(()) }
-        return listeners != nil
+        state.withLock { $0.accounts[task] = nil }
     }
 
     package func purge(_ scheduler: String, endedBefore time: UnixTime) async throws -> Int {
         try Task.checkCancellation()
         return state.withLock { state in
             var count = 0
+            let oldest: UnixTime = now - LedgerWorkers.longestAge
+            state.reports[scheduler] = state.reports[scheduler]?.filter { $0.value.seen ?? oldest >= oldest }
             for key in state.accounts.keys.filter({ $0.scheduler == scheduler }) {
                 count += state.accounts[key]?.removeEntries(endedBefore: time) ?? 0
             }

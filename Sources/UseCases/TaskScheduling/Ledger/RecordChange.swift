@@ -14,9 +14,7 @@ struct RecordChange {
 
     init(_ decided: TaskRecord, of task: TaskKey, isNew: Bool, at time: UnixTime) throws {
         self.task = task
-        var record = decided
-        record.news = []
-        self.record = record
+        record = decided.stored
         text = try record.ledgerText
         news = decided.news
         self.isNew = isNew
@@ -53,13 +51,16 @@ struct RecordChange {
     }
 
     private func change(where condition: SQL) -> SQL {
-        isNew
+        let next: SQL = "CAST(\(record.wakeTime) AS bigint)"
+        return isNew
             ? """
-            INSERT INTO schedule_tasks (scheduler, task, record, changed_ms)
-            VALUES (\(task.scheduler), \(task.task), \(text), \(time))
+            INSERT INTO schedule_tasks (scheduler, task, record, changed_ms, next_ms)
+            VALUES (\(task.scheduler), \(task.task), \(text), \(time), \(sql: next))
+            ON CONFLICT (scheduler, task) DO UPDATE
+            SET record = excluded.record, changed_ms = excluded.changed_ms, next_ms = excluded.next_ms
             """
             : """
-            UPDATE schedule_tasks SET record = \(text), changed_ms = \(time)
+            UPDATE schedule_tasks SET record = \(text), changed_ms = \(time), next_ms = \(sql: next)
             WHERE \(sql: task.condition) AND \(sql: condition)
             """
     }

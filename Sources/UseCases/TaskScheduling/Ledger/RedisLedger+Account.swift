@@ -24,13 +24,16 @@ extension RedisLedger {
         return ((record?.open ?? []).map { .run($0) } + ended).newest(limit, since: start, through: end)
     }
 
+    func clearAccount(of task: TaskKey) async throws {
+        let keys: [String] = RedisLedgerKeys(scheduler: task.scheduler).account(of: task.task)
+        _ = try await server.ask(["UNLINK"] + keys.map { server.connection.keyTag + $0 })
+    }
+
     func purge(_ scheduler: String, endedBefore time: UnixTime) async throws -> Int {
         let keys = RedisLedgerKeys(scheduler: scheduler)
         var count = 0
         for task in try await server.ask(["HKEYS", server.connection.keyTag + keys.tasks], isRead: true).texts {
-            let account = [
-                keys.entries(of: task), keys.attempts(of: task), keys.times(of: task), keys.ends(of: task),
-            ]
+            let account: [String] = keys.account(of: task)
             // In steps, as all others wait while a script runs.
             while let stepCount = try await run(scripts.purge, keys: account, ["\(time.milliseconds)"]).integer,
                 stepCount > 0

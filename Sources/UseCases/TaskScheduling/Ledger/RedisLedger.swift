@@ -44,7 +44,8 @@ final class RedisLedger: LedgerStorage {
         // A read-only user cannot run the script.
         var version: String? = try await server.ask(["GET", server.connection.keyTag + key], isRead: true).text
         if version == nil { version = try await run(scripts.layout, keys: [key], [RedisLedgerKeys.version]).text }
-        guard version == RedisLedgerKeys.version else {
+        // The first deploy raises the version, once no worker of the first format is left.
+        guard ["1", RedisLedgerKeys.version].contains(version) else {
             throw StorageError(
                 .newerSchema,
                 "a newer version of this package created the ledger in \(server.connection.endpoint): update this program"
@@ -64,116 +65,206 @@ final class RedisLedger: LedgerStorage {
         _ decision: @escaping @Sendable (inout TaskRecord?, LedgerReading) throws -> Answer
     ) async throws -> Answer {
         while true {
-            let version = try await read(task, lookingUp: identifier)
-            var record = version.record
-            let answer = try decision(&record, version.reading)
+            let read: Reading = try await read(
+                .only([task.task]),
+                of: task.scheduler,
+                lookingUp: identifier.map { (task.task, $0) }
+            )
+            if let problem = read.tasks.problems[task.task] { throw problem }
+            let before: TaskRecord? = read.tasks.records[task.task]
+            var record: TaskRecord? = before
+            let answer: Answer = try decision(&record, LedgerReading(now: read.tasks.now, former: read.former))
             guard let record else { return answer }
-            if try await keep(record, of: task, inPlaceOf: version) { return answer }
+            let isUrgent: Bool = record.calls(forAttentionAfter: before)
+            if try await keep([task.task: record], of: task.scheduler, after: read, announces: isUrgent) {
+                return answer
+            }
+        }
+    }
+
+    func decide<Answer: Sendable>(
+        in scheduler: String,
+        about identifiers: Set<String>,
+        _ decision: @escaping @Sendable (inout Deployment) throws -> Answer
+    ) async throws -> Answer {
+        while true {
+            let read: Reading = try await read(.only(identifiers), of: scheduler)
+            var deployment: Deployment = Deployment(
+                now: read.tasks.now,
+                state: read.tasks.state,
+                records: read.tasks.records
+            )
+            let answer: Answer = try decision(&deployment)
+            var records: [String: TaskRecord?] = deployment.records
+            for id in deployment.deletions { records.updateValue(nil, forKey: id) }
+            if try await keep(records, of: scheduler, state: deployment.state, after: read, announces: true) {
+                return answer
+            }
         }
     }
 
     /// What a decision is made with.
-    struct Version: Sendable {
-        /// Tells it from all others that the task had and will have; without a record, the time of the last `forget`, or nil.
-        fileprivate let identifier: String?
-        let record: TaskRecord?
-        let reading: LedgerReading
+    struct Reading: Sendable {
+        let tasks: LedgerTasks
+        /// Each tells a record from all others that the task had and will have.
+        fileprivate let versions: [String: String]
+        fileprivate let stateText: String?
+        fileprivate let former: RunRecord?
     }
 
-    func read(_ task: TaskKey, lookingUp identifier: String? = nil) async throws -> Version {
-        let keys = RedisLedgerKeys(scheduler: task.scheduler)
-        let reply = try await run(
+    func read(
+        _ selection: TaskSelection,
+        of scheduler: String,
+        lookingUp run: (task: String, occurrence: String)? = nil
+    )
+        async throws -> Reading
+    {
+        let keys: RedisLedgerKeys = RedisLedgerKeys(scheduler: scheduler)
+        let wanted: [String] =
+            switch selection {
+            case .all: ["all"]
+            case .only(let identifiers): [""] + identifiers
+            case .overdue(let age, let others): ["\(age.milliseconds)"] + others
+            }
+        let parts: [RESPValue] = try await self.run(
             scripts.read,
-            keys: [keys.tasks, keys.versions, keys.entries(of: task.task), keys.attempts(of: task.task)],
-            [task.task, identifier ?? ""],
+            keys: [keys.tasks, keys.versions, keys.state, keys.queue]
+                + (run.map { keys.account(of: $0.task).prefix(2) } ?? []),
+            [run?.occurrence ?? ""] + wanted,
             isRead: true
+        ).parts(count: 4)
+        let (records, versions): (LedgerTasks, [String: String]) = try self.tasks(
+            in: parts[3],
+            of: scheduler,
+            at: parts[0].time
         )
-        let parts = try reply.parts(count: 5)
-        return Version(
-            identifier: try parts[1].text,
-            record: try parts[2].text.map { try known.record($0, of: task) },
-            reading: LedgerReading(
-                now: try parts[0].time,
-                former: try parts[3].text.flatMap { try AccountEntry(ledgerText: $0, task: task.task).attempt },
-                lastForget: try parts[2].text == nil ? Self.time(parts[4]) : nil
-            )
+        var tasks: LedgerTasks = records
+        tasks.state = try known.state(parts[1].text)
+        return Reading(
+            tasks: tasks,
+            versions: versions,
+            stateText: try parts[1].text,
+            former: try parts[2].text.flatMap { try AccountEntry(ledgerText: $0, task: run?.task ?? "").attempt }
         )
     }
 
-    /// Keeps a record with its news, unless another decision was kept since the version was read.
+    private func tasks(in reply: RESPValue, of scheduler: String, at now: UnixTime) throws -> (
+        LedgerTasks, [String: String]
+    ) {
+        var (texts, versions): ([(String, String, KnownRecords.Version?)], [String: String]) = ([], [:])
+        for task in reply.array ?? [] {
+            let parts: [RESPValue] = try task.parts(count: 3)
+            guard let id = try parts[0].text else { continue }
+            if let text = try parts[1].text { texts.append((id, text, nil)) }
+            versions[id] = try parts[2].text
+        }
+        return (known.tasks(texts, of: scheduler, at: now), versions)
+    }
+
+    /// Keeps records with their news, or deletes them, unless another decision was kept since the reading.
     ///
-    /// - Returns: whether it was kept.
-    func keep(_ record: TaskRecord, of task: TaskKey, inPlaceOf version: Version) async throws -> Bool {
-        let keys = RedisLedgerKeys(scheduler: task.scheduler)
-        let newIdentifier = String(UInt64.random(in: 0 ... .max), radix: 36)
-        let channel = record.calls(forAttentionAfter: version.record) ? keys.changes : ""
-        let reply = try await run(
-            scripts.keep,
-            keys: keys.all(of: task.task),
-            [task.task, version.identifier ?? "", newIdentifier, try record.ledgerText, channel]
-                + record.news.flatMap { try $0.ledgerArguments }
+    /// - Returns: whether they were kept.
+    func keep(
+        _ records: [String: TaskRecord?],
+        of scheduler: String,
+        state: SchedulerState? = nil,
+        after read: Reading,
+        announces: Bool = false
+    ) async throws -> Bool {
+        let keys: RedisLedgerKeys = RedisLedgerKeys(scheduler: scheduler)
+        var names: [String] = [keys.tasks, keys.versions, keys.queue, keys.state, RedisLedgerKeys.layout]
+        var arguments: [String] = [
+            announces ? keys.changes : "", String(UInt64.random(in: 0 ... .max), radix: 36), RedisLedgerKeys.version,
+            state == nil ? "" : read.stateText ?? "", try state.map { try StoredJSON.text(of: $0) } ?? "",
+        ]
+        for (id, record) in records {
+            let (text, news): (String, [AccountEntry]) = (try record?.ledgerText ?? "", record?.news ?? [])
+            let isSame: Bool = record != nil && record == read.tasks.records[id]
+            let wake: String = isSame ? "=" : record?.wakeTime.map { "\($0.milliseconds)" } ?? ""
+            names += keys.account(of: id)
+            arguments += [id, read.versions[id] ?? "", text, wake, "\(news.count)"]
+            arguments += try news.flatMap { try $0.ledgerArguments }
+            if let record { known.note(record.stored, as: text, of: TaskKey(scheduler: scheduler, task: id)) }
+        }
+        return try await run(scripts.keep, keys: names, arguments).integer == 1
+    }
+
+    func reserve(_ request: ReservationRequest, in scheduler: String) async throws -> Reservations {
+        let keys: RedisLedgerKeys = RedisLedgerKeys(scheduler: scheduler)
+        let limits: [Int64] = [
+            Int64(request.count), request.duration.milliseconds, request.counter, request.latestTime.milliseconds,
+        ]
+        let parts: [RESPValue] = try await run(
+            scripts.reserve,
+            keys: [keys.tasks, keys.queue, keys.state],
+            limits.map { "\($0)" } + request.excluded
+        ).parts(count: 3)
+        return Reservations(
+            tasks: try tasks(in: parts[1], of: scheduler, at: parts[0].time).0,
+            next: parts[2].integer.map(UnixTime.init)
         )
-        return reply.integer == 1
-    }
-
-    func schedulers() async throws -> Set<String> {
-        let keys = try await server.keys(matching: RedisLedgerKeys(scheduler: "*").tasks)
-        return Set(keys.map(RedisLedgerKeys.scheduler(ofTasks:)))
-    }
-
-    func forget(_ task: TaskKey) async throws -> Bool {
-        let keys = RedisLedgerKeys(scheduler: task.scheduler)
-        return try await run(scripts.forget, keys: keys.all(of: task.task), [task.task, keys.changes]).integer == 1
     }
 
     // MARK: Looking
 
-    func tasks(of scheduler: String, named names: Set<String>?) async throws -> LedgerTasks {
-        let keys = RedisLedgerKeys(scheduler: scheduler)
-        let wanted = names.map { ["some"] + $0 } ?? ["all"]
-        let parts = try await run(scripts.tasks, keys: [keys.tasks], wanted, isRead: true).parts(count: 2)
-        let texts = try parts[1].texts
-        let records = stride(from: 1, to: texts.count, by: 2).map {
-            (texts[$0 - 1], texts[$0], nil as KnownRecords.Version?)
-        }
-        return known.tasks(records, of: scheduler, at: try parts[0].time)
+    func schedulers() async throws -> Set<String> {
+        let all: RedisLedgerKeys = RedisLedgerKeys(scheduler: "*")
+        let keys: Set<String> = try await server.keys(matching: all.tasks).union(server.keys(matching: all.state))
+        return Set(keys.map(RedisLedgerKeys.scheduler(of:)))
     }
 
-    func report(_ worker: WorkerReport, of scheduler: String) async throws -> LedgerWorkers {
+    func tasks(of scheduler: String, _ selection: TaskSelection) async throws -> LedgerTasks {
+        try await read(selection, of: scheduler).tasks
+    }
+
+    func report(_ worker: WorkerReport, of scheduler: String, counter: Int64?) async throws -> LedgerWorkers {
         // Its settings may have been changed while it runs.
         try await server.examine()
-        let keys = RedisLedgerKeys(scheduler: scheduler)
-        let seen: String = worker.seen.map { "\($0.milliseconds)" } ?? ""
-        let said = [worker.worker, try StoredJSON.text(of: worker), RedisLedgerKeys.version, seen]
-        let names: [String] = [keys.workers, RedisLedgerKeys.layout, keys.versions]
-        return try Self.workers(try await run(scripts.report, keys: names, said))
+        let keys: RedisLedgerKeys = RedisLedgerKeys(scheduler: scheduler)
+        let arguments: [String] = [
+            worker.worker, try StoredJSON.text(of: worker), try worker.offer.map { try StoredJSON.text(of: $0) } ?? "",
+            "\"offerID\":\"\(worker.offerID ?? "")\"", "\(counter ?? .max)",
+        ]
+        let parts: [RESPValue] = try await run(
+            scripts.report,
+            keys: [keys.workers, keys.offers, keys.state],
+            arguments
+        )
+        .parts(count: 4)
+        return LedgerWorkers(
+            now: try parts[0].time,
+            reports: try reports(in: parts[1]),
+            state: try known.state(parts[2].text),
+            counter: parts[3].integer ?? 0
+        )
     }
 
-    func lastForget(of scheduler: String) async throws -> UnixTime? {
-        let key: String = server.connection.keyTag + RedisLedgerKeys(scheduler: scheduler).versions
-        return try Self.time(try await server.ask(["HGET", key, "/forgotten"], isRead: true))
+    func workers(of scheduler: String, within age: Duration) async throws -> LedgerWorkers {
+        let keys: RedisLedgerKeys = RedisLedgerKeys(scheduler: scheduler)
+        let parts: [RESPValue] = try await run(
+            scripts.workers,
+            keys: [keys.workers, keys.offers],
+            ["\(age.milliseconds)"],
+            isRead: true
+        ).parts(count: 2)
+        return LedgerWorkers(now: try parts[0].time, reports: try reports(in: parts[1]))
     }
 
-    func workers(of scheduler: String) async throws -> LedgerWorkers {
-        let keys = RedisLedgerKeys(scheduler: scheduler)
-        return try Self.workers(try await run(scripts.workers, keys: [keys.workers, keys.versions], [], isRead: true))
-            .heard(within: LedgerWorkers.longestAge)
-    }
-
-    private static func workers(_ reply: RESPValue) throws -> LedgerWorkers {
-        let parts = try reply.parts(count: 3)
-        let reports = try parts[1].texts.map { text in
+    private func reports(in reply: RESPValue) throws -> [WorkerReport] {
+        try (reply.array ?? []).map { worker in
+            let parts: [RESPValue] = try worker.parts(count: 2)
+            let text: String = try parts[0].text ?? ""
             // Its time stands before it.
-            let json = text.drop { $0 != " " }
-            var report = try String(json).ledgerValue(WorkerReport.self, named: "a worker record")
-            report.seen = Int64(text[..<json.startIndex]).map { UnixTime(milliseconds: $0) }
+            let json: Substring = text.drop { $0 != " " }
+            var report: WorkerReport = try String(json).ledgerValue(WorkerReport.self, named: "a worker record")
+            report.seen = Int64(text[..<json.startIndex]).map(UnixTime.init)
+            if report.offerID == nil {
+                report.firstFormat = String(json)
+            } else {
+                report.offer = try parts[1].text.map { try known.offer($0, of: report.worker) }
+            }
             return report
-        }
-        return LedgerWorkers(now: try parts[0].time, reports: reports, lastForget: try time(parts[2]))
-    }
-
-    private static func time(_ value: RESPValue) throws -> UnixTime? {
-        try value.text.flatMap { Int64($0) }.map { UnixTime(milliseconds: $0) }
+        }.sorted { $0.worker < $1.worker }
     }
 
     func changes(of scheduler: String) -> AsyncStream<Void> {

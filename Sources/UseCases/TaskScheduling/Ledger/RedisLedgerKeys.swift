@@ -8,7 +8,10 @@
 /// | --- | --- | --- |
 /// | `layout` | string | the version of this table |
 /// | `SCHEDULER/tasks` | hash | the records, by task |
-/// | `SCHEDULER/versions` | hash | their versions, by task; under `/forgotten`, the time of the last `forget` |
+/// | `SCHEDULER/versions` | hash | their versions, by task |
+/// | `SCHEDULER/queue` | sorted set | the tasks, by the time from which they can be reserved |
+/// | `SCHEDULER/state` | hash | the scheduler's state, its counter, and until when reservations wait for a deploy |
+/// | `SCHEDULER/offers` | hash | the offers of the workers |
 /// | `SCHEDULER/workers` | hash | what workers say of themselves |
 /// | `SCHEDULER/account/TASK/entries` | hash | the account of a task, by the names of its entries |
 /// | `SCHEDULER/account/TASK/attempts` | hash | the name of the newest entry about each occurrence that ran |
@@ -16,13 +19,16 @@
 /// | `SCHEDULER/account/TASK/ends` | sorted set | the names of the entries, by their end |
 struct RedisLedgerKeys {
     static let layout = "schedule-ledger/layout"
-    static let version: String = "1"
+    static let version: String = "2"
 
     let scheduler: String
 
     var tasks: String { key("tasks") }
     var versions: String { key("versions") }
     var workers: String { key("workers") }
+    var offers: String { key("offers") }
+    var queue: String { key("queue") }
+    var state: String { key("state") }
     /// The channel where it is told that an operator or a deploy has changed a task.
     var changes: String { key("changes") }
 
@@ -33,13 +39,12 @@ struct RedisLedgerKeys {
     /// A hash of the output of recent runs.
     func output(of task: String) -> String { key("account/\(task)/output") }
 
-    /// All that have something of one task.
-    func all(of task: String) -> [String] {
-        [tasks, versions, entries(of: task), attempts(of: task), times(of: task), ends(of: task)]
+    func account(of task: String) -> [String] {
+        [entries(of: task), attempts(of: task), times(of: task), ends(of: task)]
     }
 
-    /// The scheduler whose ``tasks`` a key is.
-    static func scheduler(ofTasks key: String) -> String {
+    /// The scheduler whose ``tasks`` or ``state`` a key is.
+    static func scheduler(of key: String) -> String {
         key.split(separator: "/", omittingEmptySubsequences: false).dropFirst().dropLast().joined(separator: "/")
     }
 

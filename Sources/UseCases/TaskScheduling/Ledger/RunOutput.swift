@@ -14,8 +14,7 @@ package struct RunOutput: Hashable, Sendable, Codable {
     package let worker: String
     package let text: String
     package let isTruncated: Bool
-    /// Orders the output of different names, whose tokens are unrelated; 0.3.0 did not store it.
-    let started: UnixTime?
+
 }
 
 /// A ledger that stores output, as values by key for each task.
@@ -40,8 +39,7 @@ extension ScheduleLedger {
             attempt: run.attempt,
             worker: worker,
             text: text,
-            isTruncated: isTruncated,
-            started: run.startTime
+            isTruncated: isTruncated
         )
         // Tokens grow with each run, and have equal lengths.
         let stem: String = "\(run.fencingToken)/\(run.slot ?? 0)"
@@ -57,27 +55,10 @@ extension ScheduleLedger {
 
     /// Oldest first.
     package func outputs(of task: String, in scheduler: String) async throws -> [RunOutput] {
-        let stored: [String: String] =
-            try await (storage as? any RunOutputStorage)?.outputs(of: TaskKey(scheduler: scheduler, task: task)) ?? [:]
+        guard let key = try await find(task, in: scheduler)?.key else { return [] }
+        let stored: [String: String] = try await (storage as? any RunOutputStorage)?.outputs(of: key) ?? [:]
         return try stored.sorted { $0.key < $1.key }.map {
             try $0.value.ledgerValue(RunOutput.self, named: "the output of \(task)")
         }
-    }
-
-    /// The output under all names of an edited line, oldest first.
-    package func outputs(following task: String, in scheduler: String) async throws -> [RunOutput] {
-        var all: [(time: UnixTime, output: RunOutput)] = []
-        for name in try await names(of: task, in: scheduler) {
-            var time = UnixTime(milliseconds: 0)
-            for output in try await outputs(of: name, in: scheduler) {
-                time = max(time, output.started ?? time)
-                all.append((time, output))
-            }
-        }
-        return all.sorted { $0.time < $1.time }.map(\.output)
-    }
-
-    func deleteOutput(of task: TaskKey) async throws {
-        try await (storage as? any RunOutputStorage)?.changeOutput(of: task, storing: nil) { $0 }
     }
 }

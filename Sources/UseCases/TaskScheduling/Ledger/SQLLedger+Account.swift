@@ -55,11 +55,11 @@ extension SQLLedger {
 
     // MARK: Rows
 
-    private static let runColumns: SQL = """
+    static let runColumns: SQL = """
         occurrence, attempt, origin, scheduled_ms, state, detail, worker, token, slot, due_ms, started_ms, ended_ms,
         attempt_identifier
         """
-    private static let omissionColumns: SQL = """
+    static let omissionColumns: SQL = """
         first_occurrence, last_occurrence, first_ms, last_ms, count, reason
         """
 

@@ -19,7 +19,6 @@ extension SQLLedger: RunOutputStorage {
     }
 
     func outputs(of task: TaskKey) async throws -> [String: String] {
-        guard try await !ScheduleLedger.schema.isPending(database.state(of: ScheduleLedger.schema)) else { return [:] }
         let rows: [SQLRow] = try await database.read {
             try $0.rows("SELECT run, output FROM schedule_output WHERE \(sql: task.condition)")
         }

@@ -74,4 +74,22 @@ extension SQLLedger {
             )
         }
     ]
+
+    /// Running workers of the first format continue after this step; a ``LedgerUpgrade`` converts the records.
+    static let stateAndQueue: Migration = Migration { transaction in
+        let (text, integer): (SQL, SQL) = (transaction.dialect.textType, transaction.dialect.integerType)
+        try transaction.run(
+            """
+            CREATE TABLE schedule_state (
+                scheduler \(sql: text) NOT NULL PRIMARY KEY,
+                state text,
+                counter \(sql: integer) NOT NULL
+            )
+            """
+        )
+        try transaction.run("ALTER TABLE schedule_tasks ADD COLUMN next_ms \(sql: integer)")
+        try transaction.run("CREATE INDEX schedule_tasks_by_time ON schedule_tasks (scheduler, next_ms)")
+        try transaction.run("ALTER TABLE schedule_workers ADD COLUMN offer_id text")
+        try transaction.run("DELETE FROM schedule_workers WHERE scheduler = '/forgotten'")
+    }
 }

@@ -4,74 +4,74 @@ import FencedStorage
 import Redlock
 
 extension SQLLedger {
-    func report(_ worker: WorkerReport, of scheduler: String) async throws -> LedgerWorkers {
-        let definitions = try StoredJSON.text(of: worker.definitions)
-        return try await database.write { [known] transaction in
-            let earlier: SQL = transaction.dialect == .postgreSQL ? "LEAST" : "min"
-            let seen: UnixTime = worker.seen ?? UnixTime(milliseconds: .max)
-            try transaction.run(
+    func report(_ worker: WorkerReport, of scheduler: String, counter: Int64?) async throws -> LedgerWorkers {
+        let (clock, isDraining): (SQL, Int) = (database.dialect.clock, worker.isDraining == true ? 1 : 0)
+        let heartbeat: SQL =
+            if let offer = worker.offer {
                 """
-                INSERT INTO schedule_workers (scheduler, worker, definitions, clock_offset_ms, is_draining, seen_ms) VALUES (
-                    \(scheduler), \(worker.worker), \(definitions), \(worker.clockOffset),
-                    \(worker.isDraining == true ? 1 : 0), \(sql: earlier)(\(sql: transaction.dialect.clock), CAST(\(seen) AS bigint))
+                INSERT INTO schedule_workers (scheduler, worker, definitions, offer_id, clock_offset_ms, is_draining, seen_ms)
+                VALUES (
+                    \(scheduler), \(worker.worker), \(try StoredJSON.text(of: offer)), \(worker.offerID), \(worker.clockOffset),
+                    \(isDraining), \(sql: clock)
                 )
                 ON CONFLICT (scheduler, worker) DO UPDATE SET
-                    definitions = excluded.definitions, clock_offset_ms = excluded.clock_offset_ms,
-                    is_draining = excluded.is_draining, seen_ms = excluded.seen_ms
+                definitions = excluded.definitions, offer_id = excluded.offer_id, clock_offset_ms = excluded.clock_offset_ms,
+                is_draining = excluded.is_draining, seen_ms = excluded.seen_ms
                 """
-            )
-            let age = LedgerWorkers.longestAgeForWorkers
-            return try Self.workers(of: scheduler, within: age, in: transaction, known)
-        }
-    }
-
-    func lastForget(of scheduler: String) async throws -> UnixTime? {
-        try await database.read { try $0.row(Self.lastForget(in: scheduler))?.get("seen_ms") }
-    }
-
-    func workers(of scheduler: String) async throws -> LedgerWorkers {
-        try await database.read { [known] transaction in
-            try Self.workers(of: scheduler, within: LedgerWorkers.longestAge, in: transaction, known)
-        }
-    }
-
-    private static func workers(
-        of scheduler: String,
-        within age: Duration,
-        in transaction: any SQLTransaction,
-        _ known: KnownRecords
-    ) throws -> LedgerWorkers {
-        let rows = try transaction.rows(
-            """
-            SELECT worker, definitions, clock_offset_ms, is_draining, seen_ms, \(sql: transaction.dialect.clock) AS now,
-                (\(sql: lastForget(in: scheduler))) AS last_forget
-            FROM schedule_workers
-            WHERE scheduler = \(scheduler) AND seen_ms >= \(sql: transaction.dialect.clock) - \(age.milliseconds)
-            ORDER BY worker
-            """
-        )
-        // Told with the reports, which saves a question every few seconds; none of them is from later than now.
-        let now = try rows.last?.get("now") ?? transaction.time()
+            } else {
+                """
+                UPDATE schedule_workers SET clock_offset_ms = \(worker.clockOffset), is_draining = \(isDraining), seen_ms = \(sql: clock)
+                WHERE scheduler = \(scheduler) AND worker = \(worker.worker) AND offer_id = \(worker.offerID)
+                """
+            }
+        let rows: [[SQLRow]] = try await database.pipeline([
+            heartbeat,
+            "UPDATE schedule_state SET counter = counter + 1 WHERE scheduler = \(scheduler) AND counter >= \(counter ?? .max)",
+            "SELECT state, counter FROM schedule_state WHERE scheduler = \(scheduler)",
+            workers(of: scheduler, within: LedgerWorkers.longestAgeForWorkers, offer: "NULL"),
+            "SELECT \(sql: clock) AS now",
+        ])
         return LedgerWorkers(
-            now: now,
-            reports: try rows.map { try WorkerReport($0, known) },
-            lastForget: try rows.last?.get("last_forget", as: UnixTime?.self)
+            now: try rows[4][0].get("now"),
+            reports: try rows[3].map(report),
+            state: try known.state(rows[2].first?.get("state")),
+            counter: try rows[2].first?.get("counter") ?? 0
         )
     }
 
-    /// Stores the time under a name that no scheduler can have, which needs no migration, and which older releases neither read nor purge.
-    static func recordForget(in scheduler: String, _ transaction: any SQLTransaction) throws {
-        try transaction.run(
-            """
-            INSERT INTO schedule_workers (scheduler, worker, definitions, clock_offset_ms, is_draining, seen_ms)
-            VALUES ('/forgotten', \(scheduler), '{}', 0, 1, \(sql: transaction.dialect.clock))
-            ON CONFLICT (scheduler, worker) DO UPDATE SET seen_ms = excluded.seen_ms
-            """
+    func workers(of scheduler: String, within age: Duration) async throws -> LedgerWorkers {
+        let rows: [[SQLRow]] = try await database.pipeline(
+            [
+                workers(of: scheduler, within: age, offer: "definitions"),
+                "SELECT \(sql: database.dialect.clock) AS now",
+            ],
+            .reading
         )
+        return LedgerWorkers(now: try rows[1][0].get("now"), reports: try rows[0].map(report))
     }
 
-    static func lastForget(in scheduler: String) -> SQL {
-        "SELECT seen_ms FROM schedule_workers WHERE scheduler = '/forgotten' AND worker = \(scheduler)"
+    private func workers(of scheduler: String, within age: Duration, offer: SQL) -> SQL {
+        """
+        SELECT worker, \(sql: offer) AS offer, offer_id, clock_offset_ms, is_draining, seen_ms FROM schedule_workers
+        WHERE scheduler = \(scheduler) AND seen_ms >= \(sql: database.dialect.clock) - \(age.milliseconds) ORDER BY worker
+        """
+    }
+
+    private func report(in row: SQLRow) throws -> WorkerReport {
+        var report: WorkerReport = WorkerReport(
+            worker: try row.get("worker"),
+            clockOffset: try row.get("clock_offset_ms"),
+            offerID: try row.get("offer_id"),
+            isDraining: try row.get("is_draining") == 1 ? true : nil,
+            seen: try row.get("seen_ms")
+        )
+        let text: String? = try row.get("offer")
+        if report.offerID == nil {
+            report.firstFormat = text
+        } else {
+            report.offer = try text.map { try known.offer($0, of: report.worker) }
+        }
+        return report
     }
 
     /// Deletes what workers said that are gone for long.
@@ -80,18 +80,5 @@ extension SQLLedger {
             let end: SQL = "\(sql: transaction.dialect.clock) - \(LedgerWorkers.longestAge.milliseconds)"
             try transaction.run("DELETE FROM schedule_workers WHERE scheduler = \(scheduler) AND seen_ms < \(sql: end)")
         }
-    }
-}
-
-extension WorkerReport {
-    fileprivate init(_ row: SQLRow, _ known: KnownRecords) throws {
-        let (name, definitions): (String, String) = (try row.get("worker"), try row.get("definitions"))
-        self.init(
-            worker: name,
-            clockOffset: try row.get("clock_offset_ms"),
-            definitions: try known.definitions(definitions, of: name),
-            seen: try row.get("seen_ms"),
-            isDraining: try row.get("is_draining") == 1 ? true : nil
-        )
     }
 }

@@ -43,43 +43,56 @@ struct SQLLedger: LedgerStorage {
 
     func schedulers() async throws -> Set<String> {
         try await database.read { transaction in
-            Set(try transaction.rows("SELECT DISTINCT scheduler FROM schedule_tasks").map { try $0.get("scheduler") })
+            let query: SQL = "SELECT scheduler FROM schedule_tasks UNION SELECT scheduler FROM schedule_state"
+            return Set(try transaction.rows(query).map { try $0.get("scheduler") })
         }
     }
 
-    func tasks(of scheduler: String, named names: Set<String>?) async throws -> LedgerTasks {
-        try await database.read { [known] transaction in
-            let asked = ContinuousClock.now
-            // Read before the records, so that what was decided by that time is in them.
-            let now: UnixTime = try transaction.time()
-            known.observe(now, asked: asked)
-            if names?.isEmpty == true { return LedgerTasks(now: now, records: [:]) }
-            let condition: SQL =
-                try names.map { "AND \(sql: try transaction.dialect.isOne("task", of: $0))" } ?? ""
-            let rows = try transaction.rows(
-                """
-                SELECT task, record, \(sql: Self.version(transaction.dialect)) AS version FROM schedule_tasks
-                WHERE scheduler = \(scheduler) \(sql: condition)
-                """
-            )
-            let records = try rows.map { row in
-                (try row.get("task", as: String.self), try row.get("record", as: String.self), try row.version())
+    func tasks(of scheduler: String, _ selection: TaskSelection) async throws -> LedgerTasks {
+        let dialect: SQLDialect = database.dialect
+        func query(_ condition: SQL) -> SQL {
+            "SELECT \(sql: Self.taskColumns(dialect)) FROM schedule_tasks WHERE scheduler = \(scheduler) AND \(sql: condition)"
+        }
+        let queries: [SQL] =
+            switch selection {
+            case .all: [query("true")]
+            case .only(let identifiers): [query(try dialect.isOne("task", of: identifiers))]
+            case .overdue(let age, let others):
+                [
+                    query("next_ms <= (SELECT \(sql: dialect.clock)) - \(age.milliseconds)"),
+                    query(try dialect.isOne("task", of: others)),
+                ]
             }
-            return known.tasks(records, of: scheduler, at: now)
-        }
+        let asked: ContinuousClock.Instant = .now
+        // Read before the records, so that what was decided by that time is in them.
+        let head: SQL =
+            "SELECT \(sql: dialect.clock) AS now, (SELECT state FROM schedule_state WHERE scheduler = \(scheduler)) AS state"
+        let rows: [[SQLRow]] = try await database.pipeline([head] + queries, .reading)
+        let now: UnixTime = try rows[0][0].get("now")
+        known.observe(now, asked: asked)
+        var tasks: LedgerTasks = try Self.tasks(in: rows.dropFirst().flatMap(\.self), of: scheduler, at: now, known)
+        tasks.state = try known.state(rows[0][0].get("state"))
+        return tasks
     }
 
-    func forget(_ task: TaskKey) async throws -> Bool {
+    static func taskColumns(_ dialect: SQLDialect) -> SQL { "task, record, \(sql: version(dialect)) AS version" }
+
+    static func tasks(in rows: [SQLRow], of scheduler: String, at now: UnixTime, _ known: KnownRecords) throws
+        -> LedgerTasks
+    {
+        known.tasks(
+            try rows.map { (try $0.get("task"), try $0.get("record"), try $0.version()) },
+            of: scheduler,
+            at: now
+        )
+    }
+
+    func clearAccount(of task: TaskKey) async throws {
         // Most of a long account goes before, in steps.
         _ = try await purge(task, endedBefore: UnixTime(milliseconds: .max))
-        return try await database.write { transaction in
-            let count = try transaction.run("DELETE FROM schedule_tasks WHERE \(sql: task.condition)")
+        try await database.write { transaction in
             try transaction.run("DELETE FROM schedule_runs WHERE \(sql: task.condition)")
             try transaction.run("DELETE FROM schedule_omissions WHERE \(sql: task.condition)")
-            guard count > 0 else { return false }
-            try Self.recordForget(in: task.scheduler, transaction)
-            try transaction.announceChange(of: task.topic)
-            return true
         }
     }
 
@@ -116,14 +129,12 @@ extension SQLLedger {
         _ decision: (inout TaskRecord?, LedgerReading) throws -> Answer
     ) throws -> (Answer, (change: RecordChange, version: KnownRecords.Version?)?) {
         let asked = ContinuousClock.now
-        let (kept, now) = try lock(task, in: transaction, known)
+        let (kept, now) = try lockRow(of: task, in: transaction, known) ?? (nil, transaction.time())
         known.observe(now, asked: asked)
         // Asked behind the lock, which may have been waited for.
         let former = try identifier.flatMap { try newestRun(of: $0, task, in: transaction) }
         var decided = kept
-        let lastForget: UnixTime? =
-            try kept == nil ? transaction.row(Self.lastForget(in: task.scheduler))?.get("seen_ms") : nil
-        let answer = try decision(&decided, LedgerReading(now: now, former: former, lastForget: lastForget))
+        let answer = try decision(&decided, LedgerReading(now: now, former: former))
         guard let decided, decided != kept || known.isInDoubt(task) else { return (answer, nil) }
         let change = try RecordChange(decided, of: task, isNew: kept == nil, at: now)
         var version: KnownRecords.Version?
@@ -135,22 +146,6 @@ extension SQLLedger {
     }
 
     /// Keeps others from deciding about a task until the end of the transaction, and then reads the record and the clock.
-    private static func lock(
-        _ task: TaskKey,
-        in transaction: any SQLTransaction,
-        _ known: KnownRecords
-    ) throws -> (TaskRecord?, UnixTime) {
-        if let kept = try lockRow(of: task, in: transaction, known) { return kept }
-        // What is not there cannot be locked by its row. SQLite has one writer at a time anyway.
-        if transaction.dialect == .postgreSQL {
-            let name = "\(task.scheduler)/\(task.task)"
-            // The second number keeps it apart from other uses of these locks.
-            _ = try transaction.rows("SELECT pg_advisory_xact_lock(hashtextextended(\(name), 5120931846027))")
-            if let kept = try lockRow(of: task, in: transaction, known) { return kept }
-        }
-        return (nil, try transaction.time())
-    }
-
     private static func lockRow(
         of task: TaskKey,
         in transaction: any SQLTransaction,

@@ -18,14 +18,19 @@ extension ScheduleLedger {
     )] {
         try StorageError.requireValid(limit: limit)
         let start: UnixTime = UnixTime(start)
-        if let sql = storage as? SQLLedger { return try await sql.failures(of: scheduler, since: start, limit: limit) }
+        let records: [String: TaskRecord] = try await tasks(of: scheduler).records
+        if let sql = storage as? SQLLedger {
+            return try await sql.failures(of: scheduler, since: start, limit: limit).map {
+                (records[$0]?.name ?? $0, $1)
+            }
+        }
         var found: [(task: String, run: RunRecord)] = []
-        for (task, record) in try await storage.tasks(of: scheduler, named: nil).records
+        for (task, record) in records
         where record.last?.endTime ?? start >= start {
             // A backfill or a long run can be scheduled for any earlier time.
             try await scanAccount(of: task, in: scheduler, since: nil) { entry in
                 guard let run = entry.attempt, run.needsAttention, run.endTime ?? start >= start else { return }
-                found.append((task, run))
+                found.append((record.name, run))
             }
         }
         return Array(found.sorted { $0.run.endTime ?? start > $1.run.endTime ?? start }.prefix(limit))

@@ -3,30 +3,46 @@
 import Redlock
 
 extension ScheduleLedger {
-    /// Skips everything that may have run since the backup from which the ledger was restored.
+    /// Makes this the ledger of a scheduler, and skips everything that may have run under another one or since a backup.
     ///
-    /// - Returns: how many runs that is.
-    package func skipAfterRestore(_ task: String, in scheduler: String) async throws -> Int {
-        try await decide(task, scheduler) { record, reading, timetable in
-            record.skipAfterRestore(at: reading.now, by: try timetable())
-        }
+    /// Workers start nothing with a new or emptied ledger until this is called. Afterwards, those of any other ledger stop.
+    ///
+    /// - Returns: how many runs were skipped, by task name.
+    /// - Throws: ``ScheduleError`` if a task cannot be read or its schedule cannot be evaluated; `StorageError`.
+    @discardableResult
+    public func afterRestore(_ scheduler: String) async throws -> [String: Int] {
+        try await afterRestore(scheduler, replacing: nil, opening: nil)
     }
-}
 
-extension TaskRecord {
-    mutating func skipAfterRestore(at now: UnixTime, by timetable: Timetable) -> Int {
-        var count: Int = backfillCount(by: timetable)
-        backfills = []
-        open += retirement?.pendingRuns ?? []
-        retirement?.pendingRuns?.removeAll()
-        for index in open.indices where open[index].due <= now { open[index].isOnlyAttempt = true }
-        for run in open where run.due <= now {
-            end(run, as: .interrupted(reason: "the ledger was restored, and the outcome is unknown"), at: now)
-            count += 1
+    /// - Parameters:
+    ///   - scheduler: the name of the scheduler.
+    ///   - generation: nothing changes unless the ledger still has it, so that only one worker reacts to a restore.
+    ///   - incident: what that worker reports.
+    func afterRestore(_ scheduler: String, replacing generation: Int64?, opening incident: ScheduleIncident?)
+        async throws
+        -> [String: Int]
+    {
+        while true {
+            let tasks: LedgerTasks = try await tasks(of: scheduler)
+            if let problem = tasks.problems.values.first { throw problem }
+            let counts: [String: Int]? = try await storage.decide(in: scheduler, about: Set(tasks.records.keys)) {
+                [timetables] deployment in
+                guard deployment.state.generation == generation ?? deployment.state.generation else { return [:] }
+                guard deployment.state.version == tasks.state.version else { return nil }
+                var counts: [String: Int] = [:]
+                for (id, var record) in deployment.records {
+                    let timetable: Timetable = try timetables.timetable(of: id, by: record.definition)
+                    let count: Int = record.skipAfterRestore(at: deployment.now, by: timetable)
+                    if !record.isRetired { counts[record.name] = count }
+                    record.conclude(at: deployment.now, by: timetable)
+                    deployment.records[id] = record
+                }
+                deployment.state.version += 1
+                deployment.state.generation = max(deployment.now.milliseconds, deployment.state.generation + 1)
+                deployment.state.incidents += incident.map { [$0] } ?? []
+                return counts
+            }
+            if let counts { return counts }
         }
-        // Older versions cannot read a new reason.
-        leaveOutDue(because: .paused, at: now, by: timetable)
-        for case .omission(let omission) in news where pause == nil { count += omission.count }
-        return count
     }
 }

@@ -3,7 +3,17 @@
 package import Redlock
 
 extension ScheduleLedger {
-    /// Visits each entry of a task's account once, newest first, with one page in memory at a time.
+    /// The newest entry in the account of a task.
+    package func newestEntry(of task: TaskStatus, in scheduler: String) async throws -> AccountEntry? {
+        try await storage.account(
+            of: TaskKey(scheduler: scheduler, task: task.identifier),
+            since: nil,
+            through: nil,
+            limit: 1
+        ).first
+    }
+
+    /// Visits each entry in the account of the task with an ID once, newest first, with one page in memory at a time.
     ///
     /// - Throws: `StorageError`.
     package func scanAccount(

@@ -16,7 +16,10 @@ import Redlock
 /// It is also what operators look at, and through which they pause a task or have it run now. A ledger can be shared by many
 /// schedulers; what they do does not mix.
 public struct ScheduleLedger: Sendable {
-    package static let schema = Schema("schedule", SQLLedger.migrations + [SQLLedger.outputTable])
+    package static let schema = Schema(
+        "schedule",
+        SQLLedger.migrations + [SQLLedger.outputTable, SQLLedger.stateAndQueue]
+    )
 
     /// Whether a server has a ledger; nothing is written.
     package static func exists(in server: RedisDataServer) async throws -> Bool {
@@ -29,6 +32,8 @@ public struct ScheduleLedger: Sendable {
     let storage: any LedgerStorage
     /// Workers with this ledger use them as well.
     let timetables: Timetables
+    /// False if it ends with the process, so that the lock servers need not know it.
+    var isPersistent: Bool = true
 
     /// - Parameter zones: what is not to be read from the time zone database of this machine, by names.
     package init(_ storage: any LedgerStorage, zones: [String: TimeZoneRules] = [:]) {
@@ -62,7 +67,11 @@ public struct ScheduleLedger: Sendable {
     }
 
     /// A ledger that ends with this process, for tests.
-    public static func inMemory() -> ScheduleLedger { ScheduleLedger(MemoryLedger()) }
+    public static func inMemory() -> ScheduleLedger {
+        var ledger: ScheduleLedger = ScheduleLedger(MemoryLedger())
+        ledger.isPersistent = false
+        return ledger
+    }
 }
 
 // MARK: - Looking
@@ -75,40 +84,36 @@ extension ScheduleLedger {
         try await storage.schedulers().sorted()
     }
 
-    /// The tasks of a scheduler, by their names, without those that ``problems(of:)`` is about.
+    /// The tasks of a scheduler, by their names, without retired ones and those that ``problems(of:)`` is about.
     ///
     /// - Throws: `StorageError`.
     public func status(of scheduler: String) async throws -> [TaskStatus] {
-        let tasks = try await storage.tasks(of: scheduler, named: nil)
-        let renames = TaskRenames(tasks.records)
-        return tasks.records.keys.sorted().compactMap { status(of: $0, among: tasks, renames) }
+        let tasks: LedgerTasks = try await tasks(of: scheduler)
+        return tasks.records.filter { !$1.isRetired || $1.isRunning }.map { status($0, $1, at: tasks.now) }
+            .sorted { ($0.name, $0.identifier) < ($1.name, $1.identifier) }
     }
 
-    /// The task that continues a line after its edits.
+    /// The task that has or had a name, even if it is retired.
     package func status(of task: String, in scheduler: String) async throws -> TaskStatus? {
-        let tasks = try await tasks(following: task, in: scheduler)
-        let renames = TaskRenames(tasks.records)
-        return status(of: renames.currentName(of: task), among: tasks, renames)
+        try await find(task, in: scheduler).map { status($0.key.task, $0.record, at: $0.now) }
     }
 
-    private func status(of name: String, among tasks: LedgerTasks, _ renames: TaskRenames) -> TaskStatus? {
-        guard name != WorkerProblem.recordName, let record = tasks.records[name] else { return nil }
-        let timetable: Timetable? = try? timetables.timetable(of: name, by: record.definition)
-        return TaskStatus(name, record, at: tasks.now, by: timetable, successor: renames.successor(of: name))
+    func status(_ id: String, _ record: TaskRecord, at now: UnixTime) -> TaskStatus {
+        TaskStatus(id, record, at: now, by: try? timetables.timetable(of: id, by: record.definition))
     }
 
     /// Why this version cannot read what the ledger has of some tasks, by their names: a newer one wrote it.
     ///
     /// - Throws: `StorageError`.
     public func problems(of scheduler: String) async throws -> [String: ScheduleError] {
-        try await storage.tasks(of: scheduler, named: nil).problems
+        try await tasks(of: scheduler).problems
     }
 
     /// The workers of a scheduler that have told the ledger within a day that they are there, by their names.
     ///
     /// - Throws: `StorageError`.
     public func workers(of scheduler: String) async throws -> [WorkerStatus] {
-        let workers = try await storage.workers(of: scheduler)
+        let workers = try await storage.workers(of: scheduler, within: LedgerWorkers.longestAge)
         return workers.reports.compactMap { WorkerStatus($0, at: workers.now) }.sorted { $0.name < $1.name }
     }
 
@@ -127,7 +132,7 @@ extension ScheduleLedger {
         limit: Int = 100
     ) async throws -> [AccountEntry] {
         try StorageError.requireValid(limit: limit)
-        let key = TaskKey(scheduler: scheduler, task: task)
+        guard let key = try await find(task, in: scheduler)?.key else { return [] }
         return try await storage.account(of: key, since: start.map(UnixTime.init), through: nil, limit: limit)
     }
 }
@@ -141,15 +146,23 @@ extension ScheduleLedger {
     ///
     /// - Throws: ``ScheduleError`` with `unknownTask`, or if this host cannot tell the times of the schedule; `StorageError`.
     public func undecided(of task: String, in scheduler: String) async throws -> [AccountEntry] {
-        let tasks = try await storage.tasks(of: scheduler, named: [task])
-        if let problem = tasks.problems[task] { throw problem }
-        guard let record = tasks.records[task] else { throw Self.unknownTask(task, scheduler) }
-        let timetable = try timetables.timetable(of: task, by: record.definition)
-        return record.undecided(at: tasks.now, by: timetable).newest(.max, since: nil)
+        guard let (key, record, now) = try await find(task, in: scheduler) else {
+            throw Self.unknownTask(task, scheduler)
+        }
+        let timetable = try timetables.timetable(of: key.task, by: record.definition)
+        return record.undecided(at: now, by: timetable).newest(.max, since: nil)
     }
 
-    private static func unknownTask(_ task: String, _ scheduler: String) -> ScheduleError {
-        ScheduleError(.unknownTask, "the scheduler \"\(scheduler)\" has no task \"\(task)\" in this ledger")
+    /// How far the run has come that was triggered with a key.
+    ///
+    /// - Returns: its newest attempt; nil if the ledger has none, or no longer.
+    /// - Throws: `StorageError`.
+    public func triggeredRun(of task: String, in scheduler: String, key: String) async throws -> RunRecord? {
+        guard let task = try await find(task, in: scheduler)?.key else { return nil }
+        let identifier: String = TaskRecord.triggerIdentifier(key)
+        return try await storage.decide(about: task, lookingUp: identifier) { record, reading in
+            record?.unfinishedRun(identifier) ?? reading.former
+        }
     }
 }
 
@@ -168,7 +181,7 @@ extension ScheduleLedger {
     /// Triggers a task, unless its last run has the key; unlike the history, that is never purged.
     package func triggerOnce(_ task: String, in scheduler: String, key: String) async throws {
         let identifier: String = TaskRecord.triggerIdentifier(key)
-        try await decide(task, scheduler, lookingUp: identifier) { record, reading, _ in
+        try await change(task, scheduler, lookingUp: identifier) { record, reading, _ in
             guard record.last?.occurrence.identifier != identifier else { return }
             guard reading.former == nil, record.unfinishedRun(identifier) == nil else { return }
             // Queued even behind an open run, whose worker may have died in a reboot.
@@ -229,7 +242,11 @@ extension ScheduleLedger {
     ///
     /// - Throws: ``ScheduleError`` with `unknownTask`; `StorageError`.
     public func adopt(_ task: String, in scheduler: String) async throws {
-        try await change(task, scheduler) { record, reading, _ in record.adoptDefinitionOfWorkers(at: reading.now) }
+        guard let id = try await find(task, in: scheduler)?.key.task else { throw Self.unknownTask(task, scheduler) }
+        try await storage.decide(in: scheduler, about: [id]) { deployment in
+            deployment.records[id]?.adoptDefinitionOfWorkers(at: deployment.now)
+            deployment.state.version += 1
+        }
     }
 
     /// Has the times of a range run again, one after the other, while nothing else of the task is due.
@@ -292,51 +309,6 @@ extension ScheduleLedger {
             let timetable = try timetable()
             defer { record.backfills = [] }
             return record.backfillCount(by: timetable)
-        }
-    }
-
-    /// Deletes a task with its account.
-    ///
-    /// Workers whose code has it add it again as a new one, of whose past nothing is due.
-    ///
-    /// - Returns: whether there was such a task.
-    /// - Throws: `StorageError`.
-    @discardableResult
-    public func forget(_ task: String, in scheduler: String) async throws -> Bool {
-        try await deleteOutput(of: TaskKey(scheduler: scheduler, task: task))
-        return try await storage.forget(TaskKey(scheduler: scheduler, task: task))
-    }
-
-    /// Deletes what ended long ago from the account; nothing runs again for that.
-    ///
-    /// Workers do so by themselves, see ``SchedulerConfiguration/accountLife``.
-    ///
-    /// - Returns: how many entries there were.
-    /// - Throws: `StorageError`, with `invalidArgument` unless the age is above 0.
-    @discardableResult
-    public func purge(_ scheduler: String, olderThan age: Duration) async throws -> Int {
-        guard age > .zero else { throw StorageError(.invalidArgument, "a purge needs an age above 0") }
-        let now = try await storage.tasks(of: scheduler, named: []).now
-        return try await storage.purge(scheduler, endedBefore: now - age)
-    }
-
-    /// - Parameter decision: is given the record, and what makes its timetable, which this host may be unable to.
-    @discardableResult
-    func decide<Answer: Sendable>(
-        _ task: String,
-        _ scheduler: String,
-        lookingUp identifier: String? = nil,
-        _ decision:
-            @escaping @Sendable (inout TaskRecord, LedgerReading, () throws -> Timetable) throws -> Answer
-    ) async throws -> Answer {
-        let timetables = self.timetables
-        let key = TaskKey(scheduler: scheduler, task: task)
-        return try await storage.decide(about: key, lookingUp: identifier) { record, reading in
-            guard var known = record else { throw Self.unknownTask(task, scheduler) }
-            let definition = known.definition
-            let answer = try decision(&known, reading) { try timetables.timetable(of: task, by: definition) }
-            record = known
-            return answer
         }
     }
 }

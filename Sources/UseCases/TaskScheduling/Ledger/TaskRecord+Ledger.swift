@@ -26,7 +26,7 @@ extension TaskRecord {
         }
     }
 
-    /// Whether workers are to read it at once: an operator or a deploy has changed it, or the worker of a run has left it to others.
+    /// Whether workers are to read it at once: an operator has changed it, or the worker of a run has left it to others.
     ///
     /// Claims and other ends of runs are none of that.
     func calls(forAttentionAfter former: TaskRecord?) -> Bool {
@@ -38,7 +38,7 @@ extension TaskRecord {
         }
         let isCancelled: Bool =
             open.count { $0.isCancelRequested == true } > former.open.count { $0.isCancelRequested == true }
-        return isLeftToOthers || isCancelled || definitionState != former.definitionState || pause != former.pause
+        return isLeftToOthers || isCancelled || pause != former.pause
             || backfills.contains { backfill in !former.backfills.contains { $0.key == backfill.key } }
             || open.contains { $0.occurrence.origin == .trigger && !formerTriggers.contains($0.occurrence) }
     }
@@ -46,7 +46,7 @@ extension TaskRecord {
     // MARK: Text
 
     /// Is raised when older versions of the code would misunderstand, or lose, what is new in the text.
-    private static let textVersion = 1
+    private static let textVersion = 2
 
     /// A record with the version of its text beside its own keys.
     private struct Kept: Codable {
@@ -63,11 +63,11 @@ extension TaskRecord {
         init(from decoder: any Decoder) throws {
             let container = try decoder.container(keyedBy: Key.self)
             let version = try container.decode(Int.self, forKey: .version)
-            guard version <= textVersion else {
+            guard version == textVersion else {
                 throw DecodingError.dataCorruptedError(
                     forKey: .version,
                     in: container,
-                    debugDescription: "a newer version of this package wrote it"
+                    debugDescription: "another version of this package wrote it"
                 )
             }
             record = try TaskRecord(from: decoder)
@@ -156,10 +156,4 @@ extension LedgerWorkers {
     static let longestAge = Duration.seconds(86_400)
     /// For how long other workers are told: what is older plays no part in what they decide, and may be much.
     static let longestAgeForWorkers = Duration.seconds(3_600)
-
-    /// Without what is older than that.
-    func heard(within age: Duration) -> LedgerWorkers {
-        let recent: [WorkerReport] = reports.filter { $0.seen.map { now - $0 <= age } ?? false }
-        return LedgerWorkers(now: now, reports: recent, lastForget: lastForget)
-    }
 }

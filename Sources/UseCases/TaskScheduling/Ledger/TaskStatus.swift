@@ -22,7 +22,7 @@ public struct TaskStatus: Hashable, Sendable {
     public let next: Date?
     /// Up to when all times of its schedule are done with.
     ///
-    /// That is far ahead if the clock of the ledger once was; ``ScheduleLedger/resume(_:in:isCatchingUp:)`` has the task go on.
+    /// That is far ahead if the clock of the ledger once was; ``ScheduleLedger/forget(_:in:)`` has the task go on.
     public let doneThrough: Date
     /// Since when it is paused; nil if it is not.
     public let pausedSince: Date?
@@ -49,12 +49,19 @@ public struct TaskStatus: Hashable, Sendable {
     package let source: TaskSource?
     /// Whether its crontab line is gone.
     package let isRetired: Bool
-    /// The task that continues its line after an edit.
-    package let successor: String?
+    /// The key of its record and its history.
+    package let identifier: String
+    private let definition: TaskDefinition
 
-    init(_ name: String, _ record: TaskRecord, at now: UnixTime, by timetable: Timetable?, successor: String? = nil) {
-        self.name = name
-        (source, isRetired, self.successor) = (record.source, record.isRetired, successor)
+    /// Whether a worker has another version of it than the one in effect.
+    package func differs(on worker: WorkerStatus) -> Bool {
+        guard let entry = worker.offer.tasks[name] else { return false }
+        return entry != Offer.Entry(digest: definition.digest, revision: revision, line: source?.digest)
+    }
+
+    init(_ identifier: String, _ record: TaskRecord, at now: UnixTime, by timetable: Timetable?) {
+        (self.identifier, name, definition) = (identifier, record.name, record.definition)
+        (source, isRetired) = (record.source, record.isRetired)
         schedule = record.definition.schedule
         revision = record.revision
         doneThrough = record.cursor.time.date
@@ -73,7 +80,7 @@ public struct TaskStatus: Hashable, Sendable {
 extension TaskRecord {
     /// When it runs next by its schedule, if nothing is in the way.
     fileprivate func nextTime(at now: UnixTime, by timetable: Timetable) -> UnixTime? {
-        guard pause == nil else { return nil }
+        guard !isSuspended else { return nil }
         if isFull {
             // It is due some time after the end, which is not known.
             if timetable.countsFromEnd { return nil }

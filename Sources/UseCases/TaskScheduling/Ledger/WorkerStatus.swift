@@ -21,6 +21,7 @@ public struct WorkerStatus: Hashable, Sendable {
     /// The names of the tasks that its code has.
     public let tasks: [String]
     package let isDraining: Bool
+    let offer: Offer
 
     init?(_ report: WorkerReport, at now: UnixTime) {
         guard let seen = report.seen else { return nil }
@@ -29,6 +30,7 @@ public struct WorkerStatus: Hashable, Sendable {
         self.seen = seen.date
         silence = now - seen
         clockOffset = .milliseconds(report.clockOffset)
-        tasks = report.definitions.keys.filter { $0 != WorkerProblem.recordName }.sorted()
+        offer = report.offer ?? Offer()
+        tasks = offer.tasks.keys.sorted()
     }
 }

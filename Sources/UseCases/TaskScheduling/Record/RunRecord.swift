@@ -111,6 +111,8 @@ public struct Omission: Hashable, Sendable, Codable {
         case paused
         /// A new definition came before it could start.
         case superseded
+        /// The ledger was restored or replaced, so that it is unknown whether it ran.
+        case restored
     }
 
     /// The first time that did not run.
@@ -132,6 +134,7 @@ extension Omission.Reason {
         case .missed: "no worker could start it in time"
         case .paused: "the task was paused"
         case .superseded: "a new definition of the task leaves it out"
+        case .restored: "the ledger was restored, and the outcome is unknown"
         }
     }
 }

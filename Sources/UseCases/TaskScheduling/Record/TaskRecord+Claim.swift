@@ -10,8 +10,8 @@ enum ClaimAnswer: Hashable, Sendable {
     case nothing
     /// The grant is too old, or has begun an attempt already: only this token and higher ones can claim.
     case stale(FencingToken)
-    /// The ledger has a higher revision than the code of the worker.
-    case outdated(revision: Int)
+    /// The worker's version of the task is not the one in effect.
+    case outdated
 }
 
 extension TaskRecord {
@@ -23,30 +23,25 @@ extension TaskRecord {
     mutating func claim(
         _ holder: RunRecord.Holder,
         revision codeRevision: Int? = nil,
+        line: TaskSource? = nil,
         at now: UnixTime,
         by timetable: Timetable
     ) -> ClaimAnswer {
         if let mine = open.first(where: { $0.holder?.attemptIdentifier == holder.attemptIdentifier }) {
             return .run(mine)
         }
-        if let revision, codeRevision ?? 0 < revision {
-            return .outdated(revision: revision)
-        }
+        guard accepts(revision: codeRevision, line: line?.digest) else { return .outdated }
         let lock = holder.slot ?? -1
         if let lowest = tokens[lock], holder.token < lowest { return .stale(lowest) }
         tokens[lock] = holder.token
         let lost = open.filter { $0.state == .running && $0.slot == holder.slot }
         for run in lost { end(run, as: .lost, at: now) }
         if !lost.isEmpty { leaveOutDueSinceLoss(at: now, by: timetable) }
-        if pause == nil {
-            skipEndedPauses(at: now, by: timetable)
-            takeDue(at: now, by: timetable)
-        }
+        if pause == nil { takeDue(at: now, by: timetable) }
         keepNewest(at: now)
         let ready = startable().filter { $0.slot == holder.slot && open[$0.index].due <= now }
         guard let index = ready.min(by: { open[$0.index].due < open[$1.index].due })?.index else { return .nothing }
         tokens[lock] = FencingToken(rawValue: holder.token.rawValue + 1)
-        if lastStarted != nil { lastStarted = lastTaken }
         open[index].state = .running
         open[index].holder = holder
         open[index].formerSlot = nil
@@ -54,12 +49,24 @@ extension TaskRecord {
         return .run(open[index])
     }
 
+    /// Whether a worker may start the task with this revision and this digest of a crontab line.
+    func accepts(revision codeRevision: Int?, line: String?) -> Bool {
+        !isRetired && codeRevision ?? 0 >= revision ?? 0 && line == source?.digest
+    }
+
+    /// Ends an attempt whose lock another worker has acquired.
+    mutating func abandon(_ attempt: String, at now: UnixTime, by timetable: Timetable?) {
+        guard let run = open.first(where: { $0.holder?.attemptIdentifier == attempt }) else { return }
+        end(run, as: .lost, at: now)
+        if let timetable { leaveOutDueSinceLoss(at: now, by: timetable) }
+    }
+
     /// Leaves out what was due while the worker of a run was gone that is repeated now: later it would seem that it still ran.
     private mutating func leaveOutDueSinceLoss(at now: UnixTime, by timetable: Timetable) {
         let leavesOut = [.skip, .allow].contains(definition.whileRunning.rule)
         // What still runs has its own say at its end.
         let isAlone = !open.contains { $0.state == .running }
-        guard leavesOut, isAlone, isFull, pause == nil, !timetable.countsFromEnd else { return }
+        guard leavesOut, isAlone, isFull, !isSuspended, !timetable.countsFromEnd else { return }
         leaveOutDue(because: .workerLost, at: now, by: timetable)
     }
 

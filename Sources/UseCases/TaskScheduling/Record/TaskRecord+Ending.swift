@@ -70,7 +70,7 @@ extension TaskRecord {
         guard let run = own else { return false }
         let wasFull = isFull
         end(run, as: ending, at: now)
-        if let timetable, wasFull, !isFull, pause == nil { takeOverlapped(by: run, at: now, by: timetable) }
+        if let timetable, wasFull, !isFull, !isSuspended { takeOverlapped(by: run, at: now, by: timetable) }
         return true
     }
 

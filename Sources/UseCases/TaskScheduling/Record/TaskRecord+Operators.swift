@@ -35,8 +35,7 @@ extension TaskRecord {
 
     /// Has nothing start any more but what an operator asks for; what runs goes on.
     mutating func pause(note: String?, at now: UnixTime) {
-        if isRetired { retirement = retirement ?? Retirement(time: now) }
-        pause = Pause(since: operatorPause?.since ?? now, note: note ?? operatorPause?.note)
+        pause = Pause(since: pause?.since ?? now, note: note ?? pause?.note)
     }
 
     /// Ends the pause.
@@ -44,11 +43,9 @@ extension TaskRecord {
     /// - Parameter isCatchingUp: whether the times at which the task was due meanwhile count as if no worker could have started it;
     ///   otherwise they are left out.
     mutating func resume(isCatchingUp: Bool, at now: UnixTime, by timetable: Timetable) {
-        guard let former = pause else { return }
-        let isRemembered: Bool = !isCatchingUp && source != nil && operatorPause != nil
-        pause = isRetired ? Pause(since: former.since, note: Self.retirementNote) : nil
-        if !isCatchingUp, pause == nil {
-            skipEndedPauses(at: former.since, by: timetable)
+        guard let former = pause.take() else { return }
+        if !isCatchingUp { settled = max(settled, now) }
+        if !isCatchingUp, !isRetired {
             // What was due before the pause has nothing to do with it.
             if isFull {
                 takeOverlapped(by: nil, at: former.since, by: timetable)
@@ -57,7 +54,6 @@ extension TaskRecord {
             }
             leaveOutDue(because: .paused, at: now, by: timetable)
         }
-        if isRemembered { remember(endedPause: min(former.since, now)...now) }
     }
 
     /// Has the definition count that all live workers have, as soon as they have the same one.

@@ -6,6 +6,7 @@ extension TaskRecord {
     /// What the account will say of the times that are due by now and are not in it yet: the next claim, or the end of the run or of
     /// the pause that is in the way, writes it down.
     func undecided(at now: UnixTime, by timetable: Timetable) -> [AccountEntry] {
+        guard !isRetired else { return [] }
         var record = self
         if pause != nil {
             record.leaveOutDue(because: .paused, at: now, by: timetable)

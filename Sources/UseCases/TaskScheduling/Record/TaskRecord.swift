@@ -29,6 +29,35 @@ package struct TaskRecord: Hashable, Sendable, Codable {
         var count = 0
     }
 
+    /// When its crontab line left all files, or an operator forgot it.
+    struct Retirement: Hashable, Sendable, Codable {
+        var time: UnixTime
+        /// The version of the scheduler that retired it.
+        var version: Int
+        var isForgotten: Bool = false
+    }
+
+    /// A line that was replaced by another command on its schedule, which may be another job.
+    struct Departure: Hashable, Sendable, Codable {
+        let name: String
+        let commandHash: Int?
+        let cursor: UnixTime
+        let pause: Pause?
+        /// The version of the scheduler in which it left.
+        let version: Int
+
+        init(_ record: TaskRecord, in version: Int) {
+            (name, commandHash, cursor) = (record.name, record.source?.commandHash, record.cursor.time)
+            (pause, self.version) = (record.pause, version)
+        }
+    }
+
+    /// An edit can change it; the key of the record is the task's permanent ID.
+    package var name: String
+    /// Oldest first.
+    package var formerNames: [String] = []
+    /// Those that are paused or recent, in case their lines return as tasks of their own.
+    var departures: [Departure] = []
     package var definition: TaskDefinition
     /// The number that the code gives its definition; nil if the workers find out by themselves which one is the newest.
     package var revision: Int?
@@ -56,40 +85,64 @@ package struct TaskRecord: Hashable, Sendable, Codable {
     /// How many attempts have failed since the last success.
     var failuresInARow = 0
 
-    // Versions up to 0.3.0 drop these when they write the record.
+    /// Nil unless it is a crontab line.
     var source: TaskSource?
     var retirement: Retirement?
-    /// When its line left each former name, which another line may have taken since.
-    var renameTimes: [String: UnixTime]?
-    var incidents: [ScheduleIncident]?
-    /// A crontab line has started no later occurrence; unlike the cursor, it does not move past skipped ones.
-    var lastStarted: UnixTime?
-    /// The same, when its schedule last changed.
-    var previousScheduleRun: UnixTime?
-    /// The pauses after the cursor that ended without a catch-up; they also apply to a schedule that a rollout has delayed.
-    var endedPauses: [ClosedRange<UnixTime>]?
-
+    package var incidents: [ScheduleIncident] = []
+    /// The version of the scheduler in which it was added, renamed or restored.
+    var arrival: Int = 0
+    /// When its definition took effect, or a pause was skipped; no schedule applies from an earlier time.
+    var settled: UnixTime
+    /// When a worker is to check the locks of the running attempts.
+    var checkTime: UnixTime?
+    /// When a worker has something to do; ledgers index it, and a reservation postpones it in the index alone.
+    var wakeTime: UnixTime?
+    /// Has the ledger write an unchanged record, which ends its reservation; it is not stored.
+    var endsReservation: Bool = false
     /// What the changes since the ledger read the record add to the account; not a part of what it keeps.
     package var news: [AccountEntry] = []
 
     private enum CodingKeys: String, CodingKey {
-        case definition, revision, adoptionWish, cursor, open, tokens, pause, backfills, previousSuccess
+        case name, formerNames, departures, definition, revision, adoptionWish, cursor, open, tokens, pause, backfills
         case boxedLast = "last"
-        case failuresInARow, source, retirement, renameTimes, incidents, lastStarted, previousScheduleRun, endedPauses
+        case previousSuccess, failuresInARow, source, retirement, incidents, arrival, settled, checkTime, wakeTime
     }
 
     /// A task that no worker knew before: nothing of its past is due.
     init(_ definition: TaskDefinition, revision: Int?, at now: UnixTime, by timetable: Timetable) {
         self.definition = definition
         self.revision = revision
-        cursor = timetable.place(at: now)
+        (name, settled, cursor) = (timetable.task, now, timetable.place(at: now))
         leaveOutOnlyTime(ifBefore: now, by: timetable)
+        wakeTime = nextStart(by: timetable)
+    }
+
+    /// Completes a decision: opens the incidents of its omissions, and determines when a worker is needed.
+    ///
+    /// - Parameter timetable: nil if this host cannot evaluate the schedule; another worker then does so.
+    mutating func conclude(at now: UnixTime, by timetable: Timetable?) {
+        if let timetable { noteMisses(among: news, at: now, by: timetable) }
+        if !isRunning { checkTime = nil }
+        let start: UnixTime? = isRetired ? nil : timetable == nil ? now : timetable.flatMap(nextStart)
+        wakeTime = [start, isRunning ? checkTime ?? now : nil].compactMap(\.self).min()
+    }
+
+    /// The record without what belongs to one decision.
+    var stored: TaskRecord {
+        var record: TaskRecord = self
+        (record.news, record.endsReservation) = ([], false)
+        return record
     }
 }
 
 // MARK: - What can start
 
 extension TaskRecord {
+    package var isRetired: Bool { retirement != nil }
+    var isRunning: Bool { open.contains { $0.state == .running } }
+    /// Whether its schedule starts nothing.
+    var isSuspended: Bool { pause != nil || isRetired }
+
     /// Whether as many occurrences are under way as may be.
     var isFull: Bool { open.count(where: isUnderWay) >= definition.whileRunning.runsAtATime }
 
@@ -98,12 +151,10 @@ extension TaskRecord {
     /// It does not tell of runs whose workers are gone: only the lock shows that.
     func nextStart(by timetable: Timetable) -> UnixTime? { earliestStart(by: timetable)?.time }
 
-    /// The slot in which that is, whose lock the worker needs; nil for the lock of the task itself.
-    func nextSlot(by timetable: Timetable) -> Int? { earliestStart(by: timetable)?.slot }
-
-    private func earliestStart(by timetable: Timetable) -> (time: UnixTime, slot: Int?)? {
+    /// The same, with the slot whose lock the worker needs; nil for the lock of the task itself.
+    func earliestStart(by timetable: Timetable) -> (time: UnixTime, slot: Int?)? {
         var starts = startable().map { (time: open[$0.index].due, slot: $0.slot) }
-        if !isFull, pause == nil {
+        if !isFull, !isSuspended {
             if let next = timetable.next(after: cursor) { starts.append((timetable.due(next), freeSlot)) }
             if hasRoomForBackfill {
                 starts += backfills.filter { $0.next(by: timetable) != nil }.map { ($0.nextStart, freeSlot) }
@@ -149,7 +200,22 @@ extension TaskRecord {
 
     /// Whether it waits for the end of a pause: a task that is paused runs only what an operator asks for.
     func isHeldBack(_ run: RunRecord) -> Bool {
-        run.state == .waiting && pause != nil && run.occurrence.origin != .trigger
+        run.state == .waiting && isSuspended && run.occurrence.origin != .trigger
+    }
+
+    func unfinishedRun(_ identifier: String) -> RunRecord? { open.first { $0.occurrence.identifier == identifier } }
+
+    /// From when on a newer occurrence wants the place of a run; nil if none does, or if it can wait.
+    func succession(of run: Occurrence, by timetable: Timetable) -> UnixTime? {
+        // What was cancelled would not be run again by its backfill.
+        guard definition.whileRunning.rule == .cancelOther, run.origin != .backfill else { return nil }
+        let newer: [RunRecord] = open.filter { waiting in
+            waiting.state == .waiting && !isHeldBack(waiting) && waiting.occurrence.origin != .backfill
+                && waiting.occurrence.time > run.time
+        }
+        var times: [UnixTime] = newer.map(\.due)
+        if !isSuspended, let next = timetable.next(after: cursor) { times.append(timetable.due(next)) }
+        return times.min()
     }
 }
 

@@ -14,13 +14,13 @@ package struct Timetable: Sendable {
     }
 
     private let times: Times
-    private let task: String
+    let task: String
     private let jitter: Int64
 
     /// The times of a schedule.
     ///
     /// - Parameters:
-    ///   - task: the name of the task, on which jitter and numbers that an expression leaves open depend.
+    ///   - task: the ID of the task, on which jitter and numbers that an expression leaves open depend.
     ///   - jitter: how much later a time may be due than the schedule says, in milliseconds.
     ///   - zone: the rules of its time zone, if they were read before, as many tasks may share them.
     /// - Throws: ``ScheduleError``, which says what cannot be used, and what to write instead.

@@ -21,17 +21,14 @@ public struct ScheduledTask: Sendable {
     public let revision: Int?
 
     private(set) var definition: TaskDefinition
-    /// What workers tell of the definition every few seconds.
-    private(set) var announcement: WorkerReport.Definition
+    private var digest: String
     private(set) var timetable: Timetable
     let body: @Sendable (Run) async throws -> Void
 
     /// Nil unless it is a crontab line.
     package var source: TaskSource?
-    /// Since when this worker has had the line with this schedule.
-    var scheduledSince: UnixTime?
-    /// When a reload had removed the line before that.
-    var removal: UnixTime?
+
+    var offer: Offer.Entry { Offer.Entry(digest: digest, revision: revision, line: source?.digest) }
 
     /// A task.
     ///
@@ -72,7 +69,7 @@ public struct ScheduledTask: Sendable {
         self.name = name
         self.revision = revision
         self.definition = definition
-        announcement = WorkerReport.Definition(digest: definition.digest, revision: revision)
+        digest = definition.digest
         self.body = body
     }
 
@@ -80,7 +77,7 @@ public struct ScheduledTask: Sendable {
         var task: ScheduledTask = self
         task.definition.schedule = definition.schedule.inZone(zone)
         task.timetable = try task.definition.validated(as: name)
-        task.announcement.digest = task.definition.digest
+        task.digest = task.definition.digest
         return task
     }
 }

@@ -21,17 +21,16 @@ package struct TaskDefinition: Hashable, Sendable, Codable {
 }
 
 extension TaskDefinition {
-    /// In what it differs from another one, in words: `the schedule and the time limit`.
-    func difference(from other: TaskDefinition) -> String {
-        let parts = [
+    /// How long a run that was cancelled may go on before it is told that it does not end.
+    var grace: Duration { whileRunning.rule == .cancelOther ? .milliseconds(whileRunning.grace) : .seconds(10) }
+
+    /// The parts in which it differs from another one, in words.
+    func differences(from other: TaskDefinition) -> [String] {
+        [
             (schedule != other.schedule, "schedule"), (delivery != other.delivery, "number of attempts"),
-            (whileRunning != other.whileRunning, "rule for what is due while it runs"),
-            (catchUp != other.catchUp, "rule for catching up"), (timeLimit != other.timeLimit, "time limit"),
-            (jitter != other.jitter, "jitter"),
-        ]
-        let names = parts.filter(\.0).map { "the \($0.1)" }
-        return names.count < 2
-            ? names.joined() : names.dropLast().joined(separator: ", ") + " and " + names[names.count - 1]
+            (whileRunning != other.whileRunning, "overlap policy"), (catchUp != other.catchUp, "catch-up policy"),
+            (timeLimit != other.timeLimit, "time limit"), (jitter != other.jitter, "jitter"),
+        ].filter(\.0).map(\.1)
     }
 
     /// Tells definitions apart, on every host and after every start.

@@ -23,6 +23,7 @@ struct RunCompletion: Sendable {
                 [self] record, reading in
                 guard let definition = record?.definition else { throw otherDatabase }
                 let timetable = try? timetables.timetable(of: task.task, by: definition)
+                defer { record?.conclude(at: reading.now, by: timetable) }
                 return record?.finish(attemptIdentifier, as: .succeeded, at: clock.end(reading.now), by: timetable)
                     ?? false
             }

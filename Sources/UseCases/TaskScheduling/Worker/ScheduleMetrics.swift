@@ -69,5 +69,5 @@ extension RunRecord.State {
 }
 
 extension Omission.Reason {
-    package static let all: [Self] = [.overlap, .workerLost, .missed, .paused, .superseded]
+    package static let all: [Self] = [.overlap, .workerLost, .missed, .paused, .superseded, .restored]
 }

@@ -22,7 +22,7 @@ extension TaskScheduler {
                     }
                 }
                 group.addTask { [self] in await untilItMustEnd(task, run) }
-                return await outcome(of: &group, task, record)
+                return await outcome(of: &group, task, run, record)
             }
             if ending != .succeeded { span.setStatus(SpanStatus(code: .error)) }
             return ending
@@ -33,13 +33,14 @@ extension TaskScheduler {
     private func outcome(
         of group: inout TaskGroup<RunEnding?>,
         _ task: ScheduledTask,
+        _ run: Run,
         _ record: RunRecord
     ) async -> RunEnding {
         // Nil if this task is cancelled, as the lock was lost or the worker is to end.
         var ending = await group.next() ?? nil
         group.cancelAll()
         let watch = Task(executorPreference: runtime.executor) { [self] in
-            guard (try? await runtime.sleep(for: definition(of: task).grace)) != nil else { return }
+            guard (try? await runtime.sleep(for: definition(of: task, run).grace)) != nil else { return }
             logger.error(
                 "a run was cancelled and is still running",
                 metadata: ["task": "\(task.name)", "occurrence": "\(record.occurrence)"]
@@ -54,8 +55,8 @@ extension TaskScheduler {
     }
 
     /// The definition that counts.
-    private func definition(of task: ScheduledTask) -> TaskDefinition {
-        view.record(of: task.name)?.definition ?? task.definition
+    private func definition(of task: ScheduledTask, _ run: Run) -> TaskDefinition {
+        view.reading(of: run.completion.task.task)?.record.definition ?? task.definition
     }
 
     private func ending(after error: any Error) -> RunEnding {
@@ -71,16 +72,16 @@ extension TaskScheduler {
     ///
     /// - Returns: how the run ends for that; nil if this task is cancelled.
     private func untilItMustEnd(_ task: ScheduledTask, _ run: Run) async -> RunEnding? {
-        let limit = definition(of: task).timeLimit.map { Duration.milliseconds($0) }
+        let limit = definition(of: task, run).timeLimit.map { Duration.milliseconds($0) }
         let end = limit.map { runtime.now() + $0 }
-        var news = view.news(of: task.name).makeAsyncIterator()
+        let id: String = run.completion.task.task
+        var news = view.news(of: id).makeAsyncIterator()
         var alarm: Task<Void, Never>?
         defer { alarm?.cancel() }
         while await news.next() != nil {
             alarm?.cancel()
-            if view.record(of: task.name)?.open.contains(where: {
-                $0.occurrence == run.occurrence && $0.isCancelRequested == true
-            }) == true {
+            let reading: LedgerView.Reading? = view.reading(of: id)
+            if reading?.record.unfinishedRun(run.occurrence.identifier)?.isCancelRequested == true {
                 run.cancellation.tell(.requested)
                 return .cancelledByOperator
             }
@@ -90,28 +91,27 @@ extension TaskScheduler {
                 return .failed(reason: "it took longer than \(limit.briefText)")
             }
             var delays = [end.map { $0 - now }]
-            if let succession = succession(of: run.occurrence, task) {
+            if let reading, let timetable = try? timetables.timetable(of: id, by: reading.record.definition),
+                let succession = reading.record.succession(of: run.occurrence, by: timetable)
+            {
                 let delay = view.delay(until: succession, from: now)
                 if delay > .zero {
                     delays.append(delay)
-                } else if let read = view.readTime(of: task.name), read >= succession {
+                } else if reading.time >= succession {
                     run.cancellation.tell(.newerOccurrence)
                     return .superseded
                 } else {
                     // While the ledger does not answer, the newer one could not begin either.
-                    view.request(task.name)
+                    view.readRequests.tell(())
                 }
             }
             let next = delays.compactMap(\.self).min()
-            alarm = next.map { self.alarm(after: $0, for: task.name) }
+            alarm = next.map { delay in
+                Task(executorPreference: runtime.executor) { [self] in
+                    if (try? await runtime.sleep(for: delay)) != nil { view.wake(id) }
+                }
+            }
         }
         return nil
-    }
-
-    private func succession(of run: Occurrence, _ task: ScheduledTask) -> UnixTime? {
-        guard let record = view.record(of: task.name),
-            let timetable = try? timetables.timetable(of: task.name, by: record.definition)
-        else { return nil }
-        return record.succession(of: run, by: timetable)
     }
 }

@@ -16,11 +16,11 @@ extension TaskScheduler {
 
     /// Deletes what is old from the account, if it is this worker's turn.
     func purgeAccountInTurn() async throws {
-        guard let now = view.time(at: runtime.now()) else { return }
-        let turn = now.milliseconds / Self.purgeInterval.milliseconds
-        guard view.isFirst(for: "purge \(turn)") else { return }
-
-        let count = try await storage.purge(name, endedBefore: now - configuration.accountLife)
+        let workers: [String] = view.standing.workers
+        guard let now = view.time(at: runtime.now()), view.obstacles.isSubset(of: [.locks]), !workers.isEmpty,
+            workers[Int(now.milliseconds / Self.purgeInterval.milliseconds) % workers.count] == worker
+        else { return }
+        let count: Int = try await ledger.purge(name, olderThan: configuration.accountLife)
         logger.debug("old run history was purged", metadata: ["count": "\(count)"])
     }
 }

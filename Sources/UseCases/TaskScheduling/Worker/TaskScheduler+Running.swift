@@ -7,92 +7,33 @@ import Synchronization
 
 /// From the time at which a task is due to the end of its run.
 extension TaskScheduler {
-    /// Runs one occurrence of a task after the other, whenever it is this worker's turn.
-    ///
-    /// - Parameter place: the task, and which of its concurrent runs.
-    func attend(to place: TaskSet.Place) async throws {
-        var news = view.news(of: place.task).makeAsyncIterator()
-        while let delay = try await runUntilIdle(at: place) {
-            let alarm = delay < Self.alarmHorizon ? alarm(after: delay, for: place.task) : nil
-            defer { alarm?.cancel() }
-            guard await news.next() != nil else { throw CancellationError() }
-        }
-    }
-
-    /// Tasks that are due later share one periodic wake-up, because each alarm takes kilobytes.
-    static let alarmHorizon: Duration = .seconds(3_600)
-
-    /// Returns the time until the next step, or nil if the loop must end.
-    private func runUntilIdle(at place: TaskSet.Place) async throws -> Duration? {
-        while !isDraining, let step = nextStep(at: place) {
-            try Task.checkCancellation()
-            var end: UnixTime?
-            switch step {
-            case .wait(let time): end = time
-            case .look: view.request(place.task)
-            case .claim(let slot):
-                if try await !claim(place, slot: slot, waiting: .atMost(.seconds(1))) {
-                    // Another worker runs what was due.
-                    view.request(place.task)
-                    try await runtime.sleep(for: .milliseconds(20))
-                }
-                continue
-            case .standBy(let slot, let time):
-                let patience = time.map { view.delay(until: $0, from: runtime.now()) }
-                _ = try await claim(
-                    place,
-                    slot: slot,
-                    waiting: patience.map { .atMost($0) } ?? .forever,
-                    isStandby: true
-                )
-                continue
-            case .takeOver(let slot):
-                if try await !claim(place, slot: slot, waiting: .never) {
-                    // Another worker is there. If it is slow, asking soon again would make it slower.
-                    try await runtime.sleep(for: .milliseconds(500) * (0.5 + runtime.chance()))
-                    view.request(place.task)
-                }
-            }
-            return end.map { view.delay(until: $0, from: runtime.now()) } ?? Self.alarmHorizon
-        }
-        return nil
-    }
-
-    /// Not inlined, so that its large values stay out of the async frames, which idle tasks retain.
-    @inline(never)
-    private func nextStep(at place: TaskSet.Place) -> NextStep? {
-        guard let task = taskSet.task(at: place) else { return nil }
-        guard let (outlook, record) = view.outlook(on: task.name, place: place.number, at: runtime.now()),
-            let timetable = try? timetables.timetable(of: task.name, by: record.definition)
-        else { return .wait(until: nil) }
-        return outlook.nextStep(for: task.name, record, by: timetable)
-    }
-
-    /// Wakes what attends to a task after some time.
-    func alarm(after delay: Duration, for task: String) -> Task<Void, Never> {
-        Task(executorPreference: runtime.executor) { [self] in
-            guard (try? await runtime.sleep(for: delay)) != nil else { return }
-            view.wake([task])
-        }
-    }
-
-    // MARK: Under the lock
-
     private static let ledgerBackoff: ClosedRange<Duration> = .milliseconds(50) ... .milliseconds(250)
 
-    func lockName(of task: String, slot: Int?) -> String {
-        "schedule/\(name)/\(task)" + (slot.map { "/\($0)" } ?? "")
+    /// Takes the lock of a task that this worker has reserved, and runs what is due.
+    func start(_ task: ScheduledTask, _ id: String, slot: Int?) async throws {
+        var options: LockOptions = lockOptions(waiting: .atMost(configuration.lockTTL))
+        options.stallMonitor = StallMonitor(
+            timeout: task.definition.timeLimit.map { .milliseconds($0) } ?? configuration.stallTimeout,
+            runtime,
+            logger
+        )
+        let isSettled: Bool = try await withLock(of: id, slot: slot, options) { [self] lease in
+            try await run(self.task(named: task.name), id, slot: slot, under: lease)
+        }
+        if !isSettled { await endReservation(of: id) }
     }
 
-    /// Takes the lock of a task, and runs what is due.
-    ///
-    /// - Returns: false if others kept the lock for longer than this waited.
-    @inline(never)
-    private func claim(_ place: TaskSet.Place, slot: Int?, waiting policy: WaitPolicy, isStandby: Bool = false)
-        async throws -> Bool
-    {
-        guard let task = taskSet[place.task] else { return true }
-        var options: LockOptions = LockOptions(
+    /// Records another worker's run as lost if its lock can be had.
+    func standBy(for holder: RunRecord.Holder, of id: String, waiting policy: WaitPolicy) async throws {
+        _ = try await withLock(of: id, slot: holder.slot, lockOptions(waiting: policy)) { [self] _ in
+            _ = try await decide(about: id) { record, now, timetable in
+                record.abandon(holder.attemptIdentifier, at: now, by: try? timetable())
+            }
+        }
+    }
+
+    private func lockOptions(waiting policy: WaitPolicy) -> LockOptions {
+        LockOptions(
             ttl: configuration.lockTTL,
             wait: policy,
             cancellationMargin: configuration.cancellationMargin,
@@ -100,112 +41,71 @@ extension TaskScheduler {
             // Each run has a token of its own.
             allowsHandOver: false
         )
-        options.stallMonitor = StallMonitor(
-            timeout: task.definition.timeLimit.map { .milliseconds($0) } ?? configuration.stallTimeout,
-            runtime,
-            logger
-        )
+    }
+
+    /// Runs the body under the lock of a task.
+    ///
+    /// - Returns: false if this worker could not, and another one may.
+    /// - Throws: only what trying again cannot help with.
+    private func withLock(
+        of id: String,
+        slot: Int?,
+        _ options: LockOptions,
+        _ body: @escaping @Sendable (Lease<Fenced>) async throws -> Void
+    ) async throws -> Bool {
         do {
-            try await whileWaiting { [self, options] hasBegun in
-                // A standby can wait for hours, so it takes its permit only with the lock.
-                if !isStandby { try await runLimit.acquire() }
-                var hasPermit: Bool = !isStandby
-                defer { if hasPermit { runLimit.release() } }
-                try await redlock.withLock(lockName(of: task.name, slot: slot), options: options) { lease in
+            try await whileWaiting { [self] hasBegun in
+                try await redlock.withLock("schedule/\(name)/\(id)" + (slot.map { "/\($0)" } ?? ""), options: options) {
+                    lease in
                     hasBegun()
-                    stand(aside: nil, for: .locks)
-                    hasPermit = hasPermit || runLimit.tryAcquire()
-                    guard hasPermit, let current = taskSet[task.name] else { return }
-                    try await run(current, slot: slot, under: lease)
+                    try await body(lease)
                 }
-                if !hasPermit { try await runtime.sleep(for: .seconds(1)) }
             }
-        } catch let error as RedlockError where error.code == .timedOut {
-            return false
-        } catch let error as RedlockError where error.code == .lost {
-            view.request(task.name)
-            try await runtime.sleep(for: .milliseconds(20))
+            return true
+        } catch let error as RedlockError where [.timedOut, .lost].contains(error.code) {
         } catch let error as RedlockError where error.code.isOutage {
             stand(aside: "the lock nodes cannot be used: \(error)", for: .locks)
-            try await lookForLocks()
+            heartbeatRequests.tell(())
         } catch let error as RedlockError where error.code == .notALock {
             // What lies in place of one lock is in the way of no other task.
-            logger.warning(
-                "the lock of a task cannot be acquired",
-                metadata: ["task": "\(task.name)", "reason": "\(error)"]
-            )
+            logger.warning("the lock of a task cannot be acquired", metadata: ["task": "\(id)", "reason": "\(error)"])
             try await runtime.sleep(for: .seconds(1) * (0.5 + runtime.chance()))
+        } catch let verdict as ClockVerdict {
+            follow(verdict)
         } catch let error where isPassing(error) {
-            logger.warning("the ledger cannot be used", metadata: ["task": "\(task.name)", "reason": "\(error)"])
-            try await runtime.sleep(for: .seconds(1) * (0.5 + runtime.chance()))
+            logger.warning("the ledger cannot be used", metadata: ["task": "\(id)", "reason": "\(error)"])
+        } catch is Declined {
         } catch is CancellationError where isDraining && !Task.isCancelled {
             // It waited, and nothing is to begin any more.
         }
-        return true
+        return false
     }
 
-    /// Tries again and again whether a lock can be had, for all tasks of this worker.
-    ///
-    /// If each task tried its own lock, nodes that are slow would never catch up.
-    private func lookForLocks() async throws {
-        // Asked again at the end: another task may have found none while this one was about to stop.
-        while view.hasObstacle(.locks), !isDraining {
-            guard !isLookingForLocks.exchange(true, ordering: .acquiringAndReleasing) else { return }
-            defer { isLookingForLocks.store(false, ordering: .releasing) }
-            try await waitForLocks()
-        }
-    }
+    /// This worker has the lock of a task, and leaves the run to others.
+    private struct Declined: Error {}
 
-    private func waitForLocks() async throws {
-        var retry: Retry = Retry(runtime, delays: .milliseconds(250) ... .seconds(1))
-        while view.hasObstacle(.locks), !isDraining {
-            try await retry.backOff()
-            do {
-                try await tryLocks()
-            } catch let error as RedlockError where error.code.isOutage {
-                continue
-            } catch is RedlockError {
-                // The nodes answer. What is wrong with this lock need not be wrong with others.
-            }
-            stand(aside: nil, for: .locks)
-        }
-    }
-
-    /// Takes a lock that no task has, and gives it back.
-    package func tryLocks() async throws {
-        // If it is not free, another worker tries it at the same time.
-        _ = try await isFree("schedule/\(name)")
-    }
-
-    func isFree(_ lock: String) async throws -> Bool {
-        let options = LockOptions(ttl: configuration.lockTTL, label: worker)
-        let lease = try await redlock.tryAcquire(lock, options: options)
-        await lease?.release()
-        return lease != nil
-    }
-
-    private func run(_ task: ScheduledTask, slot: Int?, under lease: Lease<Fenced>) async throws {
+    private func run(_ task: ScheduledTask?, _ id: String, slot: Int?, under lease: Lease<Fenced>) async throws {
+        // The lock may have come at the moment in which this worker was drained.
+        guard let task, !isDraining else { throw Declined() }
         let holder = RunRecord.Holder(
             attemptIdentifier: attemptIdentifier(),
             worker: worker,
             token: lease.fencingToken,
             slot: slot
         )
-        view.begin(holder.attemptIdentifier)
+        view.begin(holder.attemptIdentifier, of: id)
         defer { view.end(holder.attemptIdentifier) }
         let asked = runtime.now()
-        // The lock may have come at the moment in which this worker was drained.
-        guard !isDraining else { return }
-        guard let (answer, previousSuccess) = try await claim(task, holder, under: lease) else { return }
+        guard let (answer, previousSuccess) = try await claim(task, id, holder, under: lease) else { return }
         switch answer {
-        case .nothing: return
+        case .nothing, .outdated: return
         case .stale(let highest):
             logger.warning(
                 "the lock was granted with a lower token than before: lock nodes have lost their tokens",
                 metadata: ["task": "\(task.name)", "token": "\(lease.fencingToken)", "highest": "\(highest)"]
             )
             try await runtime.sleep(for: .seconds(1))
-        case .outdated(let revision): note(.outdated(revision: revision), of: task)
+            throw Declined()
         case .run(let record):
             let clock = RunClock(record, asked: asked, runtime)
             let run = Run(
@@ -215,23 +115,24 @@ extension TaskScheduler {
                 isRecovery: record.isRecovery,
                 previousSuccess: previousSuccess?.date,
                 slot: slot,
-                startTime: record.startTime,
                 cancellation: RunCancellation { [self] in isStopping },
                 lease: lease,
                 completion: RunCompletion(
-                    task: key(of: task.name),
+                    task: key(of: id),
                     attemptIdentifier: holder.attemptIdentifier,
                     clock: clock,
                     timetables: timetables,
                     storage: storage
                 )
             )
+            // The task may allow further runs.
+            if slot != nil { dispatchRequests.tell(()) }
             metrics.started(record)
             eventHub.tell(.started(task: task.name, record))
             let ending = await perform(task, run, record)
-            await finish(task, record, as: ending, clock, under: lease)
+            await finish(task, id, record, as: ending, clock, under: lease)
             // An edited line may be waiting for this run.
-            if taskSet[task.name] == nil { taskSet.changes.tell(()) }
+            if self.task(named: task.name) == nil { heartbeatRequests.tell(()) }
         }
     }
 
@@ -244,19 +145,24 @@ extension TaskScheduler {
     /// A worker that cannot reach the ledger gives the lock up, as others may reach it; a worker that is to end does so at once.
     private func claim(
         _ task: ScheduledTask,
+        _ id: String,
         _ holder: RunRecord.Holder,
         under lease: Lease<Fenced>
     ) async throws -> (ClaimAnswer, previousSuccess: UnixTime?)? {
         var retry: Retry = Retry(runtime, until: lease.validUntil - .milliseconds(200), delays: Self.ledgerBackoff)
         while true {
             do {
-                return try await decide(about: task.name) { [self] record, now, timetable in
+                return try await decide(about: id) { [self] record, now, timetable in
                     let timetable = try timetable()
                     // The ledger's clock, or that of this host, may have been set since the last report.
-                    let offset = clockOffset(to: now)
-                    let verdict = ClockVerdict(own: offset, all: [offset], tolerance: configuration.clockTolerance)
+                    let verdict = clockVerdict(at: now)
                     guard verdict == .fit else { throw verdict }
-                    let answer = record.claim(holder, revision: task.revision, at: now, by: timetable)
+                    let answer: ClaimAnswer =
+                        record.name == task.name
+                        ? record.claim(holder, revision: task.revision, line: task.source, at: now, by: timetable)
+                        : .outdated
+                    record.checkTime = record.checkTime ?? now + configuration.lockTTL
+                    if answer == .outdated { record.endsReservation = true }
                     if case .run(let run) = answer, run.occurrence.origin == .backfill {
                         // A run that is repeated has the work of its own time, and not of all since.
                         let former = timetable.previous(before: SchedulePosition(time: run.occurrence.time))
@@ -264,9 +170,6 @@ extension TaskScheduler {
                     }
                     return (answer, record.previousSuccess)
                 }
-            } catch let verdict as ClockVerdict {
-                follow(verdict)
-                return nil
             } catch let error where isPassing(error) && !isDraining {
                 guard try await retry.backOff() else { throw error }
             }
@@ -283,6 +186,7 @@ extension TaskScheduler {
     /// longer than if it were gone.
     private func finish(
         _ task: ScheduledTask,
+        _ id: String,
         _ run: RunRecord,
         as ending: RunEnding,
         _ clock: RunClock,
@@ -298,7 +202,7 @@ extension TaskScheduler {
             var retry: Retry = Retry(runtime, delays: Self.ledgerBackoff)
             while true {
                 do {
-                    let ended = try await decide(about: task.name) { record, now, timetable in
+                    let ended = try await decide(about: id) { record, now, timetable in
                         let end: UnixTime = clock.end(now, returned: returned)
                         if record.finish(attempt, as: ending, at: end, by: try? timetable()) {
                             return nil as RunRecord?

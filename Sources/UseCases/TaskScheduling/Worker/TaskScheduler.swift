@@ -32,19 +32,26 @@ public final class TaskScheduler: Sendable {
     public let configuration: SchedulerConfiguration
 
     let redlock: RedlockClient
-    let storage: any LedgerStorage
-    let view: LedgerView
-    let timetables: Timetables
+    let ledger: ScheduleLedger
+    let view: LedgerView = LedgerView()
     let logger: Logger
     let metrics: ScheduleMetrics
     package let eventHub = EventHub<ScheduleEvent>()
     package let incidentHub: EventHub<ScheduleIncident> = EventHub()
     /// The edited or restored crontab lines that have inherited a pause.
     package let pausedArrivals: EventHub<TaskStatus> = EventHub()
-    let heartbeats: EventHub<Heartbeat> = EventHub()
-    let crontabs: Mutex<CrontabState> = Mutex(CrontabState())
-    let runLimit: RunLimit
-    let taskSet: TaskSet = TaskSet()
+    let load: Mutex<TaskLoad> = Mutex(TaskLoad())
+    let heartbeatRequests: EventHub<Void> = EventHub()
+    let dispatchRequests: EventHub<Void> = EventHub()
+    /// How many runs are in progress, or wait for their lock.
+    let runCount: Atomic<Int> = Atomic(0)
+    /// Identifies this process in the incidents that it reports.
+    let reporter: String
+    /// The last heartbeat that was sent.
+    let lastReport: Mutex<(report: WorkerReport, mark: StoreMark?)?> = Mutex(nil)
+
+    var storage: any LedgerStorage { ledger.storage }
+    var timetables: Timetables { ledger.timetables }
     var runtime: Runtime { redlock.runtime }
 
     private struct State {
@@ -60,7 +67,6 @@ public final class TaskScheduler: Sendable {
     }
 
     private let state = Mutex(State())
-    let isLookingForLocks = Atomic(false)
 
     /// A worker without tasks, which does nothing yet.
     ///
@@ -89,11 +95,9 @@ public final class TaskScheduler: Sendable {
         self.name = name
         self.worker = worker
         self.configuration = configuration
-        storage = ledger.storage
+        self.ledger = ledger
         (ledger.storage as? MemoryLedger)?.clock.follow(redlock.runtime)
-        runLimit = RunLimit(configuration.maximumConcurrentRuns)
-        timetables = ledger.timetables
-        view = LedgerView(worker: worker, lockTTL: configuration.lockTTL)
+        reporter = "\(worker) \(redlock.runtime.wallTime().milliseconds)"
         var logger = logger ?? .silent
         logger[metadataKey: "scheduler"] = "\(name)"
         logger[metadataKey: "worker"] = "\(worker)"
@@ -132,33 +136,27 @@ public final class TaskScheduler: Sendable {
     }
 
     private func runLoops() async throws {
-        let heartbeats: AsyncStream<Heartbeat> = heartbeats.listen(keepingNewest: 1)
         try await withThrowingTaskGroup(of: Void.self) { group in
-            group.addTask { try await self.watchForIncidents(heartbeats) }
             group.addTask { try await self.keepInTouch() }
-            group.addTask { try await self.readOnRequest() }
-            group.addTask { try await self.followChanges() }
+            group.addTask { try await self.relayChanges() }
+            group.addTask { try await self.followRunningTasks() }
             group.addTask { try await self.purgeAccount() }
-            group.addTask { try await self.announceChangedTasks() }
-            group.addTask { try await self.runTasks() }
+            group.addTask { try await self.dispatch() }
             defer { group.cancelAll() }
-            // The tasks end when the worker is drained, the others only with an error.
+            // The dispatcher ends when the worker is drained, the others only with an error.
             try await group.next()
         }
     }
 
     /// Lets what runs come to its end, and starts nothing any more; then ``run()`` returns, and so does every later call of it.
     public func drain() {
-        let (waiting, isRunning) = state.withLock { state in
+        let waiting: [Task<Void, any Error>] = state.withLock { state in
             state.isDraining = true
-            return (state.waiting.sorted { $0.key < $1.key }.map(\.value), state.isRunning)
+            return state.waiting.sorted { $0.key < $1.key }.map(\.value)
         }
         for wait in waiting { wait.cancel() }
-        view.wakeAll()
-        taskSet.changes.tell(())
-        guard isRunning else { return }
-        // The others take its tasks over at once; if they do not hear of it, they do so with the next report.
-        Task(executorPreference: runtime.executor) { [self] in try? await report() }
+        dispatchRequests.tell(())
+        heartbeatRequests.tell(())
     }
 
     /// The runs whose results the ledger did not confirm during the shutdown, with those results.

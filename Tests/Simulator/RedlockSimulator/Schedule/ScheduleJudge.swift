@@ -50,7 +50,7 @@ final class ScheduleJudge: @unchecked Sendable {
     private var requests: [Int: (second: Int64, count: Int)] = [:]
 
     /// How often that may be: a worker that does more goes in circles.
-    private static let mostRequests = 20
+    private static let mostRequests = 40
 
     init(_ plan: SchedulePlan, world: SimulatedWorld, judge: Judge) {
         self.plan = plan

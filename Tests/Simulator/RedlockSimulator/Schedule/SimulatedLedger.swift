@@ -36,7 +36,7 @@ final class SimulatedLedger: @unchecked Sendable {
 }
 
 /// The way of one process to the ledger.
-struct LedgerRoute: LedgerStorage {
+struct LedgerRoute: RelayedLedger {
     let ledger: SimulatedLedger
     let process: SimulatedProcess
     /// The edition of the code that the process runs.
@@ -46,55 +46,14 @@ struct LedgerRoute: LedgerStorage {
     /// Ends the process.
     var die: @Sendable () -> Void = {}
 
-    func decide<Answer: Sendable>(
-        about task: TaskKey,
-        lookingUp identifier: String?,
-        _ decision: @escaping @Sendable (inout TaskRecord?, LedgerReading) throws -> Answer
-    ) async throws -> Answer {
-        try await ledger.carryOut(for: self) {
-            try await ledger.memory.decide(about: task, lookingUp: identifier) { record, reading in
-                let before = record
-                let answer = try decision(&record, reading)
-                if let record { ledger.judge.decided(record, before, about: task.task, by: self) }
-                return answer
-            }
-        }
+    var storage: any LedgerStorage { ledger.memory }
+
+    func relay<Answer: Sendable>(_ request: @escaping @Sendable () async throws -> Answer) async throws -> Answer {
+        try await ledger.carryOut(for: self, request)
     }
 
-    func schedulers() async throws -> Set<String> {
-        try await ledger.carryOut(for: self) { try await ledger.memory.schedulers() }
-    }
-
-    func tasks(of scheduler: String, named names: Set<String>?) async throws -> LedgerTasks {
-        try await ledger.carryOut(for: self) { try await ledger.memory.tasks(of: scheduler, named: names) }
-    }
-
-    func report(_ worker: WorkerReport, of scheduler: String) async throws -> LedgerWorkers {
-        try await ledger.carryOut(for: self) { try await ledger.memory.report(worker, of: scheduler) }
-    }
-
-    func lastForget(of scheduler: String) async throws -> UnixTime? {
-        try await ledger.carryOut(for: self) { try await ledger.memory.lastForget(of: scheduler) }
-    }
-
-    func workers(of scheduler: String) async throws -> LedgerWorkers {
-        try await ledger.carryOut(for: self) { try await ledger.memory.workers(of: scheduler) }
-    }
-
-    func account(of task: TaskKey, since start: UnixTime?, through end: UnixTime?, limit: Int) async throws
-        -> [AccountEntry]
-    {
-        try await ledger.carryOut(for: self) {
-            try await ledger.memory.account(of: task, since: start, through: end, limit: limit)
-        }
-    }
-
-    func forget(_ task: TaskKey) async throws -> Bool {
-        try await ledger.carryOut(for: self) { try await ledger.memory.forget(task) }
-    }
-
-    func purge(_ scheduler: String, endedBefore time: UnixTime) async throws -> Int {
-        try await ledger.carryOut(for: self) { try await ledger.memory.purge(scheduler, endedBefore: time) }
+    func observe(_ record: TaskRecord, _ before: TaskRecord?, about id: String) {
+        ledger.judge.decided(record, before, about: id, by: self)
     }
 
     /// Some processes never hear of changes, and find them with the next look.

@@ -4,13 +4,12 @@ import CommandSupport
 import TaskScheduling
 
 extension OpenLedger {
-    /// The name of the only task that begins with a text; the text itself if it is a name, or if no name begins with it.
+    /// The current name of the task that has or had a name, or of the only one that begins with the text; otherwise the text.
     ///
     /// - Throws: `CommandFailure` if several names begin with it.
     func fullName(of text: String) async throws -> String {
-        guard !text.isEmpty, try await status(of: text) == nil,
-            try await ask({ try await $0.problems(of: $1) })[text] == nil
-        else { return text }
+        guard !text.isEmpty else { return text }
+        if let task = try await status(of: text) { return task.name }
         let names: [String] = try await tasks().filter { !$0.isRetired && $0.name.hasPrefix(text) }.map(\.name)
         guard names.count > 1 else { return names.first ?? text }
         throw CommandFailure(

@@ -8,10 +8,11 @@ import TaskScheduling
 struct ScheduleAfterRestoreCommand: ParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "after-restore",
-        abstract: "Keep a restored ledger from repeating jobs.",
+        abstract: "Put a restored, emptied or new ledger into use.",
         discussion: """
-            Run it before the workers start. It skips all that may have run since the backup: past occurrences, \
-            unfinished runs, retries, triggers and backfills. It covers all schedulers, unless --name is given.
+            It skips all that may have run since the backup, or under another ledger: past occurrences, unfinished \
+            runs, retries, triggers and backfills. Workers of any other ledger then stop starting tasks. It covers \
+            all schedulers, unless --name is given.
 
             With --json prints {"tasks": [{"scheduler", "task", "skipped"}]}.
 
@@ -27,10 +28,8 @@ struct ScheduleAfterRestoreCommand: ParsableCommand {
             let results: [(scheduler: String, task: String, count: Int)] = try await ledger.ask { ledger, _ in
                 var results: [(scheduler: String, task: String, count: Int)] = []
                 for scheduler in try await ledger.schedulers() where scheduler == chosen ?? scheduler {
-                    if let problem = try await ledger.problems(of: scheduler).values.first { throw problem }
-                    for task in try await ledger.status(of: scheduler).map(\.name) {
-                        results.append((scheduler, task, try await ledger.skipAfterRestore(task, in: scheduler)))
-                    }
+                    let counts: [String: Int] = try await ledger.afterRestore(scheduler)
+                    results += counts.sorted(by: <).map { (scheduler, $0, $1) }
                 }
                 return results
             }

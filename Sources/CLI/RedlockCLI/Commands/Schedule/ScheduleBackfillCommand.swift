@@ -80,7 +80,6 @@ struct ScheduleBackfillCommand: ResourceCommand {
         let (task, pace) = (task, pace ?? .zero)
         guard let from else {
             try common.change(task) { ledger, task in
-                let task: String = try await ledger.currentName(of: task)
                 let count = try await ledger.ask { try await $0.endBackfills(of: task, in: $1) }
                 return ChangeAnswer(
                     text: count == 0

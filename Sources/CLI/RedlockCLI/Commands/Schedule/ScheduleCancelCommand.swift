@@ -36,7 +36,6 @@ struct ScheduleCancelCommand: ResourceCommand {
 
     func run() throws {
         try common.change(task) { [occurrence] ledger, task in
-            let task: String = try await ledger.currentName(of: task)
             let runs: [RunRecord] = try await ledger.ask { try await $0.cancel(task, in: $1, occurrence: occurrence) }
             let list: String = runs.map { "\($0.occurrence)" + ($0.worker.map { " on \($0)" } ?? "") }.joined(
                 separator: ", "

@@ -15,7 +15,7 @@ struct ScheduleFailuresCommand: ParsableCommand {
             and rejected files. Oldest first. Read-only.
 
             With --json prints {"scheduler", "runs": [runs, each with its "task"], "incidents": [{"kind": \
-            "hung" | "missed" | "rejected" | "blocked" | "timeZone", "subject", "reason", "occurrence", \
+            "hung" | "missed" | "rejected" | "blocked" | "timeZone" | "ledger", "subject", "reason", "occurrence", \
             "timeMilliseconds", "isOpen"}]}.
 
             EXAMPLES

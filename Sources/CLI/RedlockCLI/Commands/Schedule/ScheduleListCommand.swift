@@ -19,8 +19,7 @@ struct ScheduleListCommand: ParsableCommand {
             "revision", "nextMilliseconds", \
             "pausedSinceMilliseconds", "pauseNote", "running": [runs], "waiting": [runs], "backfillCount", "last": \
             run, "omission", "previousSuccessMilliseconds", "failuresInARow"}], "workers": [{"name", "isThere", \
-            "seenMilliseconds", "clockOffsetMilliseconds"}]}; workers of the last day. "successor" is the \
-            task's new name after an edit, or null; after more than ten edits, that task may have its own successor.
+            "seenMilliseconds", "clockOffsetMilliseconds"}]}; workers of the last day. "successor" is always null.
 
             EXAMPLES
               redlock schedule list
@@ -70,7 +69,7 @@ struct ScheduleRunsCommand: ResourceCommand {
             may not be done.
 
             With --json prints {"task", "entries"}: runs, and for times without one {"state": "omitted", "reason": \
-            "overlap" | "workerLost" | "missed" | "paused" | "superseded", "count", "occurrence", \
+            "overlap" | "workerLost" | "missed" | "paused" | "superseded" | "restored", "count", "occurrence", \
             "scheduledForMilliseconds", "lastOccurrence", "lastScheduledForMilliseconds"}.
 
             EXAMPLES
@@ -124,15 +123,13 @@ extension OpenLedger {
     fileprivate func entries(about task: String, since start: Date?, limit: Int) async throws -> [AccountEntry] {
         // Asked first: what is decided meanwhile is in the account then, and left out here.
         var undecided: [AccountEntry] = []
-        let names: [String] = try await ask { try await $0.names(of: task, in: $1) }
         do {
-            undecided = try await ask { try await $0.undecided(of: names.last ?? task, in: $1) }
+            undecided = try await ask { try await $0.undecided(of: task, in: $1) }
         } catch let error as ScheduleError where [.unknownTask, .unknownTimeZone].contains(error.code) {
             // An account is told also where the task is gone, or where this machine does not know its times.
         }
-        var account: [AccountEntry] = []
-        for name in names {
-            account += try await ask { try await $0.account(of: name, in: $1, since: start, limit: limit) }
+        let account: [AccountEntry] = try await ask {
+            try await $0.account(of: task, in: $1, since: start, limit: limit)
         }
         let known = Set(account.map(\.lastOccurrence))
         let news = undecided.filter { !known.contains($0.lastOccurrence) }
@@ -144,8 +141,9 @@ extension OpenLedger {
         var omissions: [String: Omission] = [:]
         // Only tasks are looked up of whose last time there is no run.
         for task in tasks where task.doneThrough > task.newestTime {
-            let entries = try await ask { try await $0.account(of: task.name, in: $1, limit: 1) }
-            if case .omission(let omission)? = entries.first { omissions[task.name] = omission }
+            if case .omission(let omission)? = try await ask({ try await $0.newestEntry(of: task, in: $1) }) {
+                omissions[task.name] = omission
+            }
         }
         return omissions
     }
@@ -153,10 +151,8 @@ extension OpenLedger {
     /// - Throws: `CommandFailure` if the scheduler has no such task, with the names of those that it has.
     @discardableResult
     func requireTask(_ name: String) async throws -> TaskStatus {
-        let tasks = try await tasks()
-        if let task = tasks.first(where: { $0.name == name }) { return task }
-        if let problem = try await ask({ try await $0.problems(of: $1) })[name] { throw problem }
-        let names = tasks.map(\.name)
+        if let task = try await status(of: name) { return task }
+        let names = try await tasks().map(\.name)
         let known = names.isEmpty ? "it has none" : "it has \(names.joined(separator: ", "))"
         throw CommandFailure(
             exitCode: ExitStatus.conflict,

@@ -45,7 +45,7 @@ struct ScheduleLogsCommand: ResourceCommand {
     func run() throws {
         try common.run(about: task) { [task, occurrence, last, printsJSON = common.output.json] ledger in
             let task: String = try await ledger.fullName(of: task)
-            let all: [RunOutput] = try await ledger.ask { try await $0.outputs(following: task, in: $1) }
+            let all: [RunOutput] = try await ledger.ask { try await $0.outputs(of: task, in: $1) }
             let outputs: [RunOutput] = all.filter {
                 occurrence == nil || $0.occurrence == occurrence
             }.suffix(last)

@@ -5,6 +5,20 @@ import CommandSupport
 import Foundation
 import TaskScheduling
 
+struct TaskOrAll: ParsableArguments {
+    @Flag(name: .long, help: "Every task; existing pauses keep their notes.")
+    var all: Bool = false
+
+    @Argument(help: ArgumentHelp("The task name, or a unique prefix.", valueName: "task"))
+    var task: String?
+
+    var names: [String] { task.map { [$0] } ?? [] }
+
+    func validate() throws {
+        guard all == (task == nil) else { throw ValidationError("give either a task or --all") }
+    }
+}
+
 /// `redlock schedule pause`: has a task start no more for a while.
 struct SchedulePauseCommand: ResourceCommand {
     static let configuration = CommandConfiguration(
@@ -28,23 +42,16 @@ struct SchedulePauseCommand: ResourceCommand {
     )
     var note: String?
 
-    @Flag(name: .long, help: "Pause every task; existing pauses keep their notes.")
-    var all: Bool = false
+    @OptionGroup var target: TaskOrAll
 
-    @Argument(help: ArgumentHelp("The task name, or a unique prefix.", valueName: "task"))
-    var task: String?
-
-    var names: [String] { task.map { [$0] } ?? [] }
-
-    func validate() throws {
-        guard all == (task == nil) else { throw ValidationError("give either a task or --all") }
-    }
+    var names: [String] { target.names }
 
     func run() throws {
         let note: String? = note
-        guard let task else { try common.changeAll(isPausing: true) { try await $0.pause($1, in: $2, note: note) } }
+        guard let task = target.task else {
+            try common.changeAll(isPausing: true) { try await $0.pause($1, in: $2, note: note) }
+        }
         try common.change(task) { ledger, task in
-            let task: String = try await ledger.currentName(of: task)
             try await ledger.ask { try await $0.pause(task, in: $1, note: note) }
             let absence: String = try await ledger.status(of: task)?.absenceClause ?? ""
             return ChangeAnswer(
@@ -75,25 +82,16 @@ struct ScheduleResumeCommand: ResourceCommand {
     @Flag(name: .customLong("catch-up"), help: "Treat the pause as an outage.")
     var catchUp = false
 
-    @Flag(name: .long, help: "Resume every paused task.")
-    var all: Bool = false
+    @OptionGroup var target: TaskOrAll
 
-    @Argument(help: ArgumentHelp("The task name, or a unique prefix.", valueName: "task"))
-    var task: String?
-
-    var names: [String] { task.map { [$0] } ?? [] }
-
-    func validate() throws {
-        guard all == (task == nil) else { throw ValidationError("give either a task or --all") }
-    }
+    var names: [String] { target.names }
 
     func run() throws {
         let catchUp: Bool = catchUp
-        guard let task else {
+        guard let task = target.task else {
             try common.changeAll(isPausing: false) { try await $0.resume($1, in: $2, isCatchingUp: catchUp) }
         }
         try common.change(task) { ledger, task in
-            let task: String = try await ledger.currentName(of: task)
             let wasPaused = try await ledger.status(of: task)?.pausedSince != nil
             try await ledger.ask { try await $0.resume(task, in: $1, isCatchingUp: catchUp) }
             let status: TaskStatus? = try await ledger.status(of: task)
@@ -131,7 +129,6 @@ struct ScheduleAdoptCommand: ResourceCommand {
     func run() throws {
         let task = task
         try common.change(task) { ledger, task in
-            let task: String = try await ledger.currentName(of: task)
             try await ledger.ask { try await $0.adopt(task, in: $1) }
             return ChangeAnswer(
                 text: "\(task) adopts the definition of the workers as soon as they all agree",
@@ -147,8 +144,8 @@ struct ScheduleForgetCommand: ResourceCommand {
         commandName: "forget",
         abstract: "Delete a task and its run history.",
         discussion: """
-            Asks for confirmation on a terminal. Remove the task from all crontabs and restart the workers first, \
-            or they add it again. Former names of an edited task are not deleted: forget each one separately.
+            Asks for confirmation on a terminal. It also deletes the task's pause and used keys. A worker that still \
+            has the task adds it again.
 
             EXAMPLES
               redlock schedule forget old-report

@@ -51,17 +51,16 @@ struct ScheduleTriggerCommand: ResourceCommand {
         let (task, note, isWaiting, printsJSON) = (task, note, wait, common.output.json)
         let (key, reporter) = (key ?? TriggerKey.random(), common.output.reporter(resource: task))
         try common.run(about: task) { ledger in
-            let name: String = try await ledger.fullName(of: task)
-            let task: String = try await ledger.ask { try await $0.name(of: name, in: $1, forKey: key) }
+            let task: String = try await ledger.fullName(of: task)
             let answer = try await ledger.ask { try await $0.trigger(task, in: $1, key: key, note: note) }
             var text = ScheduleTriggerText(task: task, scheduler: ledger.scheduler, answer: answer)
-            if case .accepted = answer, try await !ledger.hasWorker(for: ledger.currentName(of: task)) {
+            if case .accepted = answer, try await !ledger.hasWorker(for: task) {
                 reporter.report(.warning("no running worker defines \(task): it runs when one starts"))
             }
             if isWaiting, text.occurrence != nil { text.ended = try await ledger.end(of: task, triggeredWith: key) }
             if let run = text.ended {
                 // The exit code tells the outcome of the run, even if its output cannot be read.
-                text.output = try? await ledger.ask { try await $0.outputs(following: task, in: $1) }.last {
+                text.output = try? await ledger.ask { try await $0.outputs(of: task, in: $1) }.last {
                     $0.occurrence == run.occurrence.identifier && $0.attempt == run.attempt
                 }
             }
@@ -96,9 +95,6 @@ extension OpenLedger {
             pause = min(pause * 2, .seconds(1))
             run = try await poll()
         }
-        // An edit passes a waiting attempt to the new name.
-        let name: String = try await ask { try await $0.name(of: task, in: $1, forKey: key) }
-        if name != task { return try await end(of: name, triggeredWith: key) }
         if let run { return run }
         throw CommandFailure(
             exitCode: ExitStatus.conflict,

@@ -12,13 +12,15 @@ struct SharedTimeZone {
                 \.definition.schedule.timeZone
             ).min()
         }
-        let usual: String? = zone(ofRetired: false) ?? zone(ofRetired: true)
+        guard let usual = zone(ofRetired: false) ?? zone(ofRetired: true) else { return }
+        let active: [String: TaskRecord] = Dictionary(records.values.filter { !$0.isRetired }.map { ($0.name, $0) }) {
+            $1
+        }
         for (index, task) in tasks.enumerated() where task.source?.hasLocalZone == true {
-            let record: TaskRecord? = records[task.name]
-            let stored: String? = record?.source?.hasLocalZone == false ? nil : record?.definition.schedule.timeZone
-            // The other lines may have moved while this one was commented out.
-            let shared: String? = record?.isRetired == true ? usual ?? stored : stored ?? usual
-            guard record?.adoptionWish == nil, let zone = shared, let own = task.definition.schedule.timeZone,
+            let record: TaskRecord? = active[task.name]
+            let zone: String =
+                (record?.source?.hasLocalZone == true ? record?.definition.schedule.timeZone : nil) ?? usual
+            guard let own = task.definition.schedule.timeZone,
                 zone != own, let moved = try? task.inZone(zone)
             else { continue }
             self.tasks[index] = moved

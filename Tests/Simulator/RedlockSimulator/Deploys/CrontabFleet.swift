@@ -4,14 +4,14 @@ import FencedStorage
 import Foundation
 import Redlock
 import RedlockSimulation
-
-@testable import RedlockSimulator
-@testable import TaskScheduling
+import TaskScheduling
 
 /// Three crontab workers in a simulated world; the second word of a command names its job.
 final class CrontabFleet: @unchecked Sendable {
     struct Start {
         let job: String
+        /// The command and the variable `V`.
+        let version: String
         let occurrence: Occurrence
         let previousSuccess: Date?
         let client: SimulatedClient
@@ -20,9 +20,11 @@ final class CrontabFleet: @unchecked Sendable {
 
     let world: SimulatedWorld
     let host: UnreliableHost
-    let ledger: ScheduleLedger
-    /// The control: workers know nothing of their files.
-    var hidesFiles = false
+    /// The operator's way to the ledger.
+    var ledger: ScheduleLedger { ScheduleLedger(Route(fleet: self, process: nil, number: nil)) }
+    fileprivate let memory: MemoryLedger
+    /// Sees each record that the ledger stores, and the one before it.
+    var observer: (TaskRecord, TaskRecord?) -> Void = { _, _ in }
     /// Whether a process ends as soon as its scheduler returns.
     var exitsImmediately = false
     var zones = ["UTC", "UTC", "UTC"]
@@ -36,13 +38,18 @@ final class CrontabFleet: @unchecked Sendable {
     private(set) var incidents: [ScheduleIncident] = []
     /// How each reported run ended.
     private(set) var endings: [RunRecord.State] = []
+    /// The names of the tasks for which a worker has reported a difference.
+    var differences: Set<String> = []
     var violations: [String] = []
+    var overlaps: [String] = []
+    /// By how many seconds all clocks have been set.
+    private(set) var clockStep: Int64 = 0
     private let node: SimulatedNode
     private var workers: [Int: (client: SimulatedClient, scheduler: TaskScheduler, task: Task<Void, Never>)] = [:]
     private var processCount = 0
 
     /// Since 1970.
-    var second: Int64 { (Simulation.beginning + world.now) / .second }
+    var second: Int64 { (Simulation.beginning + world.now) / .second + clockStep }
 
     init(seed: UInt64) {
         let world = SimulatedWorld(seed: seed, interpreter: ScriptInterpreter())
@@ -51,7 +58,7 @@ final class CrontabFleet: @unchecked Sendable {
         let process = SimulatedProcess(world: world, number: 0, wallNanoseconds: Simulation.beginning)
         let host = UnreliableHost(process, delays: .millisecond...20 * .millisecond, longestSilence: .second / 2)
         self.host = host
-        ledger = ScheduleLedger(MemoryLedger { .nanoseconds(host.nanoseconds) })
+        memory = MemoryLedger { .nanoseconds(host.nanoseconds) }
         let client = makeClient()
         client.run { try? await client.enrolNewSet() }
         wait(1)
@@ -75,16 +82,16 @@ final class CrontabFleet: @unchecked Sendable {
         let (client, scheduler, _) = try workers[number] ?? start(number)
         let tasks = try entries(text, on: number).map { entry in
             var task = try entry.scheduled { [self] in try await perform(entry, $0, client) }
-            if !hidesFiles { task.source = TaskSource(entry, in: "/etc/tab") }
+            task.source = TaskSource(entry, in: "/etc/tab")
             return task
         }
-        let scope = CrontabScope(
-            host: "h\(number)",
-            paths: ["/etc/tab"],
-            rejections: rejections,
-            namesInComments: Set(Crontab.namesInComments(of: text))
-        )
-        try hidesFiles ? scheduler.replaceTasks(with: tasks) : scheduler.replaceTasks(with: tasks, from: scope)
+        try scheduler.replaceTasks(with: tasks, from: CrontabScope(host: "h\(number)", rejections: rejections))
+    }
+
+    func stepAllClocks(bySeconds seconds: Int64) {
+        clockStep += seconds
+        stepLedgerClock(bySeconds: seconds)
+        for worker in workers.values { worker.client.process.wallClock.step(by: seconds * .second, at: world.now) }
     }
 
     /// Sets the host clock of a worker, which starts without tasks if it is not running.
@@ -114,7 +121,7 @@ final class CrontabFleet: @unchecked Sendable {
             process: SimulatedProcess(
                 world: world,
                 number: processCount,
-                wallNanoseconds: Simulation.beginning + world.now
+                wallNanoseconds: Simulation.beginning + world.now + clockStep * .second
             ),
             nodeNames: ["n0"],
             nodes: [(node, SimulatedRoute(world: world, delays: 1_000...1_000_000))],
@@ -124,15 +131,7 @@ final class CrontabFleet: @unchecked Sendable {
 
     private func start(_ number: Int) throws -> (SimulatedClient, TaskScheduler, Task<Void, Never>) {
         let client = makeClient()
-        let route = ScheduleLedger(
-            Route(
-                host: host,
-                process: client.process,
-                storage: ledger.storage,
-                isDisconnected: { self.disconnected.contains(number) },
-                isStalled: { self.stalled.contains(number) }
-            )
-        )
+        let route = ScheduleLedger(Route(fleet: self, process: client.process, number: number))
         let scheduler = try TaskScheduler(
             client.redlock,
             name: "s",
@@ -143,7 +142,12 @@ final class CrontabFleet: @unchecked Sendable {
         let stream = scheduler.incidentHub.listen()
         let listener = client.run { for await incident in stream { self.incidents.append(incident) } }
         let events = scheduler.eventHub.listen()
-        let recorder = client.run { for await case .ended(_, let run) in events { self.endings.append(run.state) } }
+        let recorder = client.run {
+            for await event in events {
+                if case .ended(_, let run) = event { self.endings.append(run.state) }
+                if case .definitionDiffers(let task, _, _) = event { self.differences.insert(task) }
+            }
+        }
         let task = client.run {
             try? await scheduler.run()
             listener.cancel()
@@ -159,65 +163,49 @@ final class CrontabFleet: @unchecked Sendable {
         guard !client.process.isDead else { return }
         let job = String(entry.command.line.split(separator: " ")[1])
         for other in starts where other.job == job {
-            if other.occurrence.time == run.occurrence.time {
+            if other.occurrence.scheduledFor == run.occurrence.scheduledFor {
                 violations.append("\(job) ran twice for \(run.occurrence)")
             }
             if other.isRunning, !other.client.process.isDead {
-                violations.append("\(job) overlaps at \(run.occurrence)")
+                overlaps.append("\(job) overlaps at \(run.occurrence)")
             }
         }
         let index = starts.count
-        starts.append(Start(job: job, occurrence: run.occurrence, previousSuccess: run.previousSuccess, client: client))
+        starts.append(
+            Start(
+                job: job,
+                version: entry.command.line + (entry.value(of: "V") ?? ""),
+                occurrence: run.occurrence,
+                previousSuccess: run.previousSuccess,
+                client: client
+            )
+        )
         defer { starts[index].isRunning = false }
         try await client.process.sleep(nanoseconds: world.number(in: runSeconds) * .second)
     }
 }
 
-/// Delays and loses what workers send.
-private struct Route: LedgerStorage {
-    let host: UnreliableHost
-    let process: SimulatedProcess
-    let storage: any LedgerStorage
-    let isDisconnected: @Sendable () -> Bool
-    let isStalled: @Sendable () -> Bool
+/// Delays and loses what workers send; an operator has no process.
+private struct Route: RelayedLedger {
+    let fleet: CrontabFleet
+    let process: SimulatedProcess?
+    let number: Int?
 
-    private func send<Answer: Sendable>(_ request: @escaping @Sendable () async throws -> Answer) async throws -> Answer
-    {
+    var storage: any LedgerStorage { fleet.memory }
+
+    func relay<Answer: Sendable>(_ request: @escaping @Sendable () async throws -> Answer) async throws -> Answer {
+        guard let process, let number else { return try await request() }
         guard !process.isDead else { throw CancellationError() }
-        guard !isDisconnected() else { throw StorageError(.unreachable, "disconnected") }
-        return try await host.carryOut(for: process, die: {}, request)
+        guard !fleet.disconnected.contains(number) else { throw StorageError(.unreachable, "disconnected") }
+        return try await fleet.host.carryOut(for: process, die: {}, request)
     }
 
-    func decide<Answer: Sendable>(
-        about task: TaskKey,
-        lookingUp identifier: String?,
-        _ decision: @escaping @Sendable (inout TaskRecord?, LedgerReading) throws -> Answer
-    ) async throws -> Answer {
-        try await send { try await storage.decide(about: task, lookingUp: identifier, decision) }
-    }
+    func observe(_ record: TaskRecord, _ before: TaskRecord?, about id: String) { fleet.observer(record, before) }
 
-    func tasks(of scheduler: String, named names: Set<String>?) async throws -> LedgerTasks {
-        try await send { try await storage.tasks(of: scheduler, named: names) }
+    func report(_ worker: WorkerReport, of scheduler: String, counter: Int64?) async throws -> LedgerWorkers {
+        while let process, let number, fleet.stalled.contains(number) {
+            try await process.sleep(nanoseconds: .second / 10)
+        }
+        return try await relay { try await storage.report(worker, of: scheduler, counter: counter) }
     }
-    func report(_ worker: WorkerReport, of scheduler: String) async throws -> LedgerWorkers {
-        guard isStalled() else { return try await send { try await storage.report(worker, of: scheduler) } }
-        while isStalled() { try await process.sleep(nanoseconds: .second / 10) }
-        return try await storage.report(worker, of: scheduler)
-    }
-    func schedulers() async throws -> Set<String> { try await storage.schedulers() }
-    func lastForget(of scheduler: String) async throws -> UnixTime? {
-        try await send { try await storage.lastForget(of: scheduler) }
-    }
-
-    func workers(of scheduler: String) async throws -> LedgerWorkers { try await storage.workers(of: scheduler) }
-    func account(of task: TaskKey, since start: UnixTime?, through end: UnixTime?, limit: Int) async throws
-        -> [AccountEntry]
-    {
-        try await storage.account(of: task, since: start, through: end, limit: limit)
-    }
-    func forget(_ task: TaskKey) async throws -> Bool { try await storage.forget(task) }
-    func purge(_ scheduler: String, endedBefore time: UnixTime) async throws -> Int {
-        try await storage.purge(scheduler, endedBefore: time)
-    }
-    func changes(of scheduler: String) -> AsyncStream<Void> { storage.changes(of: scheduler) }
 }

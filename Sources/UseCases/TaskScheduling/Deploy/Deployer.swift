@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Logging
+import Redlock
+import Synchronization
+
+/// Publishes a worker's offer, and reconciles whenever its tasks, the other offers or the ledger's definitions have changed.
+struct Deployer {
+    /// After this time, a difference is an incident.
+    private static let patience: Duration = .seconds(900)
+
+    private let scheduler: TaskScheduler
+    private var load: TaskLoad?
+    /// The tasks of the load, in the ledger's time zone.
+    private var tasks: [ScheduledTask] = []
+    private var offer: (value: Offer, identifier: String, isStored: Bool)?
+    /// The version of the scheduler when the load was first compared.
+    private var loadVersion: Int?
+    /// The offers of the live workers at the last reconciliation, by their IDs.
+    private var peers: [String?] = []
+    private var differences: [String: Reconciliation.Difference] = [:]
+    private var problems: [WorkerProblem] = []
+    private var ledgerProblem: WorkerProblem?
+    /// What `announce()` has read for the reconciliation that follows.
+    private var snapshot: LedgerTasks?
+
+    init(_ scheduler: TaskScheduler) { self.scheduler = scheduler }
+
+    /// Sends a heartbeat, with the offer if the ledger lacks it.
+    mutating func announce() async throws -> LedgerWorkers {
+        snapshot = nil
+        let current: TaskLoad = scheduler.load.withLock(\.self)
+        if current.change.number != load?.change.number {
+            let tasks: LedgerTasks = try await scheduler.read(.all)
+            (load, loadVersion, snapshot) = (current, nil, tasks)
+            prepareOffer(for: tasks)
+        }
+        return try await send()
+    }
+
+    private mutating func send() async throws -> LedgerWorkers {
+        var report: WorkerReport = WorkerReport(worker: scheduler.worker, clockOffset: 0, offerID: offer?.identifier)
+        if offer?.isStored == true {
+            let workers: LedgerWorkers = try await scheduler.send(report)
+            if workers.reports.contains(where: { $0.worker == report.worker && $0.offerID == report.offerID }) {
+                return workers
+            }
+        }
+        report.offer = offer?.value
+        let workers: LedgerWorkers = try await scheduler.send(report)
+        offer?.isStored = true
+        return workers
+    }
+
+    private mutating func prepareOffer(for snapshot: LedgerTasks) {
+        guard let load else { return }
+        let loaded: [ScheduledTask] = load.tasks.keys.sorted().compactMap { load.tasks[$0] }
+        let zone: SharedTimeZone = SharedTimeZone(loaded, snapshot.records, worker: scheduler.worker)
+        let blocked: [(key: String, value: Reconciliation.Difference)] = differences.filter {
+            load.tasks[$0.key] != nil && snapshot.now - $0.value.since > Self.patience
+        }.sorted { $0.key < $1.key }
+        let wait: WorkerProblem? = blocked.first.map { name, difference in
+            let others: String = blocked.count > 1 ? " (and \(blocked.count - 1) more tasks)" : ""
+            return WorkerProblem(
+                kind: .blocked,
+                subject: name,
+                reason: "on \(scheduler.worker), \(difference.reason)\(others)"
+            )
+        }
+        tasks = zone.tasks
+        problems = (load.scope?.problems ?? []) + [zone.problem, wait, ledgerProblem].compactMap(\.self)
+        let value: Offer = Offer(
+            tasks: Dictionary(uniqueKeysWithValues: tasks.map { ($0.name, $0.offer) }),
+            unreadFiles: load.scope?.unreadFiles ?? [],
+            problems: problems.map(\.key)
+        )
+        if value != offer?.value { offer = (value, String(scheduler.runtime.randomBits(), radix: 36), false) }
+    }
+
+    mutating func reconcile(after heartbeat: LedgerWorkers, problem: WorkerProblem?) async throws {
+        let active: [WorkerReport] = heartbeat.reports.filter { isActive($0, at: heartbeat.now) }
+        let tolerance: Int64 = scheduler.configuration.clockTolerance.milliseconds
+        scheduler.view.update { $0.workers = active.filter { abs($0.clockOffset) <= tolerance }.map(\.worker) }
+        scheduler.report(heartbeat.state.incidents)
+        let isCurrent: Bool =
+            loadVersion != nil && differences.isEmpty && problem?.key == ledgerProblem?.key
+            && active.map(\.offerID) == peers && heartbeat.state.version == scheduler.view.standing.version
+        guard !isCurrent else { return }
+        (ledgerProblem, peers) = (problem, [])
+        while try await !reconcileOnce() {}
+    }
+
+    private func isActive(_ report: WorkerReport, at now: UnixTime) -> Bool {
+        scheduler.isAlive(report, at: now) && report.isDraining != true
+    }
+
+    /// Returns false if another deploy came between.
+    private mutating func reconcileOnce() async throws -> Bool {
+        // The records are read before the offers: a worker stores its offer before its definitions take effect.
+        var snapshot: LedgerTasks =
+            if let recent = self.snapshot.take() { recent } else { try await scheduler.read(.all) }
+        prepareOffer(for: snapshot)
+        if offer?.isStored == false { _ = try await send() }
+        let workers: LedgerWorkers = try await scheduler.storage.workers(
+            of: scheduler.name,
+            within: LedgerWorkers.longestAgeForWorkers
+        )
+        let active: [WorkerReport] = workers.reports.filter { isActive($0, at: workers.now) }
+        // After a long stall, this worker no longer knows what the others have.
+        guard let load, active.contains(where: { $0.offerID == offer?.identifier }) else { return true }
+
+        let now: ContinuousClock.Instant = scheduler.runtime.now()
+        let reconciliation: Reconciliation = Reconciliation(
+            tasks.map { .init(task: $0, age: now - (load.loadTimes[$0.name] ?? now)) },
+            load: .init(
+                age: now - (load.change.moment ?? now),
+                version: loadVersion ?? snapshot.state.version,
+                isNew: loadVersion == nil,
+                hasCrontabs: load.scope != nil
+            ),
+            snapshot,
+            workers: workers.reports.map { ($0, isActive($0, at: workers.now)) },
+            scheduler.timetables
+        )
+        guard let (deployment, outcome) = try await commit(reconciliation, at: workers.now) else { return false }
+        loadVersion = loadVersion ?? snapshot.state.version
+        peers = active.map(\.offerID)
+        snapshot.records.merge(deployment.records) { $1 }
+        let excluded: Set<String> = Set(snapshot.records.filter { !canStart($0, $1) }.keys).union(
+            snapshot.problems.keys
+        )
+        scheduler.view.update { standing in
+            (standing.version, standing.excluded) = (deployment.state.version, excluded)
+            standing.offers = load.scope == nil ? nil : reconciliation.live.map(\.offer)
+        }
+        tell(outcome, deployment)
+        return true
+    }
+
+    /// Applies a reconciliation, in a transaction unless it changes nothing; returns nil if its reading is outdated.
+    private func commit(_ reconciliation: Reconciliation, at now: UnixTime) async throws -> (
+        Deployment, Reconciliation.Outcome
+    )? {
+        let announced: Set<String> = Set(reconciliation.live.flatMap(\.offer.problems))
+        let (runtime, prepared): (Runtime, ContinuousClock.Instant) = (scheduler.runtime, scheduler.runtime.now())
+        let apply: @Sendable (inout Deployment) -> Reconciliation.Outcome = {
+            [problems, reporter = scheduler.reporter] deployment in
+            var reconciliation: Reconciliation = reconciliation
+            reconciliation.delay = runtime.now() - prepared
+            let outcome: Reconciliation.Outcome = reconciliation.apply(to: &deployment)
+            deployment.state.note(problems, announced: announced, by: reporter, at: deployment.now)
+            for id in deployment.records.keys { deployment.records[id]?.claimIncidents(for: reporter) }
+            return outcome
+        }
+        let snapshot: LedgerTasks = reconciliation.snapshot
+        let records: [String: TaskRecord] = snapshot.records.filter { reconciliation.identifiers.contains($0.key) }
+        var trial: Deployment = Deployment(now: now, state: snapshot.state, records: records)
+        let outcome: Reconciliation.Outcome = apply(&trial)
+        guard trial.state != snapshot.state else { return (trial, outcome) }
+        return try await scheduler.storage.decide(in: scheduler.name, about: reconciliation.identifiers) { deployment in
+            guard deployment.state.version == snapshot.state.version else { return nil }
+            let outcome: Reconciliation.Outcome = apply(&deployment)
+            return (deployment, outcome)
+        }
+    }
+
+    private func canStart(_ id: String, _ record: TaskRecord) -> Bool {
+        guard let task = load?.tasks[record.name], record.accepts(revision: task.revision, line: task.source?.digest)
+        else { return false }
+        return record.definition == task.definition
+            || (try? scheduler.timetables.timetable(of: id, by: record.definition)) != nil
+    }
+
+    private mutating func tell(_ outcome: Reconciliation.Outcome, _ deployment: Deployment) {
+        for (name, difference) in outcome.differences.sorted(by: { $0.key < $1.key })
+        where differences[name]?.reason != difference.reason {
+            // The others end with the deploy.
+            scheduler.logger.log(
+                level: difference.kind == .sameRevision ? .error : .notice,
+                "definitions differ",
+                metadata: ["task": "\(name)", "reason": "\(difference.reason)"]
+            )
+            scheduler.eventHub.tell(.definitionDiffers(task: name, difference.kind, reason: difference.reason))
+        }
+        differences = outcome.differences
+        for (_, record) in deployment.records.sorted(by: { $0.key < $1.key }) { scheduler.tellNews(of: record) }
+        scheduler.report(deployment.state.incidents)
+        for id in outcome.pausedArrivals {
+            guard let record = deployment.records[id] else { continue }
+            scheduler.pausedArrivals.tell(scheduler.ledger.status(id, record, at: deployment.now))
+        }
+    }
+}

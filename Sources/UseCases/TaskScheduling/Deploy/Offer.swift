@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Redlock
+
+/// The tasks that a worker has; the ledger stores it with the worker's heartbeat whenever it changes.
+package struct Offer: Hashable, Sendable, Codable {
+    /// A version of a task.
+    package struct Entry: Hashable, Sendable, Codable {
+        /// Of the definition.
+        var digest: String
+        var revision: Int?
+        /// The digest of its crontab line.
+        var line: String?
+    }
+
+    /// By name.
+    var tasks: [String: Entry] = [:]
+    /// The names of the rejected files of which it has no earlier version; their tasks count as offered.
+    var unreadFiles: [String] = []
+    /// The keys of its ``WorkerProblem`` values.
+    var problems: [String] = []
+
+    func mayHide(_ source: TaskSource) -> Bool {
+        let names: [Substring] = source.file.split(separator: "/").suffix(2)
+        return unreadFiles.contains { names.isEmpty || names.contains($0[...]) }
+    }
+}
+
+extension TaskRecord {
+    /// The version in effect.
+    var offer: Offer.Entry { Offer.Entry(digest: definition.digest, revision: revision, line: source?.digest) }
+}
+
+/// The state of a worker's crontab files.
+package struct CrontabScope: Sendable {
+    let problems: [WorkerProblem]
+    let unreadFiles: [String]
+
+    /// - Parameters:
+    ///   - host: the name of the worker's host.
+    ///   - rejections: why files cannot be used, by absolute path.
+    ///   - usedFiles: the files in use, including the previous versions of rejected ones.
+    package init(host: String, rejections: [String: String] = [:], usedFiles: Set<String> = []) {
+        let sorted: [(path: String, reason: String)] = rejections.sorted { $0.key < $1.key }.map { ($0, $1) }
+        problems = sorted.map { WorkerProblem(kind: .rejected, subject: $0, reason: "on \(host), \($1)", cause: $1) }
+        unreadFiles = sorted.filter { !usedFiles.contains($0.path) }.compactMap {
+            $0.path.split(separator: "/").last.map(String.init)
+        }
+    }
+}
+
+/// The tasks of a worker, and when it got them.
+struct TaskLoad: Sendable {
+    /// By name.
+    var tasks: [String: ScheduledTask] = [:]
+    /// Since when it has had each version.
+    var loadTimes: [String: ContinuousClock.Instant] = [:]
+    /// Nil unless the tasks are those of crontabs.
+    var scope: CrontabScope?
+    /// Rises with each change, which happened at that moment.
+    var change: (number: Int, moment: ContinuousClock.Instant?) = (0, nil)
+
+    mutating func set(_ task: ScheduledTask?, named name: String, at now: ContinuousClock.Instant) {
+        if tasks[name]?.offer != task?.offer { loadTimes[name] = task.map { _ in now } }
+        tasks[name] = task
+    }
+}

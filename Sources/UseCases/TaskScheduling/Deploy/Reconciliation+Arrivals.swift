@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Redlock
+
+/// Adds, renames, restores and retires tasks.
+extension Reconciliation {
+    private typealias Line = LinePairing.Line
+
+    /// - Parameters:
+    ///   - deployment: has the changes of known names.
+    ///   - records: as they were before those.
+    ///   - changes: the known names that get another schedule, and may leave their times to an arrival.
+    ///   - outcome: has their differences.
+    func admitArrivals(
+        to deployment: inout Deployment,
+        from records: [String: TaskRecord],
+        beside changes: [(id: String, candidate: Candidate)],
+        _ outcome: inout Outcome
+    ) {
+        let now: UnixTime = deployment.now
+        let rescheduled: [(id: String, candidate: Candidate)] = changes.filter {
+            outcome.differences[$0.candidate.task.name] == nil
+        }
+        var holders: [String: String] = foreign.reduce(into: [:]) { $0[$1.id] = $1.holder }
+        for (id, candidate) in changes where outcome.differences[candidate.task.name] != nil {
+            holders[id] = holder(of: candidate.task.name, unlike: candidate.task.offer)
+        }
+        let held: LineIndex = LineIndex(lines(holders.keys.sorted(), snapshot.records))
+        var ready: [String: (task: ScheduledTask, offer: SchedulerState.FirstOffer)] = [:]
+        func wait(_ name: String, since time: UnixTime, because reason: String) {
+            outcome.differences[name] = Difference(
+                kind: .awaitingOthers,
+                reason: "it waits, because \(reason)",
+                since: time
+            )
+            ready[name] = nil
+        }
+        for candidate in arrivals {
+            let offer: SchedulerState.FirstOffer = firstOffer(of: candidate, in: deployment)
+            ready[candidate.task.name] = (candidate.task, offer)
+            guard let old = held.relatives(of: Line(candidate.task)).first else { continue }
+            let remedy: String = "give all workers the same files, or different scheduler names"
+            let reason: String = "\(holders[old.key] ?? "") runs \(old.names[0]), of which it may be an edit; \(remedy)"
+            wait(candidate.task.name, since: offer.time, because: reason)
+        }
+
+        let absent: [String] = foreign.filter { $0.holder == nil }.map(\.id)
+        let hidden: Set<String> = Set(
+            absent.filter { id in live.contains { worker in records[id]?.source.map(worker.offer.mayHide) == true } }
+        )
+        let offers: [SchedulerState.FirstOffer] =
+            ready.values.map(\.offer) + rescheduled.map { firstOffer(of: $0.candidate, in: deployment) }
+        let pairing: LinePairing = pair(ready.values.map { Line($0.task) }, offers, absent, hidden, records)
+        let known: [String: TaskRecord] = offers.isEmpty ? [:] : snapshot.records.merging(records) { $1 }
+        // An arrival that has waited must allow for the changes that did not.
+        let earliest: UnixTime = offers.map(\.time).min() ?? now
+        let changed: [String] = known.filter { !$1.isRetired && $1.settled > earliest }.keys.sorted()
+        let doubts: Doubts = Doubts(pairing, lines(rescheduled.map(\.id) + changed, known), known)
+        for (id, candidate) in rescheduled {
+            guard var record = deployment.records[id] else { continue }
+            let (task, offered): (ScheduledTask, UnixTime) = (
+                candidate.task, firstOffer(of: candidate, in: deployment).time
+            )
+            doubts.skip(for: Line(task), id, &record, offered: offered, at: now, by: timetable(of: id, task))
+            deployment.records[id] = record
+        }
+        for line in pairing.unexplainedArrivals {
+            guard let running = doubts.running(beside: line), let offer = ready[line.key]?.offer else { continue }
+            wait(
+                line.key,
+                since: offer.time,
+                because: "\(running.names[0]), of which it may be an edit, is still running"
+            )
+        }
+
+        // The waiting arrivals still need the lines that the others would replace.
+        if let waiting = arrivals.map(\.task.name).first(where: { ready[$0] == nil }) {
+            for line in pairing.unexplainedArrivals where doubts.continuesLeaver(line) {
+                wait(
+                    line.key,
+                    since: ready[line.key]?.offer.time ?? now,
+                    because: "\(waiting) waits, and may be the same job"
+                )
+            }
+        }
+
+        let admitted: [Line] = ready.values.map { Line($0.task) }.sorted { $0.key < $1.key }
+
+        var continued: Set<String> = []
+        for line in admitted {
+            guard let (task, offer) = ready[line.key] else { continue }
+            let id: String = pairing.identifiers[task.name] ?? freeIdentifier(for: task.name, deployment)
+            var record: TaskRecord = admit(task, as: id, records[id], offered: offer.time, at: now)
+            let former: TaskRecord? = records[id]
+            if doubts.isUnexplained(line) || former?.definition.schedule != task.definition.schedule {
+                doubts.skip(for: line, id, &record, offered: offer.time, at: now, by: timetable(of: id, task))
+            }
+            if doubts.isUnexplained(line) { doubts.passPause(to: line, &record, at: now) }
+            record.departures.removeAll {
+                $0.name == task.name || $0.pause == nil && now - $0.cursor > .seconds(86_400)
+            }
+            if let former, pairing.newCommands.contains(task.name) {
+                record.departures.append(.init(former, in: former.retirement?.version ?? snapshot.state.version + 1))
+            }
+            if record.pause != nil { outcome.pausedArrivals.append(id) }
+            deployment.records[id] = record
+            continued.insert(id)
+        }
+
+        let replacements: LineIndex = LineIndex(arrivals.map { Line($0.task) })
+        for line in lines(absent, records) where !continued.contains(line.key) && !hidden.contains(line.key) {
+            // Files that are older than a task do not remove it: its own workers may only be down.
+            let isReplaced: Bool = !replacements.relatives(of: line).isEmpty
+            guard let record = records[line.key], record.arrival <= load.version || isReplaced else { continue }
+            // While a worker that is not heard from has the line, nobody has removed it there.
+            let isSilent: Bool = listed.contains { !$0.isDraining && $0.offer.tasks[record.name] != nil }
+            deployment.records[line.key]?.retire(
+                in: snapshot.state.version + 1,
+                // A worker may have been about to start the last occurrence before the load.
+                removal: isSilent || isReplaced ? now : now - (load.age + delay + .seconds(1)),
+                at: now,
+                by: timetable(of: line.key, record)
+            )
+        }
+    }
+
+    private func lines(_ identifiers: [String], _ records: [String: TaskRecord]) -> [Line] {
+        identifiers.compactMap { id in records[id].map { Line(id, $0) } }
+    }
+
+    /// The tasks that were retired since the first offer of an arrival leave in the same deploy.
+    private func pair(
+        _ arrivals: [Line],
+        _ offers: [SchedulerState.FirstOffer],
+        _ absent: [String],
+        _ hidden: Set<String>,
+        _ records: [String: TaskRecord]
+    ) -> LinePairing {
+        let (time, version): (UnixTime?, Int?) = (offers.map(\.time).min(), offers.map(\.version).min())
+        let retired: [(id: String, retirement: TaskRecord.Retirement)] = records.compactMap { id, record in
+            record.retirement.map { (id, $0) }
+        }.sorted {
+            ($0.retirement.version, $0.retirement.time, $0.id) > ($1.retirement.version, $1.retirement.time, $1.id)
+        }
+        let recent: [String] = retired.filter {
+            $0.retirement.version > version ?? .max
+                || max($0.retirement.time, records[$0.id]?.cursor.time ?? $0.retirement.time) >= time
+                    ?? Schedule.endOfTime
+        }.map(\.id)
+        return LinePairing(
+            arrivals,
+            leavers: lines(absent + recent, records),
+            retired: lines(retired.map(\.id), records),
+            hidden: hidden
+        )
+    }
+
+    /// The task's name, with a suffix if another task has that ID.
+    private func freeIdentifier(for name: String, _ deployment: Deployment) -> String {
+        var (id, number): (String, Int) = (name, 1)
+        while snapshot.records[id] != nil || snapshot.problems[id] != nil || deployment.records[id] != nil {
+            number += 1
+            id = "\(name)#\(number)"
+        }
+        return id
+    }
+
+    private func admit(_ task: ScheduledTask, as id: String, _ former: TaskRecord?, offered: UnixTime, at now: UnixTime)
+        -> TaskRecord
+    {
+        let new: Timetable = timetable(of: id, task)
+        var record: TaskRecord =
+            former
+            ?? TaskRecord(task.definition, revision: task.revision, at: task.source == nil ? now : offered, by: new)
+        if let former {
+            let old: Timetable? = timetable(of: id, former)
+            record.restore(to: task.definition.schedule, offered: offered, at: now, by: old)
+            record.adopt(
+                task.definition,
+                revision: task.revision,
+                line: task.source.map { ($0, offered) },
+                at: now,
+                by: former.isRetired ? nil : old,
+                replacedBy: new
+            )
+            record.formerNames = (former.formerNames.filter { $0 != former.name } + [former.name]).filter {
+                $0 != task.name
+            }
+        }
+        (record.name, record.source, record.arrival) = (task.name, task.source, snapshot.state.version + 1)
+        return record
+    }
+}

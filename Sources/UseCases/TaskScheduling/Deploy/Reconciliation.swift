@@ -1,0 +1,251 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Redlock
+
+/// Brings the ledger in line with the tasks of one worker, as far as the offers of the others allow it.
+///
+/// It is prepared from a reading of all tasks, and applied in one transaction to those that it involves, unless the version of
+/// the scheduler has changed since.
+struct Reconciliation: Sendable {
+    /// A task of this worker.
+    struct Candidate: Sendable {
+        let task: ScheduledTask
+        /// How long the worker has had its definition.
+        let age: Duration
+    }
+
+    /// Why a task of this worker is not in effect.
+    struct Difference: Hashable, Sendable {
+        let kind: DefinitionDifference
+        let reason: String
+        let since: UnixTime
+    }
+
+    struct Outcome: Sendable {
+        /// By name.
+        var differences: [String: Difference] = [:]
+        /// The IDs of the edited and restored lines that are paused.
+        var pausedArrivals: [String] = []
+    }
+
+    /// The worker's last change of its tasks.
+    struct Load: Sendable {
+        let age: Duration
+        /// The version of the scheduler when the worker first compared it; it says nothing about later arrivals.
+        let version: Int
+        let isNew: Bool
+        let hasCrontabs: Bool
+    }
+
+    let snapshot: LedgerTasks
+    let load: Load
+    let timetables: Timetables
+    /// The time since the ages were measured.
+    var delay: Duration = .zero
+    /// The offers of the live workers that are not draining, this one included.
+    let live: [(worker: String, offer: Offer)]
+    /// The offers of all workers that the ledger lists, with the time since their last heartbeat.
+    let listed: [(offer: Offer, silence: Duration, isDraining: Bool)]
+    /// The tasks whose active record differs, with its ID.
+    private var changes: [(id: String, candidate: Candidate)] = []
+    /// The tasks that have no active record.
+    private(set) var arrivals: [Candidate] = []
+    /// The active crontab tasks that this worker lacks, with a live worker that has each.
+    private(set) var foreign: [(id: String, holder: String?)] = []
+    /// The last retirement under the name of each arrival.
+    private var retirements: [String: TaskRecord.Retirement] = [:]
+    /// The names of the tasks whose records cannot be read.
+    private var unusable: [String] = []
+    /// The IDs of the records that it may change or depend on.
+    private(set) var identifiers: Set<String> = []
+
+    init(
+        _ candidates: [Candidate],
+        load: Load,
+        _ snapshot: LedgerTasks,
+        workers: [(report: WorkerReport, isLive: Bool)],
+        _ timetables: Timetables
+    ) {
+        (self.snapshot, self.load, self.timetables) = (snapshot, load, timetables)
+        live = workers.filter(\.isLive).compactMap { worker in worker.report.offer.map { (worker.report.worker, $0) } }
+        listed = workers.compactMap { worker in
+            worker.report.offer.map {
+                ($0, snapshot.now - (worker.report.seen ?? snapshot.now), worker.report.isDraining == true)
+            }
+        }
+        var active: [String: String] = [:]
+        var names: [Int?: Set<String>] = [:]
+        for (id, record) in snapshot.records where !record.isRetired {
+            active[record.name] = id
+            names[record.source?.commandHash, default: []].insert(record.name)
+        }
+        for record in snapshot.records.values where active[record.name] == nil {
+            guard let retirement = record.retirement, retirement.version >= retirements[record.name]?.version ?? 0
+            else { continue }
+            retirements[record.name] = retirement
+        }
+        for task in candidates.map(\.task) { names[task.source?.commandHash, default: []].insert(task.name) }
+        var offers: [String: Offer.Entry] = [:]
+        for candidate in candidates where snapshot.problems[candidate.task.name] == nil {
+            let task: ScheduledTask = candidate.task
+            offers[task.name] = task.offer
+            // Lines that share a command pass a derived name between them.
+            guard let id = active[task.name], let record = snapshot.records[id],
+                !isRescheduled((id, candidate)) || LinePairing.Line(task).isNamed
+                    || names[task.source?.commandHash]?.count == 1
+            else {
+                arrivals.append(candidate)
+                continue
+            }
+            active[task.name] = nil
+            if record.definition != task.definition || record.revision != task.revision
+                || record.source != task.source || record.adoptionWish != nil
+            {
+                changes.append((id, candidate))
+            }
+        }
+        unusable = candidates.map(\.task.name).filter { snapshot.problems[$0] != nil }
+        for (name, id) in active.sorted(by: <) where load.hasCrontabs && snapshot.records[id]?.source != nil {
+            foreign.append((id, holder(of: name, unlike: offers[name])))
+        }
+        identifiers = Set(changes.map(\.id) + foreign.filter { $0.holder == nil }.map(\.id))
+        if !arrivals.isEmpty || changes.contains(where: isRescheduled) {
+            identifiers.formUnion(snapshot.records.filter(\.value.isRetired).keys)
+        }
+    }
+
+    func holder(of name: String, unlike own: Offer.Entry?) -> String? {
+        live.first { $0.offer.tasks[name].map { $0 != own } == true }?.worker
+    }
+
+    private func isRescheduled(_ change: (id: String, candidate: Candidate)) -> Bool {
+        snapshot.records[change.id]?.definition.schedule != change.candidate.task.definition.schedule
+    }
+
+    func apply(to deployment: inout Deployment) -> Outcome {
+        let (before, now): ([String: TaskRecord], UnixTime) = (deployment.records, deployment.now)
+        var outcome: Outcome = Outcome()
+        for name in unusable {
+            let problem: String = snapshot.problems[name]?.message ?? ""
+            outcome.differences[name] = Difference(kind: .unusable, reason: "others run it: \(problem)", since: now)
+        }
+        for (id, candidate) in changes {
+            outcome.differences[candidate.task.name] = register(candidate, as: id, in: &deployment)
+        }
+        admitArrivals(to: &deployment, from: before, beside: changes.filter(isRescheduled), &outcome)
+        recordFirstOffers(in: &deployment, waiting: outcome.differences)
+        for (id, record) in deployment.records where record != before[id] {
+            deployment.records[id]?.conclude(at: now, by: timetable(of: id, record))
+            deployment.state.version = snapshot.state.version + 1
+        }
+        return outcome
+    }
+
+    func timetable(of id: String, _ record: TaskRecord) -> Timetable? {
+        try? timetables.timetable(of: id, by: record.definition)
+    }
+
+    /// The worker's own timetable is seeded by the task's name instead of its ID.
+    func timetable(of id: String, _ task: ScheduledTask) -> Timetable {
+        id == task.name ? task.timetable : (try? timetables.timetable(of: id, by: task.definition)) ?? task.timetable
+    }
+
+    /// When any worker first offered a definition.
+    func firstOffer(of candidate: Candidate, in deployment: Deployment) -> SchedulerState.FirstOffer {
+        let stored: SchedulerState.FirstOffer? =
+            deployment.state.firstOffers[candidate.task.name]?[candidate.task.offer.digest]
+        let own: UnixTime = deployment.now - (candidate.age + delay)
+        let offer: SchedulerState.FirstOffer = .init(
+            time: min(stored?.time ?? own, own),
+            version: stored?.version ?? snapshot.state.version
+        )
+        // A worker may have had the line since before its task was retired.
+        guard let retirement = retirements[candidate.task.name] else { return offer }
+        return .init(time: min(max(offer.time, retirement.time), deployment.now), version: offer.version)
+    }
+
+    private func recordFirstOffers(in deployment: inout Deployment, waiting: [String: Difference]) {
+        let inEffect: Set<String> = Set(
+            changes.filter { deployment.records[$0.id]?.definition == $0.candidate.task.definition }.map(
+                \.candidate.task.name
+            )
+        )
+        for candidate in changes.map(\.candidate) + arrivals {
+            let (name, digest): (String, String) = (candidate.task.name, candidate.task.offer.digest)
+            let offer: SchedulerState.FirstOffer = firstOffer(of: candidate, in: deployment)
+            if waiting[name] == nil || inEffect.contains(name) {
+                deployment.state.firstOffers[name]?[digest] = nil
+            } else if deployment.state.firstOffers[name]?[digest].map({ $0.time - offer.time > .seconds(1) }) ?? true {
+                // Latency makes each estimate of the same moment differ.
+                deployment.state.firstOffers[name, default: [:]][digest] = offer
+            }
+        }
+        for (name, offers) in deployment.state.firstOffers {
+            let kept: [String: SchedulerState.FirstOffer] = offers.filter { digest, _ in
+                listed.contains { $0.offer.tasks[name]?.digest == digest }
+            }
+            deployment.state.firstOffers[name] = kept.isEmpty ? nil : kept
+        }
+    }
+
+    // MARK: Known names
+
+    private func register(_ candidate: Candidate, as id: String, in deployment: inout Deployment) -> Difference? {
+        let (task, now): (ScheduledTask, UnixTime) = (candidate.task, deployment.now)
+        let offered: UnixTime = firstOffer(of: candidate, in: deployment).time
+        guard var record = deployment.records[id] else { return nil }
+        defer { deployment.records[id] = record }
+        let old: Timetable? = timetable(of: id, record)
+        let registration: Registration = record.register(
+            task.definition,
+            revision: task.revision,
+            support: support(of: task, against: record),
+            line: task.source.map { ($0, offered) },
+            at: now,
+            by: old,
+            replacedBy: timetable(of: id, task)
+        )
+        // Only a new load moves the line, so that workers with different paths do not overwrite each other forever.
+        if registration == .current, load.isNew { record.source = task.source }
+        guard var (kind, reason) = registration.difference(from: task.revision) else { return nil }
+        let parts: [String] =
+            task.definition.differences(from: record.definition)
+            + (task.source?.digest == record.source?.digest ? [] : ["command or variables"])
+        if !parts.isEmpty { reason += "; they differ in the \(parts.joined(separator: ", the "))" }
+        if old == nil {
+            (kind, reason) = (.unusable, "this host cannot evaluate its schedule, so other workers run it")
+        }
+        return Difference(kind: kind, reason: reason, since: max(offered, record.settled))
+    }
+
+    private func support(of task: ScheduledTask, against record: TaskRecord) -> DefinitionSupport {
+        let (own, current): (Offer.Entry, Offer.Entry) = (task.offer, record.offer)
+        let offers: [Offer.Entry] = live.compactMap { $0.offer.tasks[task.name] }
+        // No worker could start the task, and none has a reason to wait for a higher revision.
+        if own.revision == current.revision, !offers.contains(where: { $0.line == current.line }) { return .allForLong }
+        guard offers.allSatisfy({ $0 == own }) else { return .some }
+        let isRecent: Bool = listed.contains { $0.silence < .seconds(120) && $0.offer.tasks[task.name] == current }
+        return isRecent ? .all : .allForLong
+    }
+}
+
+extension Registration {
+    /// Which definition counts in place of that in a worker's code; nil if that one does.
+    fileprivate func difference(from codeRevision: Int?) -> (DefinitionDifference, String)? {
+        switch self {
+        case .current, .adopted: nil
+        case .outdated(let revision):
+            (
+                .newerRevision,
+                "the ledger has revision \(revision), this worker's code \(codeRevision ?? 0): others run it"
+            )
+        case .conflicting:
+            (
+                .sameRevision,
+                "the ledger has another definition under the same revision, which counts: raise the revision with each change"
+            )
+        case .awaitingOthers:
+            (.awaitingOthers, "other workers have another definition, which counts until all have this one")
+        }
+    }
+}

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Redlock
+
+/// What the ledger knows of a scheduler besides its tasks.
+package struct SchedulerState: Hashable, Sendable, Codable {
+    struct FirstOffer: Hashable, Sendable, Codable {
+        var time: UnixTime
+        /// The version of the scheduler then.
+        var version: Int
+    }
+
+    /// Chosen at random by the first worker; with the generation, it identifies the ledger on the lock servers.
+    var identifier: String?
+    /// When the ledger was last declared to replace all others.
+    var generation: Int64 = 0
+    /// Rises with each change of a name, a definition or a retirement.
+    var version: Int = 0
+    /// The definitions that are offered and not in effect, by name and digest.
+    var firstOffers: [String: [String: FirstOffer]] = [:]
+    /// The incidents about files, hosts and the ledger.
+    var incidents: [ScheduleIncident] = []
+
+    /// Opens the problems of a worker, and closes those that no live worker announces.
+    mutating func note(_ problems: [WorkerProblem], announced: Set<String>, by reporter: String, at now: UnixTime) {
+        for (index, incident) in incidents.enumerated() where incident.end == nil {
+            if !announced.contains(incident.key ?? "") { incidents[index].end = now }
+        }
+        let open: Set<String?> = Set(incidents.filter { $0.end == nil }.map(\.key))
+        incidents += problems.filter { !open.contains($0.key) }.map {
+            ScheduleIncident(
+                kind: $0.kind,
+                subject: $0.subject,
+                time: now,
+                reason: $0.reason,
+                reporter: reporter,
+                key: $0.key
+            )
+        }
+        incidents = incidents.enumerated().filter { $1.end == nil || $0 >= incidents.count - 100 }.map(\.element)
+    }
+}
+
+/// A scheduler's state and some of its tasks, which a ledger changes in one transaction.
+package struct Deployment: Sendable {
+    let now: UnixTime
+    var state: SchedulerState
+    /// By ID; those that do not exist or cannot be read are missing.
+    package var records: [String: TaskRecord]
+    /// The IDs whose records are to be deleted.
+    var deletions: Set<String> = []
+}

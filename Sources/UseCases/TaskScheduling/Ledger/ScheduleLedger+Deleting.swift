@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import FencedStorage
+import Redlock
+
+extension ScheduleLedger {
+    /// Deletes a task with its history, pause and keys.
+    ///
+    /// Workers whose code has it add it again as a new one, of whose past nothing is due.
+    ///
+    /// - Returns: whether there was such a task; a former name does not count.
+    /// - Throws: `StorageError`.
+    @discardableResult
+    public func forget(_ task: String, in scheduler: String) async throws -> Bool {
+        let tasks: LedgerTasks = try await tasks(of: scheduler)
+        let named: Set<String> = Set(
+            tasks.records.filter { $1.name == task && $1.retirement?.isForgotten != true }.keys
+        )
+        let unreadable: Set<String> = tasks.problems[task] == nil ? [] : [task]
+        guard !named.isEmpty || !unreadable.isEmpty else { return false }
+        for id in named.union(unreadable).sorted() {
+            try await clearHistory(of: TaskKey(scheduler: scheduler, task: id))
+        }
+        try await storage.decide(in: scheduler, about: named.union(unreadable)) { deployment in
+            deployment.state.version += 1
+            deployment.deletions = unreadable
+            for id in named { deployment.records[id]?.forget(in: deployment.state.version, at: deployment.now) }
+        }
+        return true
+    }
+
+    /// Deletes old history, and the tasks that were retired that long ago unless they are paused; nothing runs again for that.
+    ///
+    /// Workers do so by themselves, see ``SchedulerConfiguration/accountLife``.
+    ///
+    /// - Returns: how many entries of the history there were.
+    /// - Throws: `StorageError`, with `invalidArgument` unless the age is above 0.
+    @discardableResult
+    public func purge(_ scheduler: String, olderThan age: Duration) async throws -> Int {
+        guard age > .zero else { throw StorageError(.invalidArgument, "a purge needs an age above 0") }
+        let tasks: LedgerTasks = try await tasks(of: scheduler)
+        let count: Int = try await storage.purge(scheduler, endedBefore: tasks.now - age)
+        // A line that waits in a rollout still needs the tasks that were retired since its first offer.
+        let offers: [UnixTime] = tasks.state.firstOffers.values.flatMap { $0.values.map(\.time) }
+        let limit: UnixTime = offers.reduce(tasks.now - max(age, LedgerWorkers.longestAge), min)
+        let old: Set<String> = Set(tasks.records.filter { $1.isPurgeable(before: limit) }.keys)
+        guard !old.isEmpty else { return count }
+        for id in old.sorted() { try await clearHistory(of: TaskKey(scheduler: scheduler, task: id)) }
+        try await storage.decide(in: scheduler, about: old) { deployment in
+            deployment.state.version += 1
+            deployment.deletions = Set(deployment.records.filter { $1.isPurgeable(before: limit) }.keys)
+        }
+        return count
+    }
+
+    func clearHistory(of task: TaskKey) async throws {
+        try await (storage as? any RunOutputStorage)?.changeOutput(of: task, storing: nil) { $0 }
+        try await storage.clearAccount(of: task)
+    }
+}

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Redlock
+
+/// Resolves the names that operators use to the permanent IDs of tasks.
+extension ScheduleLedger {
+    /// Reads records, after converting any in the first format.
+    func tasks(of scheduler: String, _ selection: TaskSelection = .all) async throws -> LedgerTasks {
+        let tasks: LedgerTasks = try await storage.tasks(of: scheduler, selection)
+        guard !tasks.firstFormat.isEmpty else { return tasks }
+        try await upgrade(scheduler)
+        return try await storage.tasks(of: scheduler, selection)
+    }
+
+    /// The task that has a name, or else had it; an active task comes before a retired one, and a forgotten one does not count.
+    ///
+    /// - Throws: ``ScheduleError`` with `newerSchema` if its record cannot be read.
+    func find(_ name: String, in scheduler: String) async throws -> (key: TaskKey, record: TaskRecord, now: UnixTime)? {
+        func rank(_ record: TaskRecord) -> Int? {
+            guard record.retirement?.isForgotten != true, record.name == name || record.formerNames.contains(name)
+            else {
+                return nil
+            }
+            return (record.isRetired ? 2 : 0) + (record.name == name ? 0 : 1)
+        }
+        var tasks: LedgerTasks = try await tasks(of: scheduler, .only([name]))
+        if let problem = tasks.problems[name] { throw problem }
+        if tasks.records[name].flatMap(rank) != 0 { tasks = try await self.tasks(of: scheduler) }
+        return tasks.records.compactMap { id, record in rank(record).map { (rank: $0, id: id, record: record) } }
+            .min { ($0.rank, $1.record.arrival, $0.id) < ($1.rank, $0.record.arrival, $1.id) }
+            .map { (TaskKey(scheduler: scheduler, task: $0.id), $0.record, tasks.now) }
+    }
+
+    /// Decides about the task that has or had a name.
+    ///
+    /// - Parameter decision: is given the record, and what makes its timetable, which this host may be unable to.
+    @discardableResult
+    func change<Answer: Sendable>(
+        _ task: String,
+        _ scheduler: String,
+        lookingUp identifier: String? = nil,
+        _ decision: @escaping @Sendable (inout TaskRecord, LedgerReading, () throws -> Timetable) throws -> Answer
+    ) async throws -> Answer {
+        guard let key = try await find(task, in: scheduler)?.key else { throw Self.unknownTask(task, scheduler) }
+        return try await storage.decide(about: key, lookingUp: identifier) { [timetables] record, reading in
+            guard var known = record, known.retirement?.isForgotten != true else {
+                throw Self.unknownTask(task, scheduler)
+            }
+            let timetable: Result<Timetable, any Error> = Result {
+                try timetables.timetable(of: key.task, by: known.definition)
+            }
+            let answer: Answer = try decision(&known, reading, timetable.get)
+            known.conclude(at: reading.now, by: try? timetable.get())
+            record = known
+            return answer
+        }
+    }
+
+    static func unknownTask(_ task: String, _ scheduler: String) -> ScheduleError {
+        ScheduleError(.unknownTask, "the scheduler \"\(scheduler)\" has no task \"\(task)\" in this ledger")
+    }
+}

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Redlock
+
+/// A retired task keeps its cursor, pause and history until it is purged, so that a line that returns repeats nothing.
+extension TaskRecord {
+    /// Records what has not started; triggers wait for the line's return, and running attempts continue.
+    ///
+    /// - Parameter removal: what was due by then has been missed.
+    mutating func retire(in version: Int, removal: UnixTime, at now: UnixTime, by timetable: Timetable?) {
+        let reason: Omission.Reason = pause != nil ? .paused : isFull ? .overlap : .missed
+        retirement = Retirement(time: now, version: version)
+        for run in open where isHeldBack(run) { giveUp(run, because: run.canBeOmitted ? reason : .superseded, at: now) }
+        guard let timetable else { return }
+        leaveOutDue(because: reason, at: removal, by: timetable)
+        supersede(through: now, by: timetable)
+    }
+
+    /// Ends the retirement, and skips what was due before the line was offered again.
+    mutating func restore(to schedule: Schedule, offered: UnixTime, at now: UnixTime, by timetable: Timetable?) {
+        guard let former = retirement else { return }
+        for run in open where isHeldBack(run) { giveUp(run, because: .superseded, at: now) }
+        retirement = nil
+        let start: UnixTime = min(max(offered, former.time), now)
+        guard let timetable else { return }
+        if !former.isForgotten { supersede(through: start, by: timetable) }
+        moveCursor(to: start, zone: definition.schedule.timeZone, timetable)
+        if schedule == definition.schedule { skip(through: min(settled, now), at: now, by: timetable) }
+    }
+
+    /// Drops everything but the names, the definition and the cursor.
+    mutating func forget(in version: Int, at now: UnixTime) {
+        // Only a wrong clock leaves the cursor that far ahead, and the task would not run until then.
+        if cursor.time - now > .seconds(86_400) { cursor = SchedulePosition(time: now) }
+        retirement = Retirement(time: now, version: version, isForgotten: true)
+        (open, tokens, pause, backfills, incidents) = ([], [:], nil, [], [])
+        (last, previousSuccess, failuresInARow, wakeTime) = (nil, nil, 0, nil)
+    }
+
+    /// Whether it has been retired since before a time, and holds nothing that an operator would miss.
+    func isPurgeable(before time: UnixTime) -> Bool {
+        retirement.map { max($0.time, last?.endTime ?? $0.time) < time } == true && pause == nil && !isRunning
+    }
+
+    /// Skips everything that may have run since the backup from which the ledger was restored.
+    ///
+    /// - Returns: how many runs that is.
+    @discardableResult
+    mutating func skipAfterRestore(at now: UnixTime, by timetable: Timetable) -> Int {
+        var count: Int = backfillCount(by: timetable)
+        (backfills, settled) = ([], now)
+        retirement?.time = now
+        for index in open.indices where open[index].due <= now { open[index].isOnlyAttempt = true }
+        for run in open where run.due <= now {
+            end(run, as: .interrupted(reason: Omission.Reason.restored.detail), at: now)
+            count += 1
+        }
+        leaveOutDue(because: .restored, at: now, by: timetable)
+        for case .omission(let omission) in news where !isSuspended { count += omission.count }
+        return count
+    }
+}

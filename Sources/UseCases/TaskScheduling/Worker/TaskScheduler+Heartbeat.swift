@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import FencedStorage
+import Logging
+import Redlock
+import Synchronization
+
+/// Tells the ledger every few seconds that this worker is alive, and reacts to what has changed.
+extension TaskScheduler {
+    func keepInTouch() async throws {
+        var deployer: Deployer = Deployer(self)
+        try await ChangeWatcher().run(on: heartbeatRequests.listen(keepingNewest: 1), runtime) {
+            let start: ContinuousClock.Instant = runtime.now()
+            try await beat(&deployer)
+            let interval: Duration =
+                view.obstacles.contains(.locks)
+                ? min(configuration.reportInterval, .seconds(1)) : configuration.reportInterval
+            // On a slow ledger, a whole interval more could make this worker seem gone.
+            return max(interval - (runtime.now() - start), interval / 5) * (0.9 + 0.2 * runtime.chance())
+        } onFailure: { error, _ in
+            guard isPassing(error) else { throw error }
+            stand(aside: "the ledger cannot be used: \(error)", for: .ledger)
+        }
+        throw CancellationError()
+    }
+
+    /// Keeps the other workers from waiting for a drained one until its heartbeat expires.
+    ///
+    /// The heartbeat that `drain()` starts can be lost when the process exits.
+    func sendFinalHeartbeat() async {
+        guard let last = lastReport.withLock(\.self) else { return }
+        await Task(executorPreference: runtime.executor) { [self] in
+            _ = try? await runtime.withTimeLimit(.seconds(1), throwing: CancellationError()) {
+                try await self.checkLedger(self.send(last.report))
+            }
+        }.value
+    }
+
+    private func beat(_ deployer: inout Deployer) async throws {
+        var workers: LedgerWorkers = try await deployer.announce()
+        if workers.state.identifier == nil {
+            let identifier: String = String(runtime.randomBits(), radix: 36)
+            workers.state = try await storage.decide(in: name, about: []) { deployment in
+                deployment.state.identifier = deployment.state.identifier ?? identifier
+                return deployment.state
+            }
+        }
+        let offsets: [Duration] = workers.reports.filter { isAlive($0, at: workers.now) }.map {
+            .milliseconds($0.clockOffset)
+        }
+        let offset: Duration = clockOffset(to: view.time(at: runtime.now()) ?? workers.now)
+        metrics.clockIsAhead(by: offset)
+        let verdict: ClockVerdict = ClockVerdict(own: offset, all: offsets, tolerance: configuration.clockTolerance)
+        // A definition that came by a wrong clock would have no times until then.
+        guard verdict == .fit else { return follow(verdict) }
+        guard !isDraining else { return try await reviewTasks() }
+
+        let standing: LedgerStanding = try await checkLedger(workers)
+        if standing == .restored { return try await recoverFromRestore(workers) }
+        let problem: WorkerProblem? = standing == .other ? otherLedger : nil
+        try await deployer.reconcile(after: workers, problem: problem)
+        if let problem { return stand(aside: problem.reason, for: .ledger) }
+        guard standing == .current else { return }
+        if view.obstacles.contains(.locks) { try await lookForLocks() }
+        follow(.fit)
+        dispatchRequests.tell(())
+        try await reviewTasks()
+    }
+
+    func send(_ report: WorkerReport) async throws -> LedgerWorkers {
+        let asked: ContinuousClock.Instant = runtime.now()
+        var report: WorkerReport = report
+        report.clockOffset = view.time(at: asked).map(clockOffset)?.milliseconds ?? 0
+        report.isDraining = isDraining ? true : nil
+        let mark: StoreMark? = lastReport.withLock { last in
+            last = (report, last?.mark)
+            return last?.mark
+        }
+        let workers: LedgerWorkers = try await storage.report(report, of: name, counter: mark?.counter)
+        view.observe(workers.now, asked: asked, answered: runtime.now())
+        return workers
+    }
+
+    func isAlive(_ report: WorkerReport, at now: UnixTime) -> Bool {
+        guard let seen = report.seen, report.offerID != nil else { return false }
+        // What was seen long after now was seen by a clock that has been set back since.
+        return now - seen < configuration.reportInterval * SchedulerConfiguration.missedReports
+            && seen - now <= configuration.clockTolerance
+    }
+
+    /// Tries for all tasks whether a lock can be had: if each tried its own, nodes that are slow would never catch up.
+    private func lookForLocks() async throws {
+        do {
+            try await tryLocks()
+        } catch let error as RedlockError where error.code.isOutage {
+            return
+        } catch is RedlockError {
+            // The nodes answer. What is wrong with this lock need not be wrong with others.
+        }
+        stand(aside: nil, for: .locks)
+    }
+
+    /// Takes a lock that no task has, and gives it back.
+    package func tryLocks() async throws {
+        // If it is not free, another worker tries it at the same time.
+        let options: LockOptions = LockOptions(ttl: configuration.lockTTL, label: worker)
+        try await redlock.tryAcquire("schedule/\(name)", options: options)?.release()
+    }
+}

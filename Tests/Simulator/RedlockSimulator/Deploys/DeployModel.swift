@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import Redlock
+import TaskScheduling
+
+/// What users may expect of their jobs, judged from their files and actions alone.
+///
+/// It knows which lines are the same job, which the scheduler does not.
+final class DeployModel: @unchecked Sendable {
+    enum Invariant: String, CaseIterable {
+        case once = "no occurrence starts twice"
+        case accounted = "every occurrence ran or is recorded, and an unplanned miss is an incident"
+        case paused = "only an operator lifts a pause"
+        case oneVersion = "one version runs, and a difference is reported"
+    }
+
+    /// A line of the crontab.
+    struct Job: Equatable {
+        let name: String
+        var argument = 0
+        var variable = 0
+        var minutes: Int64 = 2
+        var isRespelled = false
+        var isNamed = false
+        var isEnabled = true
+        /// A second line with the same command changes the derived name.
+        var hasTwin = false
+
+        var command: String { "\(name) \(name) --version \(argument)" }
+        var version: String { "\(command)\(variable)" }
+
+        var summary: String {
+            "\(isEnabled ? "" : "#")\(name) \(argument) V\(variable) \(isRespelled ? "0-59" : "*")/\(minutes)"
+                + (isNamed ? " named" : "") + (hasTwin ? " twin" : "")
+        }
+
+        var text: String {
+            let comment = isEnabled ? "" : "#"
+            return "V=\(variable)\n" + (isNamed ? "#: name=\(name)\n" : "")
+                + "\(comment)\(isRespelled ? "0-59" : "*")/\(minutes) * * * * \(command)\n"
+                + (hasTwin ? "\(comment)0 0 1 7 * \(command)\n" : "")
+        }
+
+        func seconds(in range: Range<Int64>) -> [Int64] {
+            isEnabled ? range.filter { $0.isMultiple(of: minutes * 60) } : []
+        }
+    }
+
+    private(set) var violations: [(invariant: Invariant, text: String)] = []
+    /// The jobs that the operator has paused, and how many runs had started by then.
+    private(set) var pauses: [String: Int] = [:]
+    private var everPaused: Set<String> = []
+    /// Of each list of seconds, at least one must be accounted for.
+    private var expected: [(job: String, seconds: [Int64])] = []
+    private var recorded: [String: [(seconds: ClosedRange<Int64>, reason: Omission.Reason?)]] = [:]
+    private var misses: [String: [ClosedRange<Int64>]] = [:]
+    /// The version that each job last ran, while a healthy worker has had it ever since.
+    private var versions: [String: String] = [:]
+    private var takenBack: [Range<Int64>] = []
+    private var offered: Set<String> = []
+    private var checkedStarts = 0
+    private let fleet: CrontabFleet
+
+    init(_ fleet: CrontabFleet) {
+        self.fleet = fleet
+    }
+
+    func observe(_ record: TaskRecord, _ before: TaskRecord?) {
+        for job in Set([record.name, before?.name].compactMap { $0.map(Self.job) }) { take(record, as: job) }
+        // A line that takes the schedule of an unnamed one looks like its edit, and continues its history.
+        if let former = before.map({ Self.job(of: $0.name) }), former != Self.job(of: record.name) {
+            recorded[Self.job(of: record.name), default: []] += recorded[former, default: []].filter {
+                $0.reason == nil
+            }
+        }
+        // The occurrences of a pause are written at its end, into the history that the former names share.
+        let paused = record.news.filter {
+            if case .omission(let omission) = $0 { omission.reason == .paused } else { false }
+        }
+        for name in record.formerNames { take(paused, as: Self.job(of: name)) }
+    }
+
+    static func job(of task: String) -> String { String(task.prefix { $0.isLetter }) }
+
+    func violated(_ invariant: Invariant, _ text: String) { violations.append((invariant, text)) }
+
+    func expect(_ job: String, atAnyOf seconds: [Int64]) {
+        if !seconds.isEmpty { expected.append((job, seconds)) }
+    }
+
+    /// Occurrences that the clocks have yet to reach again are not due.
+    func clocksWereSetBack(over seconds: Range<Int64>) { takenBack.append(seconds) }
+
+    func setPaused(_ isPaused: Bool, _ job: String) {
+        pauses[job] = isPaused ? pauses[job] ?? fleet.starts.count : nil
+        if isPaused { everPaused.insert(job) }
+    }
+
+    /// Takes the entries of the history, or those that an operator has seen and deleted.
+    func take(_ entries: [AccountEntry], as job: String, isDeleted: Bool = false) {
+        for entry in entries {
+            if case .run(let run) = entry, run.started != nil || isDeleted {
+                recorded[job, default: []].append((run.occurrence.second...run.occurrence.second, nil))
+            } else if case .omission(let omission) = entry {
+                recorded[job, default: []].append(
+                    (omission.first.second...omission.last.second, isDeleted ? nil : omission.reason)
+                )
+            }
+        }
+    }
+
+    private func take(_ record: TaskRecord, as job: String) {
+        take(record.news + record.open.map { .run($0) }, as: job)
+        for incident in record.incidents {
+            if incident.kind == .blocked { everPaused.insert(job) }
+            guard let first = incident.occurrence?.second, let last = incident.end?.second else { continue }
+            misses[job, default: []].append(first...max(first, last))
+        }
+    }
+
+    /// Judges the runs since the last call.
+    ///
+    /// - Parameter offered: the versions that healthy workers have from now on; nil if that has not changed.
+    func checkStarts(offered: Set<String>?) {
+        versions = versions.filter { offered?.contains($1) != false }
+        for (index, start) in fleet.starts.enumerated().dropFirst(checkedStarts) {
+            if let count = pauses[start.job], index >= count {
+                violated(.paused, "\(start.job) ran for \(start.occurrence)")
+            }
+            if let former = versions[start.job], former != start.version {
+                violated(.oneVersion, "\(start.version) ran for \(start.occurrence), beside \(former)")
+            }
+            versions[start.job] = self.offered.contains(start.version) ? start.version : nil
+        }
+        (checkedStarts, self.offered) = (fleet.starts.count, offered ?? self.offered)
+        versions = versions.filter { self.offered.contains($1) }
+    }
+
+    func checkAccounts() {
+        for text in fleet.violations { violated(.once, text) }
+        for (job, seconds) in expected where !seconds.contains(where: { isAccounted(job, at: $0) }) {
+            guard !takenBack.contains(where: { seconds.contains(where: $0.contains) }) else { continue }
+            violated(.accounted, "\(job) at \(seconds.map { UnixTime(milliseconds: $0 * 1_000) })")
+        }
+    }
+
+    private func isAccounted(_ job: String, at second: Int64) -> Bool {
+        recorded[job, default: []].contains { seconds, reason in
+            guard seconds.contains(second) else { return false }
+            switch reason {
+            case nil, .overlap, .workerLost: return true
+            case .paused: return everPaused.contains(job)
+            default: return misses[job, default: []].contains { $0.contains(second) }
+            }
+        }
+    }
+}
+
+extension Occurrence {
+    fileprivate var second: Int64 { UnixTime(scheduledFor).second }
+}
