@@ -44,6 +44,27 @@
                         }
                     }
                 }
+                #expect(Set(books[0].runs.map(\.occurrence)).isDisjoint(with: books[1].runs.map(\.occurrence)))
+            }
+        }
+
+        @Test func aLedgerSkipsWhatRanBetweenAfterRestoreAndItsFirstWorker() async throws {
+            try await withSite(nodes: 3, ledger: ScheduleLedger(MemoryLedger())) { site in
+                let other = Site(redis: site.redis, ledger: ScheduleLedger(MemoryLedger()))
+                let workers = [try site.worker("first"), try other.worker("blocked"), try other.worker("second")]
+                let books = [RunBook(), RunBook(), RunBook()]
+                for (worker, book) in zip(workers, books) { try worker.scheduler.add(task(book)) }
+                try await workers[0].run {
+                    try await eventually { books[0].count > 0 }
+                    try await workers[1].run {
+                        try await eventually { try await !other.ledger.status(of: "s").isEmpty }
+                    }
+                    try await other.ledger.afterRestore("s")
+                    let count = books[0].count
+                    try await eventually { books[0].count > count + 3 }
+                }
+                try await workers[2].run { try await eventually { books[2].count > 3 } }
+                #expect(Set(books[0].runs.map(\.occurrence)).isDisjoint(with: books[2].runs.map(\.occurrence)))
             }
         }
 

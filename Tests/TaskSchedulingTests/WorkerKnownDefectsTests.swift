@@ -86,8 +86,11 @@ struct WorkerKnownDefectsTests {
             try await workers[0].run {
                 try await eventually("the task is known") { book.count > 0 }
                 // For this one, nothing has run since.
-                let old = try await site.ledger.storage.tasks(of: "s", .all)
-                workers[1].link.state.change { $0.oldTasks = old }
+                try await eventually("a record without a run") {
+                    let old = try await site.ledger.storage.tasks(of: "s", .all)
+                    workers[1].link.state.change { $0.oldTasks = old }
+                    return old.records["t"]?.isRunning == false
+                }
                 try await workers[1].run {
                     try await eventually("ten runs") { book.count >= 10 }
                     try await eventually("the stale worker has tried") { workers[1].link.callCount > 10 }

@@ -9,38 +9,64 @@ package struct StoreMark: Hashable, Sendable {
     /// A store of a later generation replaces all others; within a generation, the first store stays.
     package let generation: Int64
     package let identifier: String
-    package let counter: Int64
+    package private(set) var counter: Int64
+    /// The store may be used until this time, by its own clock.
+    package private(set) var end: UnixTime
+    /// The stores that it has replaced may have been used until this time.
+    package private(set) var predecessorsEnd: UnixTime = UnixTime(milliseconds: 0)
 
-    package init(generation: Int64, identifier: String, counter: Int64) {
-        (self.generation, self.identifier, self.counter) = (generation, identifier, counter)
+    package init(generation: Int64, identifier: String, counter: Int64, end: UnixTime) {
+        (self.generation, self.identifier, self.counter, self.end) = (generation, identifier, counter, end)
     }
 
     package init?(_ text: String?) {
-        guard let words = text?.split(separator: " "), words.count == 3, let generation = Int64(words[0]),
-            let counter = Int64(words[2])
-        else { return nil }
-        self.init(generation: generation, identifier: String(words[1]), counter: counter)
+        let words: [Substring] = text?.split(separator: " ") ?? []
+        let numbers: [Int64] = words.dropFirst().compactMap { Int64($0) }
+        guard numbers.count == 4 else { return nil }
+        self.init(
+            generation: numbers[0],
+            identifier: String(words[0]),
+            counter: numbers[1],
+            end: UnixTime(milliseconds: numbers[2])
+        )
+        predecessorsEnd = UnixTime(milliseconds: numbers[3])
+    }
+
+    package var text: String {
+        "\(identifier) \(generation) \(counter) \(end.milliseconds) \(predecessorsEnd.milliseconds)"
     }
 
     package func isSameStore(as other: StoreMark) -> Bool {
         generation == other.generation && identifier == other.identifier
     }
 
-    package func replaces(_ other: StoreMark) -> Bool {
-        generation > other.generation || isSameStore(as: other) && counter >= other.counter
+    /// The mark that stands after another one is offered.
+    package func merged(with offer: StoreMark) -> StoreMark {
+        var mark: StoreMark = offer
+        if isSameStore(as: offer) {
+            (mark.counter, mark.end) = (max(counter, offer.counter), max(end, offer.end))
+            mark.predecessorsEnd = max(predecessorsEnd, offer.predecessorsEnd)
+        } else {
+            guard offer.generation > generation else { return self }
+            // A clock that was once far ahead must not block the successor for as long.
+            mark.predecessorsEnd = min(max(end, predecessorsEnd, offer.predecessorsEnd), offer.end + .seconds(3_600))
+        }
+        return mark
     }
 }
 
 extension RedlockClient {
-    /// Applies `StoreMark.replaces(_:)`, and returns the mark that stands. An unused mark expires after 30 days.
+    /// Applies `StoreMark.merged(with:)`, and returns the mark that stands. An unused mark expires after 30 days.
     package static let markScript: String = """
-        local stored = redis.call('GET', KEYS[1]) or ''
-        local generation, identifier, counter = string.match(stored, '^(%d+) (%S+) (%d+)$')
-        if generation and tonumber(ARGV[1]) <= tonumber(generation)
-            and (ARGV[1] ~= generation or ARGV[2] ~= identifier or tonumber(ARGV[3]) < tonumber(counter)) then
-            return stored
+        local pattern, stored = '^(%S+) (%d+) (%d+) (%d+) (%d+)$', redis.call('GET', KEYS[1]) or ''
+        local old, new = {string.match(stored, pattern)}, {string.match(ARGV[1], pattern)}
+        if old[1] == new[1] and old[2] == new[2] then
+            for field = 3, 5 do new[field] = math.max(old[field], new[field]) end
+        elseif old[1] then
+            if tonumber(new[2]) <= tonumber(old[2]) then return stored end
+            new[5] = math.min(math.max(old[4], old[5], new[5]), new[4] + 3600000)
         end
-        local mark = table.concat(ARGV, ' ')
+        local mark = string.format('%s %s %.0f %.0f %.0f', unpack(new))
         redis.call('SET', KEYS[1], mark, 'PX', '2592000000')
         return mark
         """
@@ -52,9 +78,7 @@ extension RedlockClient {
         let engine: LockEngine = try await core.engine(for: .exclusive(ResourceName(name)))
         try await engine.waitUntilConnected()
         let key: String = engine.context.profile.keyPrefix + "store:" + name
-        let command: [String] = [
-            "EVAL", Self.markScript, "1", key, "\(mark.generation)", mark.identifier, "\(mark.counter)",
-        ]
+        let command: [String] = ["EVAL", Self.markScript, "1", key, mark.text]
         let nodes: NodeSet = await engine.onLoop(\.nodes.nodesWithLocks)
         var problems: [Int: String] = await engine.onLoop { $0.nodes.problems(ofNodesOutside: nodes) }
         var marks: [Int: StoreMark] = [:]
@@ -68,13 +92,15 @@ extension RedlockClient {
         }
         let quorum: Quorum = await engine.quorum.settled
         for candidate in marks.values.sorted(by: { ($0.generation, $0.counter) > ($1.generation, $1.counter) }) {
-            let holders: NodeSet = NodeSet(marks.filter { $1.isSameStore(as: candidate) }.keys)
-            if candidate.generation > mark.generation || quorum.isReached(by: holders) { return candidate }
+            let same: [Int: StoreMark] = marks.filter { $1.isSameStore(as: candidate) }
+            if candidate.generation > mark.generation || quorum.isReached(by: NodeSet(same.keys)) {
+                return same.values.reduce(candidate) { $0.merged(with: $1) }
+            }
         }
         throw RedlockError(
             .quorumUnavailable,
             resource: name,
-            "too few nodes agree on the store of \"\(name)\"",
+            "too few nodes answer, or agree on where the data of \"\(name)\" is",
             nodes: engine.context.report(problems, otherwise: "answered")
         )
     }

@@ -76,8 +76,8 @@ final class InMemoryServer {
             )
         case "EVAL" where words[1] == Script.probe.text: return .integer(1)
         case "EVAL" where words[1] == RedlockClient.markScript:
-            let (key, mark): (Key, String) = (Key(words[3]), words[4...].joined(separator: " "))
-            if StoreMark(records[key]).flatMap({ StoreMark(mark)?.replaces($0) }) != false { records[key] = mark }
+            let key: Key = Key(words[3])
+            records[key] = StoreMark(words[4]).map { StoreMark(records[key])?.merged(with: $0) ?? $0 }?.text
             return .text(records[key])
         case "SCRIPT" where words[1] == "EXISTS": return .array(words.dropFirst(2).map { _ in .integer(0) })
         case "PTTL": return .integer(life(of: key) ?? -2)

@@ -5,7 +5,7 @@ import Redlock
 extension ScheduleLedger {
     /// Makes this the ledger of a scheduler, and skips everything that may have run under another one or since a backup.
     ///
-    /// Workers start nothing with a new or emptied ledger until this is called. Afterwards, those of any other ledger stop.
+    /// Workers start nothing with a new or emptied ledger until this is called. Its first worker then stops those of any other ledger.
     ///
     /// - Returns: how many runs were skipped, by task name.
     /// - Throws: ``ScheduleError`` if a task cannot be read or its schedule cannot be evaluated; `StorageError`.

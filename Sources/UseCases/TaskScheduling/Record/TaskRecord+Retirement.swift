@@ -59,4 +59,10 @@ extension TaskRecord {
         for case .omission(let omission) in news where !isSuspended { count += omission.count }
         return count
     }
+
+    /// Skips the occurrences that were due while another ledger could still start them.
+    mutating func skipAfterTakeover(through end: UnixTime, by timetable: Timetable) {
+        for run in open where run.canBeOmitted && run.due <= end { giveUp(run, because: .restored, at: end) }
+        if !isSuspended, cursor.time < end { leaveOutDue(because: .restored, at: end, by: timetable) }
+    }
 }

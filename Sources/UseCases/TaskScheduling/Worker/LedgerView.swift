@@ -26,6 +26,10 @@ final class LedgerView: Sendable {
         var workers: [String] = []
         /// The ledger is an older copy if its counter is lower.
         var counter: Int64 = 0
+        /// No run starts later, because another ledger may have taken over.
+        var end: UnixTime = Schedule.endOfTime
+        /// What was due until then may have run under another ledger.
+        var predecessorsEnd: UnixTime = UnixTime(milliseconds: 0)
     }
 
     private struct State {

@@ -60,7 +60,10 @@ extension TaskScheduler {
             duration: configuration.lockTTL,
             excluded: standing.excluded,
             counter: standing.counter,
-            latestTime: UnixTime(milliseconds: (runtime.wallTime() + configuration.clockTolerance).milliseconds)
+            latestTime: min(
+                UnixTime(milliseconds: (runtime.wallTime() + configuration.clockTolerance).milliseconds),
+                standing.end
+            )
         )
         let reservations: Reservations = try await storage.reserve(request, in: name)
         view.observe(reservations.tasks.now, asked: asked, answered: runtime.now())

@@ -6,6 +6,7 @@ import Synchronization
 /// A scheduler name has one ledger, which only moves forward.
 ///
 /// The ledger's counter rises with each heartbeat. The lock servers and each worker remember its identity and the highest count.
+/// Runs start only until a time that the lock servers know, so a later ledger can skip all that an earlier one may have started.
 extension TaskScheduler {
     enum LedgerStanding {
         case current, other, restored
@@ -18,8 +19,8 @@ extension TaskScheduler {
             kind: .ledger,
             subject: name,
             reason:
-                "the scheduler \"\(name)\" has another ledger on these lock servers; give all workers the same ledger, "
-                + "or different scheduler names. If this ledger is to replace the other, repeat its pauses, and run "
+                "the scheduler \"\(name)\" has another ledger on these lock servers, or was moved to one; give all workers that ledger, "
+                + "or different scheduler names. Only if this ledger is to replace the other, repeat its pauses, and run "
                 + "`redlock schedule after-restore --name \(name)` on it"
         )
     }
@@ -30,22 +31,31 @@ extension TaskScheduler {
         let own: StoreMark = StoreMark(
             generation: workers.state.generation,
             identifier: identifier,
-            counter: workers.counter
+            counter: workers.counter,
+            end: workers.now + configuration.reportInterval * SchedulerConfiguration.missedReports
         )
         let remembered: StoreMark? = lastReport.withLock { $0?.mark }
-        var mark: StoreMark = remembered.map { own.replaces($0) ? own : $0 } ?? own
+        var mark: StoreMark = remembered?.merged(with: own) ?? own
         do {
             mark = try await redlock.publish(mark, as: "schedule/\(name)")
         } catch let error as RedlockError where error.code.isOutage {
-            // The memory of a worker is enough until they answer again.
-            guard remembered != nil else {
+            // The last answer is enough until its end.
+            guard let remembered, workers.now < remembered.end else {
                 stand(aside: "the lock nodes cannot be used: \(error)", for: .locks)
                 return .unknown
             }
+            mark = remembered.merged(
+                with: StoreMark(
+                    generation: own.generation,
+                    identifier: identifier,
+                    counter: own.counter,
+                    end: remembered.end
+                )
+            )
         }
         lastReport.withLock { $0?.mark = mark }
         guard mark.isSameStore(as: own) else { return .other }
-        view.update { $0.counter = mark.counter }
+        view.update { ($0.counter, $0.end, $0.predecessorsEnd) = (mark.counter, mark.end, mark.predecessorsEnd) }
         guard mark.counter > own.counter, let report = lastReport.withLock({ $0?.report }) else { return .current }
         // Another worker's heartbeat may have come between; a counter that is really behind does not rise.
         return try await send(report).counter < mark.counter ? .restored : .current

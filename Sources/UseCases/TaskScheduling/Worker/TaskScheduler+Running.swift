@@ -157,6 +157,9 @@ extension TaskScheduler {
                     // The ledger's clock, or that of this host, may have been set since the last report.
                     let verdict = clockVerdict(at: now)
                     guard verdict == .fit else { throw verdict }
+                    let standing: LedgerView.Standing = view.standing
+                    guard now <= standing.end else { throw Declined() }
+                    record.skipAfterTakeover(through: min(now, standing.predecessorsEnd), by: timetable)
                     let answer: ClaimAnswer =
                         record.name == task.name
                         ? record.claim(holder, revision: task.revision, line: task.source, at: now, by: timetable)

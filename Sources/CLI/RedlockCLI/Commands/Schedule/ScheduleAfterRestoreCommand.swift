@@ -11,7 +11,7 @@ struct ScheduleAfterRestoreCommand: ParsableCommand {
         abstract: "Put a restored, emptied or new ledger into use.",
         discussion: """
             It skips all that may have run since the backup, or under another ledger: past occurrences, unfinished \
-            runs, retries, triggers and backfills. Workers of any other ledger then stop starting tasks. It covers \
+            runs, retries, triggers and backfills. Its first worker then takes over from any other ledger. It covers \
             all schedulers, unless --name is given.
 
             With --json prints {"tasks": [{"scheduler", "task", "skipped"}]}.
