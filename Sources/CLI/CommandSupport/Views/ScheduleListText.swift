@@ -45,7 +45,18 @@ package struct ScheduleListText: View {
         return [rows[0]]
             + zip(tasks, rows.dropFirst()).flatMap { task, row in
                 [coloured(row, task)] + remarks(on: task).map { Reporter.inOneLine(indentation + $0) }
-            } + [""] + ScheduleWorkersText(workers: workers, style: style, time: time).lines
+            } + [""] + ScheduleWorkersText(workers: workers, style: style, time: time).lines + waitingTasks
+    }
+
+    /// The tasks that workers have, and that the ledger has not admitted.
+    private var waitingTasks: [String] {
+        let admitted: Set<String> = Set(tasks.filter { !$0.isRetired }.map(\.name))
+        return workers.filter { $0.isThere && !$0.isDraining }.compactMap { worker in
+            let names: [String] = worker.tasks.filter { !admitted.contains($0) }
+            guard !names.isEmpty else { return nil }
+            let shown: String = names.prefix(4).joined(separator: ", ") + (names.count > 4 ? ", …" : "")
+            return Reporter.inOneLine("not in effect yet, on \(worker.name): \(shown)")
+        }
     }
 
     private func columns(of task: TaskStatus) -> [String] {
@@ -130,7 +141,8 @@ package struct ScheduleListText: View {
         let since = "due since \(ClockText.brief(of: next, seenAt: time))"
         if !task.running.isEmpty { return "\(since), and runs after that" }
         return present.isEmpty
-            ? nil : "\(since), and no worker could start it: check the worker logs and `redlock doctor`"
+            ? nil
+            : "\(since), and no worker could start it: check the worker logs, `redlock schedule failures` and `redlock doctor`"
     }
 
     /// The fields that the help of `redlock schedule list` names.
