@@ -16,6 +16,8 @@ struct Doubts {
     private let unexplained: Set<String>
     private let leavers: Set<String>
     private let progressedBySchedule: [Schedule: LineIndex]
+    /// The same of the leavers that no arrival continues.
+    private let discontinued: LineIndex
     /// By name, and by the hash of the command.
     private var departures: [[String]: TaskRecord.Departure] = [:]
 
@@ -31,6 +33,8 @@ struct Doubts {
         running = Dictionary(grouping: leavers.filter { records[$0.key]?.isRunning == true }, by: \.source?.fileName)
             .mapValues(LineIndex.init)
         progressed = LineIndex(leavers)
+        let continued: Set<String> = Set(pairing.identifiers.values)
+        discontinued = LineIndex(leavers.filter { !continued.contains($0.key) })
         progressedBySchedule = Dictionary(grouping: leavers, by: \.schedule).mapValues(LineIndex.init)
         let departures: [TaskRecord.Departure] = records.values.flatMap { record in
             record.departures
@@ -65,10 +69,12 @@ struct Doubts {
         at now: UnixTime,
         by timetable: Timetable
     ) {
-        // A line that keeps its place can only have been mistaken for a neighbour.
+        // A line that keeps its place can only have been mistaken for a neighbour, or for a line that has no successor.
         let keepsPlace: Bool = continuesLeaver(line) && records[id]?.definition.schedule.inZone("") == line.schedule
         let rivals: [LineIndex?] =
-            keepsPlace ? [progressedBySchedule[line.schedule]] : [progressed, isUnexplained(line) ? rescheduled : nil]
+            keepsPlace
+            ? [progressedBySchedule[line.schedule], discontinued]
+            : [progressed, isUnexplained(line) ? rescheduled : nil]
         let times: [UnixTime] =
             rivals.flatMap { $0?.relatives(of: line, except: id) ?? [] }.map { Self.progress(of: records[$0.key]) }
             + (departure(of: line).map { [$0.cursor] } ?? [])

@@ -51,7 +51,19 @@ extension Reconciliation {
         let offers: [SchedulerState.FirstOffer] =
             ready.values.map(\.offer) + rescheduled.map { firstOffer(of: $0.candidate, in: deployment) }
         let pairing: LinePairing = pair(ready.values.map { Line($0.task) }, offers, absent, hidden, records)
-        let known: [String: TaskRecord] = offers.isEmpty ? [:] : snapshot.records.merging(records) { $1 }
+        var known: [String: TaskRecord] = offers.isEmpty ? [:] : snapshot.records.merging(records) { $1 }
+        // What a change of the schedule queues will run as well.
+        var successors: [(id: String, record: TaskRecord?)] = rescheduled.map { ($0.id, deployment.records[$0.id]) }
+        for (name, id) in pairing.identifiers {
+            guard let (task, offer) = ready[name] else { continue }
+            successors.append((id, admit(task, as: id, records[id], offered: offer.time, at: now)))
+        }
+        for (id, record) in successors {
+            let queued: UnixTime? = record?.open.filter(\.canBeOmitted).map(\.occurrence.time).max()
+            if let queued, known[id]?.cursor.time ?? queued < queued {
+                known[id]?.cursor = SchedulePosition(time: queued)
+            }
+        }
         // An arrival that has waited must allow for the changes that did not.
         let earliest: UnixTime = offers.map(\.time).min() ?? now
         let changed: [String] = known.filter { !$1.isRetired && $1.settled > earliest }.keys.sorted()

@@ -70,9 +70,7 @@ final class DeployModel: @unchecked Sendable {
         for job in Set([record.name, before?.name].compactMap { $0.map(Self.job) }) { take(record, as: job) }
         // A line that takes the schedule of an unnamed one looks like its edit, and continues its history.
         if let former = before.map({ Self.job(of: $0.name) }), former != Self.job(of: record.name) {
-            recorded[Self.job(of: record.name), default: []] += recorded[former, default: []].filter {
-                $0.reason == nil
-            }
+            recorded[Self.job(of: record.name), default: []] += recorded[former, default: []]
         }
         // The occurrences of a pause are written at its end, into the history that the former names share.
         let paused = record.news.filter {
