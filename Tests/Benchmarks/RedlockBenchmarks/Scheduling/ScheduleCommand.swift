@@ -14,7 +14,10 @@
         )
 
         @OptionGroup var options: RoundOptions
-        @Option(help: "Only these, separated by commas: rate, lateness, idle.", transform: RoundOptions.workloads)
+        @Option(
+            help: "Only these, separated by commas: rate, lateness, idle, burst.",
+            transform: RoundOptions.workloads
+        )
         var only: [ScheduleRow.Workload] = ScheduleRow.Workload.allCases
         @Option(help: "The script that measures other programs; they are left out without it.")
         var peers: String?
@@ -48,8 +51,9 @@
             }
             return rates + [
                 [.postgreSQL, .redis].map { ScheduleRow(workload: .lateness, ledger: $0, taskCount: 10) },
-                [10, 1_000].map { ScheduleRow(workload: .idle, ledger: .postgreSQL, taskCount: $0) }
-                    + [ScheduleRow(workload: .idle, ledger: .redis, taskCount: 1_000)],
+                [10, 5_000].map { ScheduleRow(workload: .idle, ledger: .postgreSQL, taskCount: $0) }
+                    + [ScheduleRow(workload: .idle, ledger: .redis, taskCount: 5_000)],
+                [.postgreSQL, .redis].map { ScheduleRow(workload: .burst, ledger: $0, taskCount: 200) },
             ]
         }
     }
@@ -59,7 +63,7 @@
         fileprivate var length: Double {
             switch self {
             case .rate: 1
-            case .lateness: 4
+            case .lateness, .burst: 4
             case .idle: 20
             }
         }

@@ -5,7 +5,7 @@ struct ScheduleReport: RowReport {
     let rows: [ScheduleRow]
 
     var text: String {
-        let blocks = [rates, lateness, idleWorkers, obstacles, TextTable(targets).lines]
+        let blocks = [rates, lateness, idleWorkers, bursts, obstacles, TextTable(targets).lines]
         return blocks.filter { $0.count > 1 }.map { $0.joined(separator: "\n") }.joined(separator: "\n\n")
     }
 
@@ -64,6 +64,22 @@ struct ScheduleReport: RowReport {
         return table.lines
     }
 
+    private var bursts: [String] {
+        var table: TextTable = TextTable(columns: [
+            "due at once on eight workers", "tasks", "runs/s", "lock attempts/run", "p99 ms",
+        ])
+        for row in rows(.burst) {
+            table.add([
+                row.ledger.rawValue,
+                "\(row.taskCount)",
+                number(row.median(\.runsPerSecond)),
+                number(row.median(\.attemptsPerRun), digits: 2),
+                number(row.median { $0.lateness.map { $0.p99 / 1_000 } }),
+            ])
+        }
+        return table.lines
+    }
+
     private var obstacles: [String] {
         let reasons = rows.compactMap { row in row.obstacle.map { "\(row.title): \($0)" } }
         return reasons.isEmpty ? [] : ["Not measured:"] + reasons
@@ -89,10 +105,21 @@ struct ScheduleReport: RowReport {
                 unit: "ms"
             )
         }
-        let idle = rows(.idle).map { row in
-            target("queries of an idle worker, \(row.title)", row.median(\.queriesPerSecond), atMost: 1, unit: "/s")
+        let idle = rows(.idle).flatMap { row in
+            [
+                target(
+                    "queries of an idle worker, \(row.title)",
+                    row.median(\.queriesPerSecond),
+                    atMost: 1,
+                    unit: "/s"
+                ),
+                target("CPU of an idle worker, \(row.title)", row.median(\.processorPercent), atMost: 1, unit: "%"),
+            ]
         }
-        return rates + lateness + idle
+        let bursts: [BenchmarkReport.TargetResult] = rows(.burst).map {
+            target("lock attempts per run, \($0.title)", $0.median(\.attemptsPerRun), atMost: 1.2)
+        }
+        return rates + lateness + idle + bursts
     }
 
     private func target(

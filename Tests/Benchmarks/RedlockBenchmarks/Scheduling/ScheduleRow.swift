@@ -9,6 +9,8 @@ struct ScheduleRow: MeasuredRow {
         case lateness
         /// Tasks that are not due: what their worker asks the ledger.
         case idle
+        /// Tasks that are all due at once, on eight workers: how many locks are tried for each run.
+        case burst
     }
 
     /// The kind of server that has the ledger.
@@ -67,8 +69,11 @@ struct ScheduleMeasurement: Codable, Sendable {
     var processorSeconds: Double?
     /// How many queries or commands the server of the ledger was sent.
     var queries: Double?
+    /// How many times the workers asked for the lock of a task.
+    var lockAttempts: Int?
 
     var runsPerSecond: Double { Double(runs) / seconds }
+    var attemptsPerRun: Double? { lockAttempts.map { Double($0) / Double(runs) } }
     var queriesPerSecond: Double? { queries.map { $0 / seconds } }
     /// Which part of one core the worker used, in percent.
     var processorPercent: Double? { processorSeconds.map { 100 * $0 / seconds } }

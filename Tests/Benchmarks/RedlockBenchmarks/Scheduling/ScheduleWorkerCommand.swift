@@ -9,7 +9,7 @@
     import Synchronization
     import TaskScheduling
 
-    /// Measures one worker with scheduled tasks, in a process that does nothing else.
+    /// Measures workers with scheduled tasks, in a process that does nothing else.
     struct ScheduleWorkerCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "schedule-worker",
@@ -29,12 +29,32 @@
         var seconds: Double
 
         func run() async throws {
-            let redlock = try RedlockClient(nodes: LocalRedisSet.load(directory: nodes).urls)
-            let name = "benchmark-\(MonotonicClock.now)"
+            let (name, tally) = ("benchmark-\(MonotonicClock.now)", RunTally())
+            var workers: [(scheduler: TaskScheduler, redlock: RedlockClient, work: Task<Void, any Error>)] = []
+            for number in 1...(workload == .burst ? 8 : 1) {
+                let redlock = try RedlockClient(nodes: LocalRedisSet.load(directory: nodes).urls)
+                let scheduler = try await worker("worker-\(number)", of: name, redlock, tally)
+                workers.append((scheduler, redlock, Task { try await scheduler.run() }))
+            }
+            let ledger = try await ledger.ledger(connectionCount: 1, isCounted: false)
+            try await waitUntilAllAreKnown(ledger, name)
+            if workload == .rate { try await fillWithWork(ledger, name) }
+            let measurement = try await measure(tally)
+            for worker in workers { worker.scheduler.drain() }
+            for worker in workers {
+                try await worker.work.value
+                await worker.redlock.shutdown()
+            }
+            print(String(decoding: try JSONEncoder().encode(measurement), as: UTF8.self))
+        }
+
+        private func worker(_ worker: String, of name: String, _ redlock: RedlockClient, _ tally: RunTally) async throws
+            -> TaskScheduler
+        {
             // As many transactions at a time as tasks, as the limit has them; and as many as a worker has by default at least.
-            let ledger = try await ledger.ledger(connectionCount: max(4, min(tasks, 16)), isCounted: workload == .idle)
-            let scheduler = try TaskScheduler(redlock, name: name, ledger: ledger, worker: "worker")
-            let tally = RunTally()
+            let connections = workload == .burst ? 4 : max(4, min(tasks, 16))
+            let ledger = try await ledger.ledger(connectionCount: connections, isCounted: workload == .idle)
+            let scheduler = try TaskScheduler(redlock, name: name, ledger: ledger, worker: worker)
             for number in 0..<tasks {
                 try scheduler.add(
                     ScheduledTask("task-\(number)", schedule: schedule(ofTask: number)) { run in
@@ -44,16 +64,12 @@
                 )
             }
             let events = scheduler.events.subscribe()
-            let telling = Task { for await event in events { tell(event) } }
-            defer { telling.cancel() }
-            let work = Task { try await scheduler.run() }
-            try await waitUntilAllAreKnown(ledger, name)
-            if workload == .rate { try await fillWithWork(ledger, name) }
-            let measurement = try await measure(tally)
-            scheduler.drain()
-            try await work.value
-            await redlock.shutdown()
-            print(String(decoding: try JSONEncoder().encode(measurement), as: UTF8.self))
+            Task { for await event in events { tell(event) } }
+            if workload == .burst {
+                let lockEvents = redlock.events.subscribe()
+                Task { for await event in lockEvents { tally.count(event) } }
+            }
+            return scheduler
         }
 
         /// Tells why nothing runs, which the coordinator shows if this process fails.
@@ -69,6 +85,7 @@
             // Intervals that differ, so that the tasks are not due at the same moment.
             case .lateness: .every(.milliseconds(250 + 13 * number))
             case .idle: .at(Date.now + 86_400)
+            case .burst: .every(.seconds(2))
             }
         }
 
@@ -106,6 +123,7 @@
                 measurement.seconds = Double(MonotonicClock.now - begin) / 1e9
                 measurement.processorSeconds = ProcessUsage.now.processorSeconds - usage.processorSeconds
                 (measurement.runs, measurement.lateness) = (tally.state.count, tally.state.lateness.latency)
+                if workload == .burst { measurement.lockAttempts = tally.state.lockAttempts }
             }
             if workload == .idle { measurement.queries = queries }
             return measurement
@@ -116,6 +134,7 @@
     private final class RunTally: Sendable {
         struct State {
             var count = 0
+            var lockAttempts: Int = 0
             var lateness = LatencyRecord()
         }
 
@@ -124,6 +143,13 @@
         var state: State { counted.withLock(\.self) }
 
         func clear() { counted.withLock { $0 = State() } }
+
+        func count(_ event: RedlockEvent) {
+            switch event {
+            case .granted, .contended: counted.withLock { $0.lockAttempts += 1 }
+            default: break
+            }
+        }
 
         func count(_ run: Run) {
             let lateness = Date.now.timeIntervalSince(run.occurrence.scheduledFor)
