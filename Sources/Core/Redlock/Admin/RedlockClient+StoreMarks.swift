@@ -56,7 +56,7 @@ package struct StoreMark: Hashable, Sendable {
 }
 
 extension RedlockClient {
-    /// Applies `StoreMark.merged(with:)`, and returns the mark that stands. An unused mark expires after 30 days.
+    /// Applies `StoreMark.merged(with:)`, and returns the mark that stands; an unused mark expires after 30 days.
     package static let markScript: String = """
         local pattern, stored = '^(%S+) (%d+) (%d+) (%d+) (%d+)$', redis.call('GET', KEYS[1]) or ''
         local old, new = {string.match(stored, pattern)}, {string.match(ARGV[1], pattern)}
