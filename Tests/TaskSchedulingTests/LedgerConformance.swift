@@ -404,7 +404,7 @@ struct LedgerConformance: Sendable {
         let tasks = try await secondLedger.tasks(of: scheduler, .all)
         try expect(
             tasks.state.version == 20 && tasks.records.mapValues(\.failuresInARow) == ["a": 40, "b": 20],
-            "deploys overlapped, or one that threw an error was kept"
+            "deploys overlapped, or a deploy that threw an error was kept"
         )
         var counters: [Int64] = []
         for floor in [nil, 0, 1, 3] as [Int64?] {

@@ -71,7 +71,7 @@ extension RedlockClient {
         return mark
         """
 
-    /// Offers a mark to the nodes, and returns the one that stands.
+    /// Offers a mark to the nodes, and returns the mark that stands.
     ///
     /// - Throws: `RedlockError` with `quorumUnavailable` unless a quorum agrees on a store.
     package func publish(_ mark: StoreMark, as name: String) async throws -> StoreMark {

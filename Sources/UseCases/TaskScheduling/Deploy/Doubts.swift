@@ -9,7 +9,7 @@ struct Doubts {
     private let paused: LineIndex
     /// By the name of their file.
     private let running: [Substring?: LineIndex]
-    /// The one that has come furthest first.
+    /// The leavers, in descending order of progress.
     private let progressed: LineIndex
     /// The same of the lines that stay and may have left their times.
     private let rescheduled: LineIndex
@@ -54,7 +54,7 @@ struct Doubts {
         return record?.retirement.map { $0.isForgotten ? max($0.time, cursor) : cursor } ?? cursor
     }
 
-    /// A line of the same file whose run the arrival could overlap; one that it continues shares its lock.
+    /// A line of the same file whose run the arrival could overlap; a line that it continues shares its lock.
     func running(beside line: LinePairing.Line) -> LinePairing.Line? {
         guard !continuesLeaver(line) else { return nil }
         return running[line.source?.fileName]?.relatives(of: line).first

@@ -124,7 +124,7 @@ extension Reconciliation {
             // Files that are older than a task do not remove it: its own workers may only be down.
             let isReplaced: Bool = !replacements.relatives(of: line).isEmpty
             guard let record = records[line.key], record.arrival <= load.version || isReplaced else { continue }
-            // While a worker that is not heard from has the line, nobody has removed it there.
+            // A silent worker may still have the line.
             let isSilent: Bool = listed.contains { !$0.isDraining && $0.offer.tasks[record.name] != nil }
             deployment.records[line.key]?.retire(
                 in: snapshot.state.version + 1,

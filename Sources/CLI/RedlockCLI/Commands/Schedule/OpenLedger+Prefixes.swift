@@ -4,7 +4,7 @@ import CommandSupport
 import TaskScheduling
 
 extension OpenLedger {
-    /// The current name of the task that has or had a name, or of the only one that begins with the text; otherwise the text.
+    /// The current name of the task that has or had a name, or of the only task whose name begins with the text; otherwise the text.
     ///
     /// - Throws: `CommandFailure` if several names begin with it.
     func fullName(of text: String) async throws -> String {
