@@ -254,8 +254,8 @@ class RecipeTests(unittest.TestCase):
     def test_a_restore_of_sqlite(self):
         self.assertFalse(self.restore_sqlite())
 
-    def test_a_restore_without_its_step_repeats_jobs(self):
-        self.assertTrue(self.restore_sqlite(without="redlock schedule after-restore"))
+    def test_a_worker_notices_a_restore_without_its_step(self):
+        self.assertFalse(self.restore_sqlite(without="redlock schedule after-restore"))
 
     def test_a_restored_node_has_no_vote(self):
         site = self.site
