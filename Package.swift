@@ -66,6 +66,7 @@ let system: [Target] = [
     .target(name: "CLibpq", path: "Sources/System/CLibpq"),
     // What posix_spawn cannot do.
     .target(name: "CSpawn", path: "Sources/System/CSpawn"),
+    library("Sources/System/FoundationSubset", []),
     library("Sources/System/PlatformLibc", []),
     .target(
         name: "CBuild",
@@ -76,7 +77,7 @@ let system: [Target] = [
 
 let core: [Target] = [
     library("Sources/Core/LockCore", [], optimised),
-    library("Sources/Core/RedlockSupport", ["PlatformLibc", logging, nioCore], optimised),
+    library("Sources/Core/RedlockSupport", ["FoundationSubset", "PlatformLibc", logging, nioCore], optimised),
     library("Sources/Core/Hiredis", ["CHiredis"], hotPath),
     library(
         "Sources/Core/RedisTransport",

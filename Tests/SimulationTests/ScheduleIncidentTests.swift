@@ -108,9 +108,9 @@ struct ScheduleIncidentTests {
         try run(line, for: 30)
         fleet.host.process.pause(.process)
         try run("#" + line, for: 50)
-        try run(line, for: 5)
         fleet.host.process.resume()
-        fleet.wait(60)
+        fleet.wait(5)
+        try run(line, for: 60)
         #expect(fleet.starts.map { $0.occurrence.time.second % 3_600 } == [120])
     }
 }

@@ -20,7 +20,7 @@ private func expect(_ text: String, _ dialect: CronDialect, matchesAt times: Str
     for (time, next) in zip(times, times.dropFirst()).dropFirst() {
         guard let next else { continue }
         #expect(expression.previous(before: next) == time)
-        #expect(expression.matches(next))
+        #expect(expression.next(after: LocalDateTime(secondsSince1970: next.secondsSince1970 - 1)) == next)
     }
 }
 
@@ -421,9 +421,9 @@ struct TemporalCronExpressionTests {
         expect(text, .temporal, isRefusedAt: column, hint)
     }
 
-    @Test(arguments: [("0 0 * * *", false), ("0 0 * * * 2030", false), ("0 0 0 * * * *", true)])
-    func onlySevenFieldsHaveSeconds(text: String, hasSeconds: Bool) throws {
-        #expect(try CronExpression(text, dialect: .temporal).hasSeconds == hasSeconds)
+    @Test(arguments: [("5 0 * * *", 0), ("5 0 * * * 2030", 0), ("5 0 0 * * * *", 5)])
+    func onlySevenFieldsHaveSeconds(text: String, second: Int) throws {
+        #expect(Array(try CronExpression(text, dialect: .temporal).times.seconds) == [second])
     }
 }
 

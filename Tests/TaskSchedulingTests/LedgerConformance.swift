@@ -297,7 +297,7 @@ struct LedgerConformance: Sendable {
                 record.news = [.run(Self.run("ended", minute: 1)), .omission(Self.omission(minute: 2))]
             }
         }
-        try await secondLedger.clearAccount(of: task)
+        _ = try await secondLedger.purge(task, endedBefore: UnixTime(milliseconds: .max))
         try await ledger.delete(task)
         let (forgotten, kept) = (try await record(of: task), try await record(of: other))
         try expect(forgotten == nil, "a task that was forgotten is still there")
@@ -322,15 +322,15 @@ struct LedgerConformance: Sendable {
         }
         let recordBefore = try await record(of: task)
         func purge(before time: UnixTime) async throws -> Int {
-            try await secondLedger.purge(scheduler, endedBefore: time)
+            try await secondLedger.purge(task, endedBefore: time)
         }
-        // Other tasks of the scheduler have old entries as well.
+
         let accountBefore = try await ledger.account(of: task, since: nil, through: nil, limit: 10)
         _ = try await purge(before: Self.minute(0))
         let accountAfter = try await ledger.account(of: task, since: nil, through: nil, limit: 10)
         try expect(accountBefore == accountAfter, "entries were purged that are not old")
         let count = try await purge(before: Self.minute(4))
-        try expect(count >= 2, "two old entries were purged, and \(count) were told")
+        try expect(count == 2, "two old entries were purged, and \(count) were told")
         let account = try await ledger.account(of: task, since: nil, through: nil, limit: 10)
         try expect(
             account == [omissions[1], .run(new), .run(waiting)],
@@ -469,7 +469,7 @@ struct LedgerConformance: Sendable {
             try expect(account == [.run(Self.run("ended", minute: 2))], "\(what) changed the account of another")
         }
         try await expectOther("a scheduler")
-        _ = try await ledger.purge(task.scheduler, endedBefore: Self.minute(60))
+        _ = try await ledger.purge(task, endedBefore: Self.minute(60))
         try await expectOther("the purge of a scheduler")
         try await ledger.delete(task)
         try await expectOther("a scheduler that forgot a task")

@@ -183,16 +183,12 @@ struct MistakenLedger: LedgerStorage {
         return mistake == .tellsTheOldestFirst ? account.reversed() : account
     }
 
-    func clearAccount(of task: TaskKey) async throws {
-        if mistake == .forgetsNothing { return }
-        try await ledger.clearAccount(of: TaskKey(scheduler: scheduler(task.scheduler), task: task.task))
-    }
-
-    func purge(_ scheduler: String, endedBefore time: UnixTime) async throws -> Int {
-        let scheduler = self.scheduler(scheduler)
+    func purge(_ task: TaskKey, endedBefore time: UnixTime) async throws -> Int {
+        if mistake == .forgetsNothing, time.milliseconds == .max { return 0 }
+        let scheduler = self.scheduler(task.scheduler)
         let time = mistake == .purgesAll ? UnixTime(milliseconds: .max) : time
-        let count = try await ledger.purge(scheduler, endedBefore: time)
-        if mistake == .purgesRecords {
+        let count = try await ledger.purge(TaskKey(scheduler: scheduler, task: task.task), endedBefore: time)
+        if mistake == .purgesRecords, time.milliseconds < .max {
             for task in try await ledger.tasks(of: scheduler, .all).records.keys {
                 try await ledger.delete(TaskKey(scheduler: scheduler, task: task))
             }

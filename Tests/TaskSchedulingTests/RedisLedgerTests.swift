@@ -336,10 +336,10 @@ struct RedisLedgerTests {
                     return .run(run)
                 }
             }
-            #expect(try await ledger.purge("s", endedBefore: Self.start + .seconds(2_499)) == 2_499)
+            #expect(try await ledger.purge(Self.task, endedBefore: Self.start + .seconds(2_499)) == 2_499)
             let rest = try await ledger.account(of: Self.task, since: nil, through: nil, limit: 10)
             #expect(rest.map(\.attempt?.occurrence.identifier) == ["2499"])
-            #expect(try await ledger.purge("s", endedBefore: Self.start + .seconds(2_500)) == 1)
+            #expect(try await ledger.purge(Self.task, endedBefore: Self.start + .seconds(2_500)) == 1)
             #expect(try await server.send("KEYS", "schedule-ledger/*/account/*") == "")
         }
     }

@@ -6,6 +6,7 @@
     import Foundation
     import Redlock
     import RedlockTesting
+    import Synchronization
     import TestSupport
     import Testing
 
@@ -101,7 +102,7 @@
                     return try await !other.database.run(change.statement(where: isUnchanged)).isEmpty
                 }
                 // It changes nothing.
-                other.known.doubt(Self.task)
+                other.known.doubts.withLock { _ = $0.insert(Self.task) }
                 try await other.decide(about: Self.task, lookingUp: nil) { _, _ in }
                 #expect(try await !keepLate())
                 try await other.delete(Self.task)
@@ -247,7 +248,7 @@
                 }
                 let countBefore = database.transactionCount
                 // The last one ended at 15 s.
-                #expect(try await ledger.purge("s", endedBefore: Self.start + .seconds(15)) == 19)
+                #expect(try await ledger.purge(Self.task, endedBefore: Self.start + .seconds(15)) == 19)
                 #expect(database.transactionCount - countBefore > 4)
                 #expect(
                     try await ledger.account(of: Self.task, since: nil, through: nil, limit: 100).filter(\.hasEnded)
@@ -270,7 +271,7 @@
                     try transaction.run("UPDATE schedule_workers SET seen_ms = seen_ms - 86400001 WHERE worker <> 'c'")
                 }
                 #expect(try await report("b") == ["b", "c"])
-                _ = try await ledger.purge("s", endedBefore: Self.start)
+
                 #expect(try await database.read { try $0.rows("SELECT worker FROM schedule_workers").count } == 2)
             }
         }

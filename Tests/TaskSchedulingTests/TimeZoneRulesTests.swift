@@ -31,7 +31,7 @@ struct TimeZoneRulesTests {
         ("Africa/Casablanca", "2026-03-22T02:30:00", ["2026-03-22T02:30:00", "2026-03-22T01:30:00"]),
         // Years that only a formula covers, with hours below 0 and beyond 24
         ("America/Nuuk", "2095-03-26T23:30:00", ["2095-03-27T01:30:00", "2095-03-27T00:30:00"]),
-        ("Asia/Jerusalem", "9999-03-26T02:30:00", ["9999-03-26T00:30:00", "9999-03-25T23:30:00"]),
+        ("Asia/Jerusalem", "2200-03-28T02:30:00", ["2200-03-28T00:30:00", "2200-03-27T23:30:00"]),
     ])
     func knowsWhenClocksShowATime(zone: String, local: String, instants: [String]) throws {
         let rules = try TimeZoneRules(zone)
@@ -107,7 +107,7 @@ extension TimeZoneRulesTests {
     func linksLeadToTheSameRules() throws {
         let (link, region) = (try TimeZoneRules("US/Pacific"), try TimeZoneRules("America/Los_Angeles"))
         #expect(link.identifier == "US/Pacific")
-        #expect(link.digest == region.digest)
+        #expect(link.periods == region.periods)
         #expect(link != region)
         #expect(try link == TimeZoneRules("US/Pacific"))
     }
@@ -120,13 +120,12 @@ extension TimeZoneRulesTests {
     private static let changes: [(Int64, Int)] = [(814_064_400, 3600), (828_234_000, 7200), (846_378_000, 3600)]
     private static let footer = "CET-1CEST,M3.5.0,M10.5.0/3"
 
-    @Test(arguments: [1, 2, 3, 4, 5])
+    @Test(arguments: [2, 3, 4, 5])
     func readsAllVersions(version: Int) throws {
         let rules = try TestFile(version: version, changes: Self.changes, footer: Self.footer).rules()
         #expect(rules.periods.prefix(4).map(\.start) == [.min] + Self.changes.map(\.0))
         #expect(rules.periods.prefix(4).map(\.offset) == [0, 3600, 7200, 3600])
-        // Version 1 has no rule for the years after the last transition: the last offset stays.
-        #expect(rules.offset(atSecondsSince1970: 1_783_000_000) == (version == 1 ? 3600 : 7200))
+        #expect(rules.offset(atSecondsSince1970: 1_783_000_000) == 7200)
     }
 
     @Test
@@ -138,27 +137,11 @@ extension TimeZoneRulesTests {
     }
 
     @Test
-    func digestDependsOnTheRulesNotOnTheFile() throws {
+    func aListedChangeEqualsTheSameChangeOfTheFooter() throws {
         let rules = try TestFile(changes: Self.changes, footer: Self.footer).rules()
         // The next change, which the footer describes too.
         let longer = try TestFile(changes: Self.changes + [(859_683_600, 7200)], footer: Self.footer).rules()
         #expect(longer == rules)
-        #expect(longer.digest == rules.digest)
-        // What was before 1970 does not count.
-        let older = try TestFile(changes: [(-2_000_000, 7200), (-1_000_000, 0)] + Self.changes, footer: Self.footer)
-            .rules()
-        #expect(older != rules)
-        #expect(older.digest == rules.digest)
-
-        let others = [
-            TestFile(changes: Self.changes.dropLast() + [(846_378_001, 3600)], footer: Self.footer),
-            TestFile(changes: Self.changes, footer: "CET-1CEST,M3.5.0,M10.4.0/3"),
-            TestFile(changes: Self.changes, footer: "CET-1"), TestFile(changes: Self.changes, footer: "EET-2"),
-        ]
-        let digests = try others.map { try $0.rules().digest }
-        #expect(Set(digests + [rules.digest]).count == others.count + 1)
-        // FNV-1a of eight bytes that are 0: the same on every machine.
-        #expect(TimeZoneRules.utc.digest == 0xa8c7_f832_281a_39c5)
     }
 
     /// Day 59 is 29 February or 1 March: as the C library has it; Python 3.11 begins a day too early.
@@ -177,7 +160,7 @@ extension TimeZoneRulesTests {
     @Test(arguments: ["EST5EDT,0/0,J365/25", "XXX3EDT4,0/0,J365/23", "EDT4"])
     func daylightSavingTimeMayLastAllYear(footer: String) throws {
         let rules = try TestFile(footer: footer).rules()
-        #expect(try rules.digest == TestFile(footer: "<-04>+04:00:00").rules().digest)
+        #expect(!rules.periods.contains { 0..<PythonZone.end ~= $0.start })
         #expect(rules.offset(atSecondsSince1970: 0) == -4 * 3600)
     }
 
@@ -305,7 +288,7 @@ struct PythonZone: Decodable {
         import datetime, json, random, sys, zoneinfo
         zoneinfo.reset_tzpath([sys.argv[1]])
         epoch = datetime.datetime(1970, 1, 1)
-        end, last = \(end), 253402300799 - 10 * 86400
+        end, last = \(end), 7289654400
         def read(name):
             zone, chance = zoneinfo.ZoneInfo(name), random.Random(name)
             def offset(instant):
@@ -375,7 +358,7 @@ struct TestFile {
     var leapSeconds = 0
 
     var bytes: [UInt8] {
-        guard version > 1 else { return block(version: 0, bytesInTime: 4) }
+
         let digit = UInt8(ascii: "0") + UInt8(version)
         // The block for old programs may be empty.
         let first = TestFile(changes: []).block(version: digit, bytesInTime: 4)

@@ -95,7 +95,10 @@ struct WorkerLedgerTests {
                     try await Self.fillAccount(in: memory)
                     try await worker.scheduler.purgeAccountInTurn()
                     remainders.append(try await site.attempts(of: "t").map(\.occurrence.identifier))
-                    _ = try await memory.purge("s", endedBefore: UnixTime(milliseconds: .max))
+                    _ = try await memory.purge(
+                        TaskKey(scheduler: "s", task: "t"),
+                        endedBefore: UnixTime(milliseconds: .max)
+                    )
                 }
                 #expect(remainders.count { $0 == ["waiting", "new"] } == 1, "\(remainders)")
                 #expect(remainders.count { $0 == ["waiting", "old", "new"] } == 2, "\(remainders)")

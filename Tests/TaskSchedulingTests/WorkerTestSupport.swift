@@ -298,10 +298,8 @@ final class LedgerLink: LedgerStorage {
         try await ledger.account(of: task, since: start, through: end, limit: limit)
     }
 
-    func clearAccount(of task: TaskKey) async throws { try await ledger.clearAccount(of: task) }
-
-    func purge(_ scheduler: String, endedBefore time: UnixTime) async throws -> Int {
-        try await ledger.purge(scheduler, endedBefore: time)
+    func purge(_ task: TaskKey, endedBefore time: UnixTime) async throws -> Int {
+        try await ledger.purge(task, endedBefore: time)
     }
 
     func changes(of scheduler: String) -> AsyncStream<Void> { ledger.changes(of: scheduler) }

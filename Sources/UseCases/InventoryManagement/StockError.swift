@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import FencedStorage
+import FoundationSubset
+public import RedlockSupport
 
 /// Why a request changed nothing of the stock, unless the code is `outcomeUnknown`.
-public struct StockError: Error, Hashable, Sendable {
+public struct StockError: CodedError, Hashable {
     /// The kinds of errors; more may come.
-    public struct Code: Hashable, Sendable, CustomStringConvertible {
+    public struct Code: ErrorCode, CustomStringConvertible {
         /// The name of the code.
         public let description: String
 
@@ -53,7 +55,7 @@ public struct StockError: Error, Hashable, Sendable {
     }
 }
 
-extension StockError: CustomStringConvertible {
+extension StockError {
     /// What happened, and what to do.
     public var description: String { message }
 }

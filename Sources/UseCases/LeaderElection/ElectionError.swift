@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import FoundationSubset
 public import Redlock
 
 /// Why a candidate does not lead, or not any more.
-public struct ElectionError: Error, Hashable, Sendable, CustomStringConvertible {
+public struct ElectionError: CodedError, Hashable {
     /// The kinds of errors; more may come.
-    public struct Code: Hashable, Sendable, CustomStringConvertible {
+    public struct Code: ErrorCode, CustomStringConvertible {
         /// The name of the code.
         public let description: String
 

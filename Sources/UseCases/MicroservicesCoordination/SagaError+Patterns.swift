@@ -47,9 +47,3 @@ extension SagaError {
     /// Matches ``Code/notWaiting``.
     public static var notWaiting: Code { .notWaiting }
 }
-
-extension SagaError.Code {
-    /// Returns whether the error has this code.
-    @_disfavoredOverload
-    public static func ~= (code: Self, error: any Error) -> Bool { (error as? SagaError)?.code == code }
-}

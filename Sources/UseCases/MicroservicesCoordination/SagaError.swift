@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import FencedStorage
+import FoundationSubset
+public import RedlockSupport
 
 /// Why a saga was not started or changed, or why a call of it was not carried out.
-public struct SagaError: Error, Hashable, Sendable, CustomStringConvertible {
+public struct SagaError: CodedError, Hashable {
     /// The kinds of errors; more may come.
-    @nonexhaustive public enum Code: String, Hashable, Sendable {
+    @nonexhaustive public enum Code: String, ErrorCode {
         /// The ID belongs to a saga with another input, or of another definition.
         case repeatedWithOtherInput
         /// The log has no saga with that ID.

@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import FencedStorage
+public import FoundationSubset
 import Redlock
-
-#if canImport(FoundationEssentials)
-    public import FoundationEssentials
-#else
-    public import Foundation
-#endif
 
 /// What tells a saga from all others: a UUID of version 7 (RFC 9562), which begins with the time when it was made.
 ///

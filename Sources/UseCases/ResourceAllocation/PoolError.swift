@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import FencedStorage
+import FoundationSubset
+public import RedlockSupport
 
 /// Why units were not claimed, given back or changed.
-public struct PoolError: Error, Hashable, Sendable {
+public struct PoolError: CodedError, Hashable {
     /// The kinds of errors; more may come.
-    public struct Code: Hashable, Sendable, CustomStringConvertible {
+    public struct Code: ErrorCode, CustomStringConvertible {
         /// The name of the code.
         public let description: String
 
@@ -63,7 +65,7 @@ public struct PoolError: Error, Hashable, Sendable {
     }
 }
 
-extension PoolError: CustomStringConvertible {
+extension PoolError {
     /// What happened, and what to do.
     public var description: String { message }
 }

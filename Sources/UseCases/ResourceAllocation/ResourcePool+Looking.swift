@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import FencedStorage
+public import FoundationSubset
 public import Redlock
-
-#if canImport(FoundationEssentials)
-    public import FoundationEssentials
-#else
-    public import Foundation
-#endif
 
 /// A claim that waits, or has units, as it is at one moment.
 public struct PoolClaim: Hashable, Sendable {

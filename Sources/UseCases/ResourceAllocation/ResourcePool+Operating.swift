@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import FencedStorage
+public import FoundationSubset
 import Redlock
-
-#if canImport(FoundationEssentials)
-    public import FoundationEssentials
-#else
-    public import Foundation
-#endif
 
 extension ResourcePool {
     /// Makes the units of the pool those that are described.

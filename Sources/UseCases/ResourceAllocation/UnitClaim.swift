@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+public import FoundationSubset
 public import Redlock
 import Synchronization
-
-#if canImport(FoundationEssentials)
-    public import FoundationEssentials
-#else
-    public import Foundation
-#endif
 
 /// A unit that a claim has for itself.
 public struct ClaimedUnit: Sendable {

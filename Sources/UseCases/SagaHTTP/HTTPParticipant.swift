@@ -7,12 +7,7 @@
     import NIOCore
     import NIOHTTP1
     import Tracing
-
-    #if canImport(FoundationEssentials)
-        import FoundationEssentials
-    #else
-        import Foundation
-    #endif
+    import FoundationSubset
 
     /// A service with a barrier that a coordinator reaches over HTTP.
     public struct HTTPParticipant: Sendable {

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import FencedStorage
+import FoundationSubset
+public import RedlockSupport
 
 /// Why a request could not use its session, or not change it.
 ///
 /// Nothing of the request's changes is kept then, but for what `close()` has kept before, and unless the code is `outcomeUnknown`.
-public struct SessionError: Error, Hashable, Sendable {
+public struct SessionError: CodedError, Hashable {
     /// The kinds of errors; more may come.
-    public struct Code: Hashable, Sendable, CustomStringConvertible {
+    public struct Code: ErrorCode, CustomStringConvertible {
         /// The name of the code.
         public let description: String
 
@@ -67,7 +69,7 @@ public struct SessionError: Error, Hashable, Sendable {
     }
 }
 
-extension SessionError: CustomStringConvertible {
+extension SessionError {
     /// What happened, and what to do.
     public var description: String { message }
 }

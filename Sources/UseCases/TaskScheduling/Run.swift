@@ -1,14 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import FencedStorage
+public import FoundationSubset
 public import Redlock
 import Synchronization
-
-#if canImport(FoundationEssentials)
-    public import FoundationEssentials
-#else
-    public import Foundation
-#endif
 
 /// Why a run is to stop.
 @nonexhaustive public enum CancellationReason: String, Hashable, Sendable {

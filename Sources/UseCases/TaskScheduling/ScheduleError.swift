@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import FoundationSubset
+public import RedlockSupport
+
 /// Why a schedule, a task or a ledger cannot be used.
-public struct ScheduleError: Error, Hashable, Sendable {
+public struct ScheduleError: CodedError, Hashable {
     /// The kinds of errors; more may come.
-    public struct Code: Hashable, Sendable, CustomStringConvertible {
+    public struct Code: ErrorCode, CustomStringConvertible {
         /// The name of the code.
         public let description: String
 
@@ -51,7 +54,7 @@ public struct ScheduleError: Error, Hashable, Sendable {
     }
 }
 
-extension ScheduleError: CustomStringConvertible {
+extension ScheduleError {
     /// One line: the column, if there is one, and the message.
     public var description: String { column.map { "column \($0): \(message)" } ?? message }
 }

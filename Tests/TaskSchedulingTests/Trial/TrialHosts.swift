@@ -24,8 +24,8 @@
                 return clock
             }
             timeZones = try (0...1).map { secondsAhead in
-                // Version 1 has no rule for later times: the last offset stays.
-                try TestDatabase([WorkerPlan.timeZone: TestFile(version: 1, changes: [(0, secondsAhead)])])
+                // Without a rule for later times, the last offset stays.
+                try TestDatabase([WorkerPlan.timeZone: TestFile(changes: [(0, secondsAhead)], footer: "")])
             }
         }
 

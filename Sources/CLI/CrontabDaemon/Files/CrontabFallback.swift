@@ -19,6 +19,9 @@ package struct CrontabLine: Sendable {
             + (isNamed && self.isNamed ? [] : [[entry.user, entry.expression]])
     }
 
+    /// Identifies the line within its file.
+    fileprivate var placedWords: [Substring] { [path[...]] + words(text) }
+
     fileprivate var isNamed: Bool { !Crontab.showsSource(of: entry.name) }
 }
 
@@ -73,28 +76,23 @@ struct CrontabFallback {
             .merging(Dictionary(grouping: keeping) { Self.parent(of: $0.path) }) { file, _ in file }.mapValues(
                 Text.init
             )
-        let known: Set<[Substring]> = Set(lines.map { [$0.path[...]] + words($0.text) })
-        let gained: [CrontabLine] = files.filter { $0.rejection == nil }.flatMap(\.lines).filter {
-            !known.contains([$0.path[...]] + words($0.text))
-        }
+        let known: Set<[Substring]> = Set(lines.map(\.placedWords))
+        let validLines: [CrontabLine] = files.filter { $0.rejection == nil }.flatMap(\.lines)
+        let gained: [CrontabLine] = validLines.filter { !known.contains($0.placedWords) }
         let rivals: [Bool: Set<[String?]>] = [true, false].reduce(into: [:]) { rivals, isNamed in
             rivals[isNamed] = Set(gained.flatMap { $0.keys(forNamed: isNamed) })
         }
         let copies: Set<[Substring]> = Set(gained.map { words($0.text) })
         // A copy that was already rejected must not keep a deleted line running.
-        let stale: Set<[Substring]> = Set(rejectedBefore.flatMap(\.lines).map { [$0.path[...]] + words($0.text) })
+        let stale: Set<[Substring]> = Set(rejectedBefore.flatMap(\.lines).map(\.placedWords))
         let arrivals: [[Substring]: String] = Dictionary(
-            keeping.flatMap(\.lines).filter { !stale.contains([$0.path[...]] + words($0.text)) }.map {
-                (words($0.text), $0.path)
-            }
+            keeping.flatMap(\.lines).filter { !stale.contains($0.placedWords) }.map { (words($0.text), $0.path) }
         ) { first, _ in first }
-        let valid: Set<[Substring]> = Set(
-            files.filter { $0.rejection == nil }.flatMap(\.lines).map { [$0.path[...]] + words($0.text) }
-        )
+        let valid: Set<[Substring]> = Set(validLines.map(\.placedWords))
         return lines.compactMap { line in
             var line: CrontabLine = line
             let own: [Substring] = words(line.text)
-            if texts[line.path]?.active.contains(own) != true, !valid.contains([line.path[...]] + own),
+            if texts[line.path]?.active.contains(own) != true, !valid.contains(line.placedWords),
                 !copies.contains(own)
             {
                 line.path = arrivals[own] ?? line.path

@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import FoundationSubset
 package import RedisTransport
 import RedlockSupport
-
-#if canImport(FoundationEssentials)
-    import FoundationEssentials
-#else
-    import Foundation
-#endif
 
 /// Whether a store is what the use cases need, as far as it tells of itself.
 package struct StoreDiagnosis: Sendable {

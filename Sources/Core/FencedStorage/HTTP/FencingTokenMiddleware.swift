@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 #if Hummingbird
-
-    #if canImport(FoundationEssentials)
-        import FoundationEssentials
-    #else
-        import Foundation
-    #endif
+    import FoundationSubset
     import HTTPTypes
     public import Hummingbird
     import NIOCore

@@ -4,13 +4,7 @@
 
     import CLibpq
     import RedlockSupport
-
-    #if canImport(FoundationEssentials)
-        import FoundationEssentials
-    #else
-        import Foundation
-    #endif
-
+    import FoundationSubset
     import PlatformLibc
 
     extension PostgreSQLSession {

@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+public import FoundationSubset
 import PlatformLibc
-
-#if canImport(FoundationEssentials)
-    public import FoundationEssentials
-#else
-    public import Foundation
-#endif
 
 extension UUID: SQLConvertible {
     /// Lower-case text, as PostgreSQL prints a `uuid`.

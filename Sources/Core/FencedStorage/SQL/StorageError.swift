@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import FoundationSubset
+public import RedlockSupport
+
 /// Why a write to a store did not come about, or what is not known of it.
-public struct StorageError: Error, Hashable, Sendable, CustomStringConvertible {
+public struct StorageError: CodedError, Hashable {
     /// What is known of the write; more may come.
-    public struct Code: Hashable, Sendable, CustomStringConvertible {
+    public struct Code: ErrorCode, CustomStringConvertible {
         /// The name of the code.
         public let description: String
 

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import FoundationSubset
+public import RedlockSupport
+
 /// Why a lock was not obtained, not kept, or not even tried.
-public struct RedlockError: Error, Sendable {
+public struct RedlockError: CodedError {
     /// The kinds of errors; more may come.
-    public struct Code: Hashable, Sendable, CustomStringConvertible {
+    public struct Code: ErrorCode, CustomStringConvertible {
         /// The name of the code.
         public let description: String
 
@@ -95,7 +98,7 @@ public struct RedlockError: Error, Sendable {
     }
 }
 
-extension RedlockError: CustomStringConvertible {
+extension RedlockError {
     /// One line: what happened, and what each node said.
     public var description: String { message + nodesText }
 

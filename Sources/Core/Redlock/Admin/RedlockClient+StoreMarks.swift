@@ -11,7 +11,7 @@ package struct StoreMark: Hashable, Sendable {
     package let identifier: String
     package private(set) var counter: Int64
     /// The store may be used until this time, by its own clock.
-    package private(set) var end: UnixTime
+    package var end: UnixTime
     /// The stores that it has replaced may have been used until this time.
     package private(set) var predecessorsEnd: UnixTime = UnixTime(milliseconds: 0)
 

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#if canImport(FoundationEssentials)
-    import FoundationEssentials
-#else
-    import Foundation
-#endif
+import FoundationSubset
 
 extension Duration {
     /// Short for people: `850ms`, `2.3s`, `5m 10s`, `3h 2m`.

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#if canImport(FoundationEssentials)
-    package import FoundationEssentials
-#else
-    package import Foundation
-#endif
+package import FoundationSubset
 
 /// A moment by the clock of a store, in whole milliseconds since 1970.
 package struct UnixTime: Hashable, Sendable {

@@ -1,14 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
+public import FoundationSubset
 public import Logging
 import RedisTransport
 public import Redlock
-
-#if canImport(FoundationEssentials)
-    public import FoundationEssentials
-#else
-    public import Foundation
-#endif
 
 /// A lock server inside the test process, whose clients are real `RedlockClient`s that need neither Redis nor Lua.
 ///

@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import FencedStorage
+import FoundationSubset
 import Redlock
-
-#if canImport(FoundationEssentials)
-    import FoundationEssentials
-#else
-    import Foundation
-#endif
 
 extension Inventory {
     private static let importBatchSize: Int = 2_000

@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import FencedStorage
+public import FoundationSubset
 import Redlock
-
-#if canImport(FoundationEssentials)
-    public import FoundationEssentials
-#else
-    public import Foundation
-#endif
 
 /// Says that a saga has changed something and may still undo that: a semantic lock, in the database of a participant.
 ///

@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import FencedStorage
+public import FoundationSubset
 public import Redlock
-
-#if canImport(FoundationEssentials)
-    public import FoundationEssentials
-#else
-    public import Foundation
-#endif
 
 /// Where one saga stands.
 ///

@@ -1,16 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import FencedStorage
+import FoundationSubset
 import Logging
 import NIOCore
 import NIOPosix
 import Redlock
-
-#if canImport(FoundationEssentials)
-    import FoundationEssentials
-#else
-    import Foundation
-#endif
 
 /// Opens passages through a gate, and closes those of former holders.
 actor GateKeeper {

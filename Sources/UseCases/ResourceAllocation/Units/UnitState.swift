@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+public import FoundationSubset
 import Redlock
-
-#if canImport(FoundationEssentials)
-    public import FoundationEssentials
-#else
-    public import Foundation
-#endif
 
 /// The state of a unit at one moment.
 @nonexhaustive public enum UnitState: Hashable, Sendable {

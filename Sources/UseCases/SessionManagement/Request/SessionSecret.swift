@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Crypto
-
-#if canImport(FoundationEssentials)
-    import FoundationEssentials
-#else
-    import Foundation
-#endif
+import FoundationSubset
 
 /// What a browser keeps as its cookie: 192 bits of chance, in 32 characters.
 struct SessionSecret: Hashable, Sendable {

@@ -55,23 +55,16 @@ extension LocalDateTime: Comparable {
 }
 
 extension LocalDateTime: CustomStringConvertible {
-    private static let pattern = "0000-00-00T00:00:00"
 
     /// Reads a text such as `2026-03-29T02:30:00`, or `2026-03-29T02:30`; nil if it is no such text, or there is no such
     /// time.
     public init?(_ text: String) {
-        let length = text.utf8.count
-        guard length == Self.pattern.utf8.count || length == Self.pattern.utf8.count - 3 else { return nil }
-        var numbers = [0]
-        for (character, expected) in zip(text.utf8, Self.pattern.utf8) {
-            if expected == UInt8(ascii: "0") {
-                guard UInt8(ascii: "0")...UInt8(ascii: "9") ~= character else { return nil }
-                numbers[numbers.count - 1] = numbers[numbers.count - 1] * 10 + Int(character - UInt8(ascii: "0"))
-            } else {
-                guard character == expected else { return nil }
-                numbers.append(0)
-            }
-        }
+        guard [16, 19].contains(text.utf8.count),
+            zip(text.utf8, "0000-00-00T00:00:00".utf8).allSatisfy({
+                $1 == UInt8(ascii: "0") ? $1...$1 + 9 ~= $0 : $0 == $1
+            })
+        else { return nil }
+        let numbers: [Int] = text.utf8.split(whereSeparator: "-T:".utf8.contains).compactMap { Int(Substring($0)) }
         self.init(
             year: numbers[0],
             month: numbers[1],

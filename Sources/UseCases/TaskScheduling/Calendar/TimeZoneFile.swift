@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What a file of the time zone database says: the format TZif, versions 1 to 4 (RFC 9636).
+import NIOCore
+
+/// What a file of the time zone database says: the format TZif, from version 2 on (RFC 9636).
 struct TimeZoneFile {
     /// Why a file cannot be used.
     enum Defect: Error {
@@ -10,95 +12,41 @@ struct TimeZoneFile {
         case countsLeapSeconds
     }
 
-    /// Seconds east of UTC before the first transition.
-    let firstOffset: Int
-
-    /// The instants at which another offset begins, in order.
-    let transitions: [OffsetPeriod]
+    /// The offset before the first transition, and then the transitions in order.
+    private(set) var periods: [OffsetPeriod]
 
     /// What holds from the last transition on; nil if the file does not say.
     let footer: TimeZoneFooter?
 
-    /// Reads the bytes of a file.
-    ///
-    /// Versions after 4 are read like it: they may only add to it.
     init(_ bytes: [UInt8]) throws(Defect) {
-        var block = try DataBlock(bytes, at: 0, bytesInTime: 4)
-        guard block.version != 0 else {
-            (firstOffset, transitions, footer) = (try block.offset(ofType: 0), try block.transitions(), nil)
-            return
+        var file: ByteBuffer = ByteBuffer(bytes: bytes)
+        // The first block is for programs that read version 1 only.
+        _ = try Self.readBlock(from: &file, bytesInTime: 4)
+        var (data, count, typeCount): (ByteBuffer, Int, Int) = try Self.readBlock(from: &file, bytesInTime: 8)
+        let starts: [Int64] = [.min] + (0..<count).compactMap { _ in data.readInteger() }
+        let types: [Int] = [0] + (data.readBytes(length: count) ?? []).map(Int.init)
+        periods = []
+        for (start, type) in zip(starts, types) {
+            guard type < typeCount, let offset = data.getInteger(at: data.readerIndex + type * 6, as: Int32.self),
+                OffsetPeriod.possibleOffsets.contains(Int(offset)), periods.last.map({ $0.start < start }) ?? true
+            else { throw .damaged }
+            periods.append(OffsetPeriod(start: start, offset: Int(offset)))
         }
-        // The first block is there for programs that read version 1 only.
-        block = try DataBlock(bytes, at: block.end, bytesInTime: 8)
-        firstOffset = try block.offset(ofType: 0)
-        transitions = try block.transitions()
-
-        let newline = UInt8(ascii: "\n")
-        let rest = bytes[block.end...]
-        guard rest.first == newline, let end = rest.dropFirst().firstIndex(of: newline) else { throw .damaged }
-        let text = rest[..<end].dropFirst()
-        footer = text.isEmpty ? nil : TimeZoneFooter(text)
-        guard text.isEmpty || footer != nil else { throw .damaged }
-    }
-}
-
-/// A header and the data behind it, all of which is inside of the file.
-private struct DataBlock {
-    let version: UInt8
-    let end: Int
-
-    private let bytes: [UInt8]
-    private let bytesInTime: Int
-    private let transitionCount: Int
-    private let typeCount: Int
-    private let transitionTimes: Int
-    private let transitionTypes: Int
-    private let types: Int
-
-    init(_ bytes: [UInt8], at start: Int, bytesInTime: Int) throws(TimeZoneFile.Defect) {
-        let data = start + 44
-        guard data <= bytes.count, bytes[start..<start + 4].elementsEqual("TZif".utf8) else { throw .damaged }
-        func count(_ index: Int) -> Int { Int(Self.integer(in: bytes, at: start + 20 + index * 4, size: 4)) }
-        let (universalTimeFlags, standardTimeFlags, leapSeconds) = (count(0), count(1), count(2))
-        let abbreviationBytes = count(5)
-
-        self.bytes = bytes
-        self.bytesInTime = bytesInTime
-        version = bytes[start + 4]
-        transitionCount = count(3)
-        typeCount = count(4)
-        transitionTimes = data
-        transitionTypes = transitionTimes + transitionCount * bytesInTime
-        types = transitionTypes + transitionCount
-        end =
-            types + typeCount * 6 + abbreviationBytes + leapSeconds * (bytesInTime + 4) + standardTimeFlags
-            + universalTimeFlags
-        guard end <= bytes.count else { throw .damaged }
-        guard leapSeconds == 0 else { throw .countsLeapSeconds }
+        let lines: [Substring] = String(buffer: file).split(separator: "\n", omittingEmptySubsequences: false)
+        guard lines.count > 2, lines[0].isEmpty else { throw .damaged }
+        footer = lines[1].isEmpty ? nil : try TimeZoneFooter(lines[1])
     }
 
-    func transitions() throws(TimeZoneFile.Defect) -> [OffsetPeriod] {
-        var transitions: [OffsetPeriod] = []
-        transitions.reserveCapacity(transitionCount)
-        for index in 0..<transitionCount {
-            let time = Self.integer(in: bytes, at: transitionTimes + index * bytesInTime, size: bytesInTime)
-            let start = bytesInTime == 4 ? Int64(Int32(truncatingIfNeeded: time)) : Int64(bitPattern: time)
-            guard transitions.last.map({ $0.start < start }) ?? true else { throw .damaged }
-            let offset = try offset(ofType: Int(bytes[transitionTypes + index]))
-            transitions.append(OffsetPeriod(start: start, offset: offset))
-        }
-        return transitions
-    }
-
-    func offset(ofType type: Int) throws(TimeZoneFile.Defect) -> Int {
-        guard type < typeCount else { throw .damaged }
-        let offset = Int(Int32(truncatingIfNeeded: Self.integer(in: bytes, at: types + type * 6, size: 4)))
-        guard OffsetPeriod.possibleOffsets.contains(offset) else { throw .damaged }
-        return offset
-    }
-
-    /// A number whose highest byte comes first.
-    private static func integer(in bytes: [UInt8], at position: Int, size: Int) -> UInt64 {
-        bytes[position..<position + size].reduce(0) { $0 << 8 | UInt64($1) }
+    /// Reads a header and the data that follows it.
+    private static func readBlock(from file: inout ByteBuffer, bytesInTime: Int) throws(Defect) -> (
+        data: ByteBuffer, transitionCount: Int, typeCount: Int
+    ) {
+        guard file.readString(length: 20)?.utf8.starts(with: "TZif".utf8) == true else { throw .damaged }
+        // Two kinds of flags, leap seconds, transitions, types, and the bytes of abbreviations.
+        let counts: [Int] = (0..<6).compactMap { _ in file.readInteger(as: UInt32.self).map(Int.init) }
+        let length: Int = zip(counts, [1, 1, bytesInTime + 4, bytesInTime + 1, 6, 1]).map(*).reduce(0, +)
+        guard counts.count == 6, let data = file.readSlice(length: length) else { throw .damaged }
+        guard counts[2] == 0 else { throw .countsLeapSeconds }
+        return (data, counts[3], counts[4])
     }
 }

@@ -75,79 +75,37 @@ extension TimeZoneFooter.YearlyDay {
 // MARK: - Reading the text
 
 extension TimeZoneFooter {
-    /// Nil if the text is no such rule.
-    init?(_ text: ArraySlice<UInt8>) {
-        var text = FooterText(rest: text)
-        guard text.skipAbbreviation(), let west = text.time(hours: 0...24) else { return nil }
-        standardOffset = -west
-        if text.rest.isEmpty {
-            daylightSaving = nil
-            return
-        }
-        guard text.skipAbbreviation() else { return nil }
-        var offset = standardOffset + 3600
-        if text.rest.first != UInt8(ascii: ",") {
-            guard let west = text.time(hours: 0...24) else { return nil }
-            offset = -west
-        }
-        guard text.skip(","), let begin = text.yearlyTime(), text.skip(","), let end = text.yearlyTime(),
-            text.rest.isEmpty
-        else { return nil }
-        daylightSaving = DaylightSaving(offset: offset, begin: begin, end: end)
-    }
-}
-
-private struct FooterText {
-    var rest: ArraySlice<UInt8>
-
-    mutating func skip(_ character: Unicode.Scalar) -> Bool {
-        guard rest.first == UInt8(ascii: character) else { return false }
-        rest.removeFirst()
-        return true
+    init(_ text: Substring) throws(TimeZoneFile.Defect) {
+        let parts: [Substring] = text.split(separator: ",", omittingEmptySubsequences: false)
+        guard let zones = parts[0].wholeMatch(of: /(?:[A-Za-z]+|<.*?>)([-+:\d]+)(?:([A-Za-z]+|<.*?>)([-+:\d]+)?)?/),
+            parts.count == (zones.2 == nil ? 1 : 3)
+        else { throw .damaged }
+        standardOffset = -(try Self.seconds(zones.1, hours: 24))
+        let offset: Int = if let west = zones.3 { -(try Self.seconds(west, hours: 24)) } else { standardOffset + 3600 }
+        daylightSaving =
+            zones.2 == nil
+            ? nil : DaylightSaving(offset: offset, begin: try Self.time(parts[1]), end: try Self.time(parts[2]))
     }
 
-    /// Letters, as in `CET`, or any characters in brackets, as in `<+0330>`.
-    mutating func skipAbbreviation() -> Bool {
-        if skip("<") {
-            rest = rest.drop { $0 != UInt8(ascii: ">") }
-            return skip(">")
-        }
-        let length = rest.prefix { UInt8(ascii: "a")...UInt8(ascii: "z") ~= $0 | 0x20 }.count
-        rest = rest.dropFirst(length)
-        return length > 0
+    /// Reads `2`, `-1` or `3:45:30`.
+    private static func seconds(_ text: Substring, hours limit: Int) throws(TimeZoneFile.Defect) -> Int {
+        guard let time = text.wholeMatch(of: /([-+]?)(\d+)(?::([0-5]\d)(?::([0-5]\d))?)?/), let hours = Int(time.2),
+            hours <= limit
+        else { throw .damaged }
+        return (time.1 == "-" ? -1 : 1) * [time.3, time.4].reduce(hours) { $0 * 60 + (Int($1 ?? "") ?? 0) }
     }
 
-    mutating func number(_ range: ClosedRange<Int>) -> Int? {
-        let digits = rest.prefix(4).prefix { UInt8(ascii: "0")...UInt8(ascii: "9") ~= $0 }
-        rest = rest.dropFirst(digits.count)
-        let number = digits.reduce(0) { $0 * 10 + Int($1 - UInt8(ascii: "0")) }
-        return !digits.isEmpty && range ~= number ? number : nil
-    }
-
-    /// `2`, `-1` or `3:45:30`, in seconds.
-    mutating func time(hours: ClosedRange<Int>) -> Int? {
-        let isNegative = skip("-")
-        if !isNegative { _ = skip("+") }
-        guard var seconds = number(hours).map({ $0 * 3600 }) else { return nil }
-        for unit in [60, 1] where skip(":") {
-            guard let number = number(0...59) else { return nil }
-            seconds += number * unit
-        }
-        return isNegative ? -seconds : seconds
-    }
-
-    /// A day, and the time if it is not 2:00: `M3.5.0/-1`.
-    mutating func yearlyTime() -> TimeZoneFooter.YearlyTime? {
-        guard let day = yearlyDay() else { return nil }
-        guard skip("/") else { return TimeZoneFooter.YearlyTime(day: day, seconds: 2 * 3600) }
-        return time(hours: 0...167).map { TimeZoneFooter.YearlyTime(day: day, seconds: $0) }
-    }
-
-    private mutating func yearlyDay() -> TimeZoneFooter.YearlyDay? {
-        if skip("J") { return number(1...365).map { .withoutLeapDay($0) } }
-        guard skip("M") else { return number(0...365).map { .withLeapDay($0) } }
-        guard let month = number(1...12), skip("."), let week = number(1...5), skip("."), let weekday = number(0...6)
-        else { return nil }
-        return .weekday(month: month, week: week, weekday: weekday)
+    /// Reads a day, and the time if it is not 2:00: `M3.5.0/-1`.
+    private static func time(_ text: Substring) throws(TimeZoneFile.Defect) -> YearlyTime {
+        let parts: [Substring] = text.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
+        let numbers: [Int] = parts[0].dropFirst().split(separator: ".").map { Int($0) ?? -1 }
+        let day: YearlyDay =
+            switch (parts[0].first, numbers.count) {
+            case ("J", 1) where 1...365 ~= numbers[0]: .withoutLeapDay(numbers[0])
+            case ("M", 3) where zip([1...12, 1...5, 0...6], numbers).allSatisfy({ $0.contains($1) }):
+                .weekday(month: numbers[0], week: numbers[1], weekday: numbers[2])
+            default: if let day = Int(parts[0]), 0...365 ~= day { .withLeapDay(day) } else { throw .damaged }
+            }
+        return YearlyTime(day: day, seconds: try seconds(parts.count > 1 ? parts[1] : "2", hours: 167))
     }
 }

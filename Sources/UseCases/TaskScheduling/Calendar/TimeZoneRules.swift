@@ -1,14 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import FoundationSubset
 import PlatformLibc
 import Redlock
 import Synchronization
-
-#if canImport(FoundationEssentials)
-    import FoundationEssentials
-#else
-    import Foundation
-#endif
 
 /// What the clocks of a region show: its offsets from UTC, in the past and as they are planned.
 ///
@@ -18,15 +13,9 @@ public struct TimeZoneRules: Hashable, Sendable {
     /// The name in the database, such as `Europe/Berlin`.
     public let identifier: String
 
-    /// Differs where the rules for the time from 1970 on differ, on any machine.
-    ///
-    /// Databases of the same edition differ in how far they go back, and in what they list for the coming years and what
-    /// they leave to a formula. The digest is the same for them.
-    package let digest: UInt64
-
     /// From the first one, which has no beginning, to the last; neighbours have different offsets.
     ///
-    /// They are listed up to the year 2600. Later years are like those 400 years before.
+    /// They are listed through the last year in which a schedule can be due.
     let periods: [OffsetPeriod]
 
     /// Lets tasks share the rules of a zone, for as long as its file is unchanged.
@@ -93,11 +82,6 @@ public struct TimeZoneRules: Hashable, Sendable {
         }
     }
 
-    /// Feeds the name and the digest; the periods are many.
-    public func hash(into hasher: inout Hasher) {
-        hasher.combine(identifier)
-        hasher.combine(digest)
-    }
 }
 
 /// A time in which the clocks of a region have the same offset from UTC, until the next one starts.
@@ -128,9 +112,7 @@ extension TimeZoneRules {
     }
 
     /// How far the clocks are ahead of UTC, in seconds; negative west of it.
-    package func offset(atSecondsSince1970 instant: Int64) -> Int {
-        periods[period(at: instant - repeated(instant))].offset
-    }
+    package func offset(atSecondsSince1970 instant: Int64) -> Int { periods[period(at: instant)].offset }
 
     /// What the clocks show.
     package func local(atSecondsSince1970 instant: Int64) -> LocalDateTime {
@@ -140,9 +122,7 @@ extension TimeZoneRules {
 
     /// When the clocks show a time.
     package func reading(of local: LocalDateTime) -> Reading {
-        let seconds = local.secondsSince1970
-        let repeated = repeated(seconds)
-        let shown = seconds - repeated
+        let shown = local.secondsSince1970
         func instant(in index: Int) -> Int64 { shown - Int64(periods[index].offset) }
         func end(of index: Int) -> Int64 { index + 1 < periods.count ? periods[index + 1].start : .max }
 
@@ -152,51 +132,31 @@ extension TimeZoneRules {
 
         let first = instant(in: index)
         if first < periods[index].start {
-            return .never(before: instant(in: index - 1) + repeated, after: first + repeated)
+            return .never(before: instant(in: index - 1), after: first)
         }
         if index + 1 < periods.count, instant(in: index + 1) >= periods[index + 1].start {
-            return .twice(first + repeated, instant(in: index + 1) + repeated)
+            return .twice(first, instant(in: index + 1))
         }
-        return .once(first + repeated)
+        return .once(first)
     }
 
     /// The index of the period in which the instant lies.
-    func period(at instant: Int64) -> Int {
-        var (index, end) = (0, periods.count)
-        while end - index > 1 {
-            let middle = (index + end) / 2
-            if periods[middle].start <= instant { index = middle } else { end = middle }
-        }
-        return index
-    }
-
-    /// How many seconds must be taken off, in steps of 400 years, to come to a time that the periods cover.
-    private func repeated(_ seconds: Int64) -> Int64 {
-        guard seconds >= Self.repetition else { return 0 }
-        return ((seconds - Self.repetition) / Self.secondsIn400Years + 1) * Self.secondsIn400Years
-    }
-
-    /// After 400 years, the days of the Gregorian calendar fall on the same days of the week again.
-    private static let secondsIn400Years: Int64 = 146_097 * 86_400
-
-    private static let firstRepeatedYear = 2600
-    private static let repetition: Int64 = 19_880_899_200  // 2600-01-01T00:00:00
+    func period(at instant: Int64) -> Int { periods.lastIndex(whileSorted: { $0.start <= instant }) ?? 0 }
 }
 
 // MARK: - From a file to periods
 
 extension TimeZoneRules {
     init(identifier: String, file: TimeZoneFile) {
-        var periods = [OffsetPeriod(start: .min, offset: file.firstOffset)] + file.transitions
+        var periods = file.periods
         if let footer = file.footer {
             // The footer holds from the last transition on, so it also says what that changes to.
             let last = periods.removeLast().start
             periods.append(OffsetPeriod(start: last, offset: footer.standardOffset))
-            // From the year before, which has the change that the last transition follows. Two days more at the end, as the
-            // clocks of some regions still show the last year then.
+            // From the year before, which has the change that the last transition follows.
             let firstYear = max(1, LocalDateTime(secondsSince1970: last).year - 1)
-            let changes = stride(from: firstYear, through: Self.firstRepeatedYear, by: 1).lazy.flatMap(footer.changes)
-            for change in changes where change.start < Self.repetition + 2 * 86_400 {
+            for change in stride(from: firstYear, through: CronYears.all.upperBound + 1, by: 1).flatMap(footer.changes)
+            {
                 let start = max(change.start, last)
                 // Where daylight saving time lasts all year, it ends at the instant at which it begins again.
                 while let previous = periods.last, previous.start >= start { periods.removeLast() }
@@ -211,18 +171,5 @@ extension TimeZoneRules {
         // Some transitions change only the name of the time.
         let changes = periods.indices.dropFirst().filter { periods[$0].offset != periods[$0 - 1].offset }
         self.periods = [periods[0]] + changes.map { periods[$0] }
-        digest = Self.digest(of: self.periods)
-    }
-
-    /// That of the offset at the start of 1970 and all later changes.
-    private static func digest(of periods: [OffsetPeriod]) -> UInt64 {
-        let later = periods.drop { $0.start <= 0 }
-        var hash = StableHash()
-        hash.combine(Int64(periods[later.startIndex - 1].offset))
-        for period in later {
-            hash.combine(period.start)
-            hash.combine(Int64(period.offset))
-        }
-        return hash.state
     }
 }

@@ -22,9 +22,10 @@ public struct CronExpression: Hashable, Sendable {
     /// cronie runs such a task by elapsed time when clocks change, and others at their times.
     package let followsElapsedTime: Bool
 
-    /// Whether the expression has a field for seconds; otherwise it matches at second 0.
-    package let hasSeconds: Bool
-
+    /// The numbers behind a `/`, the last one of each field.
+    let steps: [CronField: Int]
+    /// Whether there is an `H` or a `~`.
+    let dependsOnName: Bool
     let times: CronTimes
 
     /// Reads an expression.
@@ -42,7 +43,7 @@ public struct CronExpression: Hashable, Sendable {
         self.dialect = dialect
         times = parser.times
         followsElapsedTime = parser.repeatsWithoutEnd
-        hasSeconds = parser.hasSeconds
+        (steps, dependsOnName) = (parser.steps, parser.dependsOnName)
     }
 
     /// The first time that matches and is later than the given one; nil if there is none up to the year 2200, or the last
@@ -52,8 +53,6 @@ public struct CronExpression: Hashable, Sendable {
     /// The last time that matches and is earlier than the given one; nil if there is none.
     public func previous(before time: LocalDateTime) -> LocalDateTime? { times.previous(before: time) }
 
-    /// Whether the expression matches at this time, to the second.
-    package func matches(_ time: LocalDateTime) -> Bool { times.matches(time) }
 }
 
 extension CronExpression: CustomStringConvertible {

@@ -9,7 +9,7 @@ struct CronParser {
 
     /// What the expression matches, as far as it is read.
     var times = CronTimes()
-    private(set) var hasSeconds = false
+
     /// Whether the minute or the hour is of the kind `*`, `*/5` or `3/5`: without an end of its own.
     private(set) var repeatsWithoutEnd = false
     /// The numbers behind a `/`, the last one of each field.
@@ -30,8 +30,7 @@ struct CronParser {
         let fields = try fields(for: words)
         for (word, field) in zip(words, fields) { try read(word, as: field) }
 
-        hasSeconds = fields.first == .second
-        if !hasSeconds { times.seconds.insert(0) }
+        if fields.first != .second { times.seconds.insert(0) }
         try joinDays(zip(words, fields).filter(\.1.isDay).map(\.0))
     }
 

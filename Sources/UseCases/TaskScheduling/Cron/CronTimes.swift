@@ -12,115 +12,43 @@ struct CronTimes: Hashable, Sendable {
     var months = SmallSet()
     var years = CronYears()
 
-    func matches(_ time: LocalDateTime) -> Bool {
-        seconds.contains(time.second) && minutes.contains(time.minute) && hours.contains(time.hour)
-            && matchesDate(of: time)
-    }
-
-    private func matchesDate(of time: LocalDateTime) -> Bool {
-        matchingDays(ofMonth: time.month, year: time.year).contains(time.day)
-    }
-
     /// The days of a month that match; none if the month or the year does not.
     func matchingDays(ofMonth month: Int, year: Int) -> SmallSet {
-        guard years.contains(year), months.contains(month) else { return SmallSet() }
+        guard years.nearest(to: year, step: 1) == year, months.contains(month) else { return SmallSet() }
         return days.days(ofMonth: month, year: year)
     }
 
-    // MARK: Forwards
+    func next(after time: LocalDateTime) -> LocalDateTime? { match(beyond: time, step: 1) }
+    func previous(before time: LocalDateTime) -> LocalDateTime? { match(beyond: time, step: -1) }
 
-    func next(after time: LocalDateTime) -> LocalDateTime? {
-        if let clock = clock(after: time), matchesDate(of: time) {
-            return LocalDateTime(date: (time.year, time.month, time.day), clock: clock)
-        }
-        guard let date = date(after: time) else { return nil }
-        return LocalDateTime(date: date, clock: (hours.first, minutes.first, seconds.first))
-    }
-
-    /// The next time on the same day.
-    private func clock(after time: LocalDateTime) -> Clock? {
-        if hours.contains(time.hour) {
-            if minutes.contains(time.minute), let second = seconds.first(from: time.second + 1) {
-                return (time.hour, time.minute, second)
+    /// The nearest later match for a step of 1, and the nearest earlier one for -1.
+    private func match(beyond time: LocalDateTime, step: Int) -> LocalDateTime? {
+        var parts: SIMD8<Int> = [time.year, time.month, time.day, time.hour, time.minute, time.second + step, 0, 0]
+        var index: Int = 0
+        while index < 6 {
+            let number: Int? =
+                switch index {
+                case 0: years.nearest(to: parts[0], step: step)
+                case 1: months.nearest(to: parts[1], step: step)
+                case 2: days.days(ofMonth: parts[1], year: parts[0]).nearest(to: parts[2], step: step)
+                default: (index == 3 ? hours : index == 4 ? minutes : seconds).nearest(to: parts[index], step: step)
+                }
+            // A part without a match carries into the one before it.
+            if number == nil { index -= 1 }
+            guard index >= 0 else { return nil }
+            if number != parts[index] {
+                parts[index] = number ?? parts[index] + step
+                for later in index + 1..<6 { parts[later] = step > 0 ? 0 : 59 }
             }
-            if let minute = minutes.first(from: time.minute + 1) { return (time.hour, minute, seconds.first) }
+            if number != nil { index += 1 }
         }
-        return hours.first(from: time.hour + 1).map { ($0, minutes.first, seconds.first) }
-    }
-
-    private func date(after time: LocalDateTime) -> Date? {
-        var firstDay = time.day + 1
-        var month = month(from: (time.year, time.month))
-        while let (year, number) = month {
-            if (year, number) != (time.year, time.month) { firstDay = 1 }
-            if let day = days.days(ofMonth: number, year: year).first(from: firstDay) { return (year, number, day) }
-            month = self.month(from: (year, number + 1))
-        }
-        return nil
-    }
-
-    /// The month itself if it matches, or the next matching one; month 13 is the first month of the next year.
-    private func month(from month: Month) -> Month? {
-        guard let year = years.first(from: month.year) else { return nil }
-        if year > month.year { return (year, months.first) }
-        if let number = months.first(from: month.number) { return (year, number) }
-        return years.first(from: year + 1).map { ($0, months.first) }
-    }
-
-    // MARK: Backwards
-
-    func previous(before time: LocalDateTime) -> LocalDateTime? {
-        if let clock = clock(before: time), matchesDate(of: time) {
-            return LocalDateTime(date: (time.year, time.month, time.day), clock: clock)
-        }
-        guard let date = date(before: time) else { return nil }
-        return LocalDateTime(date: date, clock: (hours.last, minutes.last, seconds.last))
-    }
-
-    /// The last time before, on the same day.
-    private func clock(before time: LocalDateTime) -> Clock? {
-        if hours.contains(time.hour) {
-            if minutes.contains(time.minute), let second = seconds.last(below: time.second) {
-                return (time.hour, time.minute, second)
-            }
-            if let minute = minutes.last(below: time.minute) { return (time.hour, minute, seconds.last) }
-        }
-        return hours.last(below: time.hour).map { ($0, minutes.last, seconds.last) }
-    }
-
-    private func date(before time: LocalDateTime) -> Date? {
-        var limit = time.day
-        var month = month(upTo: (time.year, time.month))
-        while let (year, number) = month {
-            if (year, number) != (time.year, time.month) { limit = 32 }
-            if let day = days.days(ofMonth: number, year: year).last(below: limit) { return (year, number, day) }
-            month = self.month(upTo: (year, number - 1))
-        }
-        return nil
-    }
-
-    /// The month itself if it matches, or the last matching one before; month 0 is the last month of the year before.
-    private func month(upTo month: Month) -> Month? {
-        guard let year = years.last(upTo: month.year) else { return nil }
-        if year < month.year { return (year, months.last) }
-        if let number = months.last(below: month.number + 1) { return (year, number) }
-        return years.last(upTo: year - 1).map { ($0, months.last) }
-    }
-
-    private typealias Clock = (hour: Int, minute: Int, second: Int)
-    private typealias Date = (year: Int, month: Int, day: Int)
-    private typealias Month = (year: Int, number: Int)
-}
-
-extension LocalDateTime {
-    fileprivate init?(date: (year: Int, month: Int, day: Int), clock: (hour: Int, minute: Int, second: Int)) {
-        self.init(
-            year: date.year,
-            month: date.month,
-            day: date.day,
-            hour: clock.hour,
-            minute: clock.minute,
-            second: clock.second
+        return LocalDateTime(
+            year: parts[0],
+            month: parts[1],
+            day: parts[2],
+            hour: parts[3],
+            minute: parts[4],
+            second: parts[5]
         )
     }
 }
@@ -135,15 +63,10 @@ struct CronYears: Hashable, Sendable {
 
     mutating func insert(_ years: [Int]) { named = Set((named ?? []) + years).sorted() }
 
-    func contains(_ year: Int) -> Bool { named?.contains(year) ?? Self.all.contains(year) }
-
-    func first(from minimum: Int) -> Int? {
-        guard let named else { return minimum <= Self.all.upperBound ? minimum : nil }
-        return named.first { $0 >= minimum }
-    }
-
-    func last(upTo maximum: Int) -> Int? {
-        guard let named else { return maximum < 1 ? nil : Swift.min(maximum, Self.all.upperBound) }
-        return named.last { $0 <= maximum }
+    /// The year itself if it matches, or else the nearest match in the direction of the step.
+    func nearest(to year: Int, step: Int) -> Int? {
+        if let named { return step > 0 ? named.first { $0 >= year } : named.last { $0 <= year } }
+        let nearest: Int = step > 0 ? year : min(year, Self.all.upperBound)
+        return Self.all.contains(nearest) ? nearest : nil
     }
 }

@@ -33,16 +33,10 @@ struct SmallSet: Hashable, Sendable {
         for number in numbers { insert(number) }
     }
 
-    /// The smallest number that is `minimum` or more.
-    func first(from minimum: Int) -> Int? {
-        let left = bits & UInt64.max &<< UInt64(minimum)
-        return left == 0 ? nil : left.trailingZeroBitCount
-    }
-
-    /// The largest number below `limit`.
-    func last(below limit: Int) -> Int? {
-        let left = intersection(SmallSet(below: limit))
-        return left.isEmpty ? nil : left.last
+    /// The number itself if it is in the set, or else the nearest one in the direction of the step.
+    func nearest(to number: Int, step: Int) -> Int? {
+        let left = SmallSet(bits: bits & (step > 0 ? ~SmallSet(below: number).bits : SmallSet(below: number + 1).bits))
+        return left.isEmpty ? nil : step > 0 ? left.first : left.last
     }
 
     func union(_ other: SmallSet) -> SmallSet { SmallSet(bits: bits | other.bits) }
@@ -57,17 +51,10 @@ struct SmallSet: Hashable, Sendable {
     }
 }
 
-extension SmallSet: Sequence {
-    struct Iterator: IteratorProtocol {
-        fileprivate var left: UInt64
-
-        mutating func next() -> Int? {
-            guard left != 0 else { return nil }
-            defer { left &= left &- 1 }
-            return left.trailingZeroBitCount
-        }
+extension SmallSet: Sequence, IteratorProtocol {
+    /// Removes the smallest number.
+    mutating func next() -> Int? {
+        defer { bits &= bits &- 1 }
+        return isEmpty ? nil : first
     }
-
-    /// The numbers in ascending order.
-    func makeIterator() -> Iterator { Iterator(left: bits) }
 }

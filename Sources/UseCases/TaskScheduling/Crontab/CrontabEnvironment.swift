@@ -21,11 +21,6 @@ struct CrontabEnvironment: Sendable {
     func digest(at line: Int) -> UInt64 { Self.latest(of: digests, at: line) ?? 0 }
 
     private static func latest<Value>(of history: [(line: Int, value: Value)], at line: Int) -> Value? {
-        var (low, high): (Int, Int) = (0, history.count)
-        while low < high {
-            let middle: Int = (low + high) / 2
-            if history[middle].line <= line { low = middle + 1 } else { high = middle }
-        }
-        return low > 0 ? history[low - 1].value : nil
+        history.lastIndex(whileSorted: { $0.line <= line }).map { history[$0].value }
     }
 }

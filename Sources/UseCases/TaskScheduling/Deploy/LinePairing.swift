@@ -64,7 +64,6 @@ struct LinePairing {
     }
 
     private mutating func pairExactly(_ new: [Line], _ old: [Line]) {
-
         pair(new, old) { line in line.command.map { $0 + ["\(line.schedule)", line.source?.digest ?? ""] } }
 
         pair(new, old) { line in line.command.map { $0 + ["\(line.schedule)"] } }

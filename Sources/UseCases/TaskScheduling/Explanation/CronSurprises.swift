@@ -2,23 +2,14 @@
 
 /// What people often get wrong about expressions, as far as it is so for this one.
 struct CronSurprises {
-    private let expression: CronExpression
-    private let parser: CronParser
-    private let hasName: Bool
-    private let now: LocalDateTime
+    let expression: CronExpression
+    /// Whether the name of the task is known.
+    let hasName: Bool
+    /// Decides what comes next, and what is over.
+    let now: LocalDateTime
 
     private var times: CronTimes { expression.times }
     private var dialect: CronDialect { expression.dialect }
-
-    /// - Parameters:
-    ///   - name: of the task.
-    ///   - now: decides what comes next, and what is over.
-    init(_ expression: CronExpression, name: String, now: LocalDateTime) throws(ScheduleError) {
-        self.expression = expression
-        self.now = now
-        hasName = !name.isEmpty
-        parser = try CronParser(expression.text, dialect: expression.dialect, name: name)
-    }
 
     /// One sentence for each.
     var sentences: [String] {
@@ -47,7 +38,7 @@ struct CronSurprises {
     private var missingDays: [String] {
         let ofMonth = times.days.ofMonth
         let days = ofMonth.numbers.union(ofMonth.nearestWeekdays)
-        guard parser.steps[.dayOfMonth] == nil else { return [] }
+        guard expression.steps[.dayOfMonth] == nil else { return [] }
         let missing = (29...31).filter { days.contains($0) && !days.contains($0 - 1) }.compactMap(monthsWithout)
         guard days.contains(31), !missing.isEmpty, dialect.rules.daySigns != .refused else { return missing }
         let (sign, day) = ofMonth.numbers.contains(31) ? ("L", "day") : ("LW", "working day")
@@ -128,7 +119,8 @@ struct CronSurprises {
         _ name: (Int) -> String
     ) -> String? {
         let numbers = Array(numbers)
-        guard let step = parser.steps[field], step > 1, numbers.count * step > count, numbers.rows(by: step).count == 1
+        guard let step = expression.steps[field], step > 1, numbers.count * step > count,
+            numbers.rows(by: step).count == 1
         else { return nil }
         let unit = field.isDay ? "days" : "\(field.name)s"
         if numbers.count == 1 {
@@ -165,7 +157,7 @@ struct CronSurprises {
     }
 
     private var numbersFromName: String? {
-        guard parser.dependsOnName else { return nil }
+        guard expression.dependsOnName else { return nil }
         return hasName
             ? "The name of the task decides some numbers; \(dialect) itself takes others."
             : "The name of the task decides some numbers: give it to see the real ones."

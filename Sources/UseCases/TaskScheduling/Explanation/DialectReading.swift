@@ -14,32 +14,20 @@ package struct DialectReading: Hashable, Sendable {
 }
 
 extension DialectReading {
-    /// How all programs but one read a text.
-    package static func readings(of text: String, except dialect: CronDialect, task: String) -> [DialectReading] {
-        readings(of: text, except: dialect, task: task) { _ in false }
-    }
-
-    /// How those programs read the text of an expression that find other times for it within 28 years, after which the
-    /// weekdays are on the same dates again.
-    static func others(than expression: CronExpression, task: String, from year: Int) -> [DialectReading] {
-        readings(of: expression.text, except: expression.dialect, task: task) {
-            $0.matchesSameTimes(as: expression.times, in: year...year + 27)
-        }
-    }
-
-    private static func readings(
-        of text: String,
-        except dialect: CronDialect,
-        task: String,
-        isLeftOut: (CronTimes) -> Bool
-    ) -> [DialectReading] {
-        CronDialect.allCases.filter { $0 != dialect }.compactMap { other -> DialectReading? in
+    /// How the other programs read a text, unless they find the same times in it.
+    ///
+    /// - Parameter year: the first of the 28 years that are compared, after which weekdays fall on the same dates again.
+    package static func readings(of text: String, except dialect: CronDialect, task: String, from year: Int = 2000)
+        -> [DialectReading]
+    {
+        let own: CronTimes? = try? CronParser(text, dialect: dialect, name: task).times
+        return CronDialect.allCases.filter { $0 != dialect }.compactMap { other -> DialectReading? in
             let outcome: Outcome
             do throws(ScheduleError) {
                 let parser = try CronParser(text, dialect: other, name: task)
                 if parser.dependsOnName, task.isEmpty {
                     outcome = .means("at times that the name of the task decides")
-                } else if isLeftOut(parser.times) {
+                } else if own?.matchesSameTimes(as: parser.times, in: year...year + 27) == true {
                     return nil
                 } else {
                     outcome = .means(parser.times.inWords)

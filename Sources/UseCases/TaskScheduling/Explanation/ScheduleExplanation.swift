@@ -77,9 +77,10 @@ extension ScheduleExplanation {
         isEnd = positions.count < count
         clockChanges = changes.changes(after: now, through: positions.last?.time ?? now)
         surprises =
-            try CronSurprises(expression, name: task, now: today).sentences
+            CronSurprises(expression: expression, hasName: !task.isEmpty, now: today).sentences
             + Self.surprise(of: expression, clockChanges)
-        otherReadings = comparesDialects ? DialectReading.others(than: expression, task: task, from: today.year) : []
+        otherReadings =
+            comparesDialects ? DialectReading.readings(of: text, except: dialect, task: task, from: today.year) : []
     }
 
     /// A time such as 02:30, which some days do not have.

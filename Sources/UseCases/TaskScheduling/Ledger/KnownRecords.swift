@@ -22,7 +22,7 @@ final class KnownRecords: Sendable {
 
     private let entries = Mutex<[TaskKey: Entry]>([:])
     /// The tasks of which the ledger may still get what this process has decided: no answer came.
-    private let doubts = Mutex<Set<TaskKey>>([])
+    let doubts = Mutex<Set<TaskKey>>([])
     /// The workers of one deploy share their offer.
     private let offers: Mutex<[String: Offer]> = Mutex([:])
     private let lastState: Mutex<(text: String, value: SchedulerState)?> = Mutex(nil)
@@ -50,14 +50,6 @@ final class KnownRecords: Sendable {
         lastState.withLock { $0 = (text, state) }
         return state
     }
-
-    /// Notes that a decision about a task may still come to the ledger.
-    func doubt(_ task: TaskKey) { doubts.withLock { _ = $0.insert(task) } }
-
-    func isInDoubt(_ task: TaskKey) -> Bool { doubts.withLock { $0.contains(task) } }
-
-    /// Notes that a later decision has taken the place of what was in doubt.
-    func settle(_ task: TaskKey) { doubts.withLock { _ = $0.remove(task) } }
 
     /// Takes the time that stood in an answer.
     func observe(_ time: UnixTime, asked: ContinuousClock.Instant) {

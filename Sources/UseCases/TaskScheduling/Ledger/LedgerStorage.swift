@@ -45,7 +45,7 @@ package protocol LedgerStorage: Sendable {
     /// The state of a scheduler, and records that are no older.
     func tasks(of scheduler: String, _ selection: TaskSelection) async throws -> LedgerTasks
 
-    /// Stores a heartbeat, and the offer if it has one.
+    /// Stores a heartbeat, and the offer if it has one; an offer also deletes the heartbeats that are over a day old.
     ///
     /// - Parameter counter: the ledger's counter rises unless it is below this value, or the value is nil.
     /// - Returns: all workers of the last hour, this one included, without their offers.
@@ -63,14 +63,10 @@ package protocol LedgerStorage: Sendable {
     func account(of task: TaskKey, since start: UnixTime?, through end: UnixTime?, limit: Int) async throws
         -> [AccountEntry]
 
-    /// Deletes the whole account of a task.
-    func clearAccount(of task: TaskKey) async throws
-
-    /// Deletes entries of the account that ended before a time, and what workers said more than a day ago; records stay, so that
-    /// nothing runs again.
+    /// Deletes the entries of an account that ended before a time; the record stays, so that nothing runs again.
     ///
     /// - Returns: how many entries there were.
-    func purge(_ scheduler: String, endedBefore time: UnixTime) async throws -> Int
+    func purge(_ task: TaskKey, endedBefore time: UnixTime) async throws -> Int
 
     /// Tells when to read the records again: at the beginning, and when an operator or a deploy has changed one.
     ///

@@ -7,48 +7,19 @@ import Synchronization
 ///
 /// It has no tasks of its own, and no clock or chance but what it is given, so that it can be a part of a simulated world.
 package final class MemoryLedger: LedgerStorage {
-    private struct Account {
-        /// The attempts that have ended, by their occurrences.
-        var runs: [String: [RunRecord]] = [:]
-        var omissions: [Omission] = []
-
-        var entries: [AccountEntry] {
-            runs.values.flatMap { $0.map { .run($0) } } + omissions.map { .omission($0) }
-        }
-
-        mutating func add(_ entry: AccountEntry) {
-            switch entry {
-            case .run(let run): runs[run.occurrence.identifier, default: []].append(run)
-            case .omission(let omission): omissions.append(omission)
-            }
-        }
-
-        /// - Returns: how many entries there were.
-        mutating func removeEntries(endedBefore time: UnixTime) -> Int {
-            let countBefore = entries.count
-            runs = runs.mapValues { $0.filter { !AccountEntry.run($0).ended(before: time) } }.filter {
-                !$0.value.isEmpty
-            }
-            omissions.removeAll { AccountEntry.omission($0).ended(before: time) }
-            return countBefore - entries.count
-        }
-    }
-
     private struct State {
         var records: [TaskKey: TaskRecord] = [:]
-        var accounts: [TaskKey: Account] = [:]
+        var accounts: [TaskKey: [AccountEntry]] = [:]
         /// What workers said last, by schedulers and their own names.
         var reports: [String: [String: WorkerReport]] = [:]
         /// The wake times, as reservations have postponed them.
         var queue: [TaskKey: UnixTime] = [:]
         var schedulers: [String: SchedulerState] = [:]
         var counters: [String: Int64] = [:]
-        /// One hub for each listener, in the order in which they came: in that order they are told.
-        var listeners: [(scheduler: String, hub: EventHub<Void>)] = []
-
+        var hubs: [String: EventHub<Void>] = [:]
         mutating func keep(_ record: TaskRecord, of task: TaskKey) {
             guard record != records[task] else { return }
-            for entry in record.news { accounts[task, default: Account()].add(entry) }
+            accounts[task, default: []] += record.news
             (records[task], queue[task]) = (record.stored, record.wakeTime)
         }
 
@@ -62,9 +33,6 @@ package final class MemoryLedger: LedgerStorage {
             reports[scheduler, default: [:]].values.filter { $0.seen ?? time >= time }.sorted { $0.worker < $1.worker }
         }
 
-        func hubs(of scheduler: String) -> [EventHub<Void>] {
-            listeners.filter { $0.scheduler == scheduler }.map(\.hub)
-        }
     }
 
     private let state = Mutex(State())
@@ -85,17 +53,18 @@ package final class MemoryLedger: LedgerStorage {
         _ decision: @escaping @Sendable (inout TaskRecord?, LedgerReading) throws -> Answer
     ) async throws -> Answer {
         try Task.checkCancellation()
-        let (answer, listeners): (Answer, [EventHub<Void>]) = try state.withLock { state in
+        let (answer, hub): (Answer, EventHub<Void>?) = try state.withLock { state in
             let kept = state.records[task]
-            let former = identifier.flatMap { state.accounts[task]?.runs[$0]?.last }
+            let former = identifier.flatMap { identifier in
+                state.accounts[task]?.lazy.compactMap(\.attempt).last { $0.occurrence.identifier == identifier }
+            }
             var decided = kept
             let answer = try decision(&decided, LedgerReading(now: now, former: former))
-            guard let record = decided else { return (answer, []) }
-            let listeners = record.calls(forAttentionAfter: kept) ? state.hubs(of: task.scheduler) : []
+            guard let record = decided else { return (answer, nil) }
             state.keep(record, of: task)
-            return (answer, listeners)
+            return (answer, record.calls(forAttentionAfter: kept) ? state.hubs[task.scheduler] : nil)
         }
-        for listener in listeners { listener.tell(()) }
+        hub?.tell(())
         return answer
     }
 
@@ -105,7 +74,7 @@ package final class MemoryLedger: LedgerStorage {
         _ decision: @escaping @Sendable (inout Deployment) throws -> Answer
     ) async throws -> Answer {
         try Task.checkCancellation()
-        let (answer, listeners): (Answer, [EventHub<Void>]) = try state.withLock { state in
+        let (answer, hub): (Answer, EventHub<Void>?) = try state.withLock { state in
             var deployment: Deployment = Deployment(
                 now: now,
                 state: state.schedulers[scheduler] ?? SchedulerState(),
@@ -118,9 +87,9 @@ package final class MemoryLedger: LedgerStorage {
                 let key: TaskKey = TaskKey(scheduler: scheduler, task: id)
                 (state.records[key], state.queue[key]) = (nil, nil)
             }
-            return (answer, state.hubs(of: scheduler))
+            return (answer, state.hubs[scheduler])
         }
-        for listener in listeners { listener.tell(()) }
+        hub?.tell(())
         return answer
     }
 
@@ -166,6 +135,9 @@ package final class MemoryLedger: LedgerStorage {
             (report.seen, report.offer) = (now, worker.offer ?? state.reports[scheduler]?[worker.worker]?.offer)
             if worker.offer != nil || state.reports[scheduler]?[worker.worker]?.offerID == worker.offerID {
                 state.reports[scheduler, default: [:]][worker.worker] = report
+                state.reports[scheduler] = state.reports[scheduler]?.filter {
+                    now - ($1.seen ?? now) <= LedgerWorkers.longestAge
+                }
             }
             if state.counters[scheduler, default: 0] >= counter ?? .max { state.counters[scheduler, default: 0] += 1 }
             var reports: [WorkerReport] = state.reports(of: scheduler, since: now - LedgerWorkers.longestAgeForWorkers)
@@ -188,36 +160,25 @@ package final class MemoryLedger: LedgerStorage {
     {
         state.withLock { state in
             let open = state.records[task]?.open.map { AccountEntry.run($0) } ?? []
-            return (open + (state.accounts[task]?.entries ?? [])).newest(limit, since: start, through: end)
+            return (open + (state.accounts[task] ?? [])).newest(limit, since: start, through: end)
         }
     }
 
-    package func clearAccount(of task: TaskKey) async throws {
-        try Task.checkCancellation()
-        state.withLock { $0.accounts[task] = nil }
-    }
-
-    package func purge(_ scheduler: String, endedBefore time: UnixTime) async throws -> Int {
+    package func purge(_ task: TaskKey, endedBefore time: UnixTime) async throws -> Int {
         try Task.checkCancellation()
         return state.withLock { state in
-            var count = 0
-            let oldest: UnixTime = now - LedgerWorkers.longestAge
-            state.reports[scheduler] = state.reports[scheduler]?.filter { $0.value.seen ?? oldest >= oldest }
-            for key in state.accounts.keys.filter({ $0.scheduler == scheduler }) {
-                count += state.accounts[key]?.removeEntries(endedBefore: time) ?? 0
-            }
-            return count
+            let entries: [AccountEntry] = state.accounts[task] ?? []
+            state.accounts[task] = entries.filter { $0.attempt?.endTime ?? $0.time >= time }
+            return entries.count - (state.accounts[task]?.count ?? 0)
         }
     }
 
     package func changes(of scheduler: String) -> AsyncStream<Void> {
-        let hub = EventHub<Void>()
-        let changes = hub.listen(keepingNewest: 1)
-        state.withLock { state in
-            state.listeners.removeAll { !$0.hub.hasListeners }
-            state.listeners.append((scheduler, hub))
+        let hub: EventHub<Void> = state.withLock { state in
+            if state.hubs[scheduler] == nil { state.hubs[scheduler] = EventHub() }
+            return state.hubs[scheduler, default: EventHub()]
         }
-        hub.tell(())
-        return changes
+        defer { hub.tell(()) }
+        return hub.listen(keepingNewest: 1)
     }
 }

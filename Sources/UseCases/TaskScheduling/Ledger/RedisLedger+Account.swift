@@ -9,9 +9,9 @@ extension RedisLedger {
         -> [AccountEntry]
     {
         let keys = RedisLedgerKeys(scheduler: task.scheduler)
-        let reply = try await run(
+        let reply = try await server.run(
             scripts.account,
-            keys: [keys.tasks, keys.entries(of: task.task), keys.times(of: task.task)],
+            keys: [keys.tasks] + keys.account(of: task.task),
             [
                 task.task, start.map { "\($0.milliseconds)" } ?? "-inf", "\(limit)",
                 end.map { "\($0.milliseconds)" } ?? "+inf",
@@ -24,22 +24,12 @@ extension RedisLedger {
         return ((record?.open ?? []).map { .run($0) } + ended).newest(limit, since: start, through: end)
     }
 
-    func clearAccount(of task: TaskKey) async throws {
+    func purge(_ task: TaskKey, endedBefore time: UnixTime) async throws -> Int {
         let keys: [String] = RedisLedgerKeys(scheduler: task.scheduler).account(of: task.task)
-        _ = try await server.ask(["UNLINK"] + keys.map { server.connection.keyTag + $0 })
-    }
-
-    func purge(_ scheduler: String, endedBefore time: UnixTime) async throws -> Int {
-        let keys = RedisLedgerKeys(scheduler: scheduler)
-        var count = 0
-        for task in try await server.ask(["HKEYS", server.connection.keyTag + keys.tasks], isRead: true).texts {
-            let account: [String] = keys.account(of: task)
-            // In steps, as all others wait while a script runs.
-            while let stepCount = try await run(scripts.purge, keys: account, ["\(time.milliseconds)"]).integer,
-                stepCount > 0
-            {
-                count += Int(stepCount)
-            }
+        var count: Int = 0
+        // In steps, as all others wait while a script runs.
+        while let step = try await server.run(scripts.purge, keys: keys, ["\(time.milliseconds)"]).integer, step > 0 {
+            count += Int(step)
         }
         return count
     }

@@ -40,10 +40,11 @@ final class RedisLedger: LedgerStorage {
 
     /// Refuses a ledger whose keys have another meaning.
     private func examineLayout() async throws {
-        let key: String = RedisLedgerKeys.layout
-        // A read-only user cannot run the script.
-        var version: String? = try await server.ask(["GET", server.connection.keyTag + key], isRead: true).text
-        if version == nil { version = try await run(scripts.layout, keys: [key], [RedisLedgerKeys.version]).text }
+        let key: String = server.connection.keyTag + RedisLedgerKeys.layout
+        guard let version = try await server.ask(["GET", key], isRead: true).text else {
+            _ = try await server.ask(["SET", key, RedisLedgerKeys.version, "NX"])
+            return
+        }
         // The first deploy raises the version, once no worker of the first format is left.
         guard ["1", RedisLedgerKeys.version].contains(version) else {
             throw StorageError(
@@ -51,10 +52,6 @@ final class RedisLedger: LedgerStorage {
                 "a newer version of this package created the ledger in \(server.connection.endpoint): update this program"
             )
         }
-    }
-
-    func run(_ script: String, keys: [String], _ arguments: [String], isRead: Bool = false) async throws -> RESPValue {
-        try await server.run(script, keys: keys, arguments, isRead: isRead)
     }
 
     // MARK: Deciding
@@ -126,7 +123,7 @@ final class RedisLedger: LedgerStorage {
             case .only(let identifiers): [""] + identifiers
             case .overdue(let age, let others): ["\(age.milliseconds)"] + others
             }
-        let parts: [RESPValue] = try await self.run(
+        let parts: [RESPValue] = try await server.run(
             scripts.read,
             keys: [keys.tasks, keys.versions, keys.state, keys.queue]
                 + (run.map { keys.account(of: $0.task).prefix(2) } ?? []),
@@ -186,7 +183,7 @@ final class RedisLedger: LedgerStorage {
             arguments += try news.flatMap { try $0.ledgerArguments }
             if let record { known.note(record.stored, as: text, of: TaskKey(scheduler: scheduler, task: id)) }
         }
-        return try await run(scripts.keep, keys: names, arguments).integer == 1
+        return try await server.run(scripts.keep, keys: names, arguments).integer == 1
     }
 
     func reserve(_ request: ReservationRequest, in scheduler: String) async throws -> Reservations {
@@ -194,7 +191,7 @@ final class RedisLedger: LedgerStorage {
         let limits: [Int64] = [
             Int64(request.count), request.duration.milliseconds, request.counter, request.latestTime.milliseconds,
         ]
-        let parts: [RESPValue] = try await run(
+        let parts: [RESPValue] = try await server.run(
             scripts.reserve,
             keys: [keys.tasks, keys.queue, keys.state],
             limits.map { "\($0)" } + request.excluded
@@ -225,7 +222,7 @@ final class RedisLedger: LedgerStorage {
             worker.worker, try StoredJSON.text(of: worker), try worker.offer.map { try StoredJSON.text(of: $0) } ?? "",
             "\"offerID\":\"\(worker.offerID ?? "")\"", "\(counter ?? .max)",
         ]
-        let parts: [RESPValue] = try await run(
+        let parts: [RESPValue] = try await server.run(
             scripts.report,
             keys: [keys.workers, keys.offers, keys.state],
             arguments
@@ -241,7 +238,7 @@ final class RedisLedger: LedgerStorage {
 
     func workers(of scheduler: String, within age: Duration) async throws -> LedgerWorkers {
         let keys: RedisLedgerKeys = RedisLedgerKeys(scheduler: scheduler)
-        let parts: [RESPValue] = try await run(
+        let parts: [RESPValue] = try await server.run(
             scripts.workers,
             keys: [keys.workers, keys.offers],
             ["\(age.milliseconds)"],

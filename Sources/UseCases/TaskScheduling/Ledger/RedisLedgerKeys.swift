@@ -32,15 +32,11 @@ struct RedisLedgerKeys {
     /// The channel where it is told that an operator or a deploy has changed a task.
     var changes: String { key("changes") }
 
-    func entries(of task: String) -> String { key("account/\(task)/entries") }
-    func attempts(of task: String) -> String { key("account/\(task)/attempts") }
-    func times(of task: String) -> String { key("account/\(task)/times") }
-    func ends(of task: String) -> String { key("account/\(task)/ends") }
     /// A hash of the output of recent runs.
     func output(of task: String) -> String { key("account/\(task)/output") }
 
     func account(of task: String) -> [String] {
-        [entries(of: task), attempts(of: task), times(of: task), ends(of: task)]
+        ["entries", "attempts", "times", "ends"].map { key("account/\(task)/\($0)") }
     }
 
     /// The scheduler whose ``tasks`` or ``state`` a key is.

@@ -7,14 +7,6 @@ import FencedStorage
 /// Redis undoes nothing if a script fails in the middle, as when the user lacks a right: so the version of a record is written
 /// last but one, and the record last. What stands before them is then written again with the next decision.
 struct RedisLedgerScripts: Sendable {
-    /// Answers the version of the layout: the given one, if the ledger is new.
-    ///
-    /// KEYS: layout. ARGV: version.
-    let layout = """
-        redis.call('SET', KEYS[1], ARGV[1], 'NX')
-        return redis.call('GET', KEYS[1])
-        """
-
     /// Answers the time, the scheduler's state, the newest attempt of an occurrence that has ended, and the ID, record and version
     /// of each task.
     ///
@@ -114,9 +106,9 @@ struct RedisLedgerScripts: Sendable {
 
     /// Answers the record of a task and the newest entries of its account.
     ///
-    /// KEYS: tasks, entries, times. ARGV: task, the earliest time, how many entries, the latest time.
+    /// KEYS: tasks, and the four of the account. ARGV: task, the earliest time, how many entries, the latest time.
     let account = """
-        local entries = redis.call('ZREVRANGEBYSCORE', KEYS[3], ARGV[4], ARGV[2], 'LIMIT', 0, ARGV[3])
+        local entries = redis.call('ZREVRANGEBYSCORE', KEYS[4], ARGV[4], ARGV[2], 'LIMIT', 0, ARGV[3])
         for place, name in ipairs(entries) do entries[place] = redis.call('HGET', KEYS[2], name) end
         return {redis.call('HGET', KEYS[1], ARGV[1]), entries}
         """

@@ -14,7 +14,6 @@ package struct RunOutput: Hashable, Sendable, Codable {
     package let worker: String
     package let text: String
     package let isTruncated: Bool
-
 }
 
 /// A ledger that stores output, as values by key for each task.

@@ -104,18 +104,6 @@ extension SQLLedger {
 
     // MARK: Purging
 
-    func purge(_ scheduler: String, endedBefore time: UnixTime) async throws -> Int {
-        let tasks = try await database.read { transaction in
-            try transaction.rows("SELECT task FROM schedule_tasks WHERE scheduler = \(scheduler)").map {
-                TaskKey(scheduler: scheduler, task: try $0.get("task"))
-            }
-        }
-        var count = 0
-        for task in tasks { count += try await purge(task, endedBefore: time) }
-        try await purgeReports(of: scheduler)
-        return count
-    }
-
     func purge(_ task: TaskKey, endedBefore time: UnixTime) async throws -> Int {
         // Runs end behind the time that they were scheduled for, by which the index finds them.
         let isOldRun: SQL = "scheduled_ms < \(time) AND ended_ms < \(time)"

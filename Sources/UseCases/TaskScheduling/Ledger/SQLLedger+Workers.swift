@@ -24,13 +24,18 @@ extension SQLLedger {
                 WHERE scheduler = \(scheduler) AND worker = \(worker.worker) AND offer_id = \(worker.offerID)
                 """
             }
-        let rows: [[SQLRow]] = try await database.pipeline([
-            heartbeat,
-            "UPDATE schedule_state SET counter = counter + 1 WHERE scheduler = \(scheduler) AND counter >= \(counter ?? .max)",
-            "SELECT state, counter FROM schedule_state WHERE scheduler = \(scheduler)",
-            workers(of: scheduler, within: LedgerWorkers.longestAgeForWorkers, offer: "NULL"),
-            "SELECT \(sql: clock) AS now",
-        ])
+        let oldest: SQL = "\(sql: clock) - \(LedgerWorkers.longestAge.milliseconds)"
+        let rows: [[SQLRow]] = try await database.pipeline(
+            [
+                heartbeat,
+                "UPDATE schedule_state SET counter = counter + 1 WHERE scheduler = \(scheduler) AND counter >= \(counter ?? .max)",
+                "SELECT state, counter FROM schedule_state WHERE scheduler = \(scheduler)",
+                workers(of: scheduler, within: LedgerWorkers.longestAgeForWorkers, offer: "NULL"),
+                "SELECT \(sql: clock) AS now",
+            ]
+                + (worker.offer == nil
+                    ? [] : ["DELETE FROM schedule_workers WHERE scheduler = \(scheduler) AND seen_ms < \(sql: oldest)"])
+        )
         return LedgerWorkers(
             now: try rows[4][0].get("now"),
             reports: try rows[3].map(report),
@@ -72,13 +77,5 @@ extension SQLLedger {
             report.offer = try text.map { try known.offer($0, of: report.worker) }
         }
         return report
-    }
-
-    /// Deletes what workers said that are gone for long.
-    func purgeReports(of scheduler: String) async throws {
-        try await database.write { transaction in
-            let end: SQL = "\(sql: transaction.dialect.clock) - \(LedgerWorkers.longestAge.milliseconds)"
-            try transaction.run("DELETE FROM schedule_workers WHERE scheduler = \(scheduler) AND seen_ms < \(sql: end)")
-        }
     }
 }

@@ -37,7 +37,7 @@ struct SQLLedger: LedgerStorage {
         }
         // Not before it is committed: what is undone leaves its version to another one.
         if let (change, version) = kept { known.note(change.record, as: change.text, of: task, version) }
-        known.settle(task)
+        known.doubts.withLock { _ = $0.remove(task) }
         return answer
     }
 
@@ -87,15 +87,6 @@ struct SQLLedger: LedgerStorage {
         )
     }
 
-    func clearAccount(of task: TaskKey) async throws {
-        // Most of a long account goes before, in steps.
-        _ = try await purge(task, endedBefore: UnixTime(milliseconds: .max))
-        try await database.write { transaction in
-            try transaction.run("DELETE FROM schedule_runs WHERE \(sql: task.condition)")
-            try transaction.run("DELETE FROM schedule_omissions WHERE \(sql: task.condition)")
-        }
-    }
-
     func changes(of scheduler: String) -> AsyncStream<Void> {
         database.changes(of: TaskKey(scheduler: scheduler, task: "").topic)
     }
@@ -135,7 +126,7 @@ extension SQLLedger {
         let former = try identifier.flatMap { try newestRun(of: $0, task, in: transaction) }
         var decided = kept
         let answer = try decision(&decided, LedgerReading(now: now, former: former))
-        guard let decided, decided != kept || known.isInDoubt(task) else { return (answer, nil) }
+        guard let decided, decided != kept || known.doubts.withLock({ $0.contains(task) }) else { return (answer, nil) }
         let change = try RecordChange(decided, of: task, isNew: kept == nil, at: now)
         var version: KnownRecords.Version?
         for statement in change.statements(for: transaction.dialect) {
@@ -195,7 +186,7 @@ extension SQLLedger {
             // Nothing was written, and the transaction tells why.
             return nil
         } catch {
-            known.doubt(task)
+            known.doubts.withLock { _ = $0.insert(task) }
             throw error
         }
         guard let row = rows.first else { return nil }

@@ -39,7 +39,10 @@ extension ScheduleLedger {
     public func purge(_ scheduler: String, olderThan age: Duration) async throws -> Int {
         guard age > .zero else { throw StorageError(.invalidArgument, "a purge needs an age above 0") }
         let tasks: LedgerTasks = try await tasks(of: scheduler)
-        let count: Int = try await storage.purge(scheduler, endedBefore: tasks.now - age)
+        var count: Int = 0
+        for id in (Array(tasks.records.keys) + tasks.problems.keys).sorted() {
+            count += try await storage.purge(TaskKey(scheduler: scheduler, task: id), endedBefore: tasks.now - age)
+        }
         // A line that waits in a rollout still needs the tasks that were retired since its first offer.
         let offers: [UnixTime] = tasks.state.firstOffers.values.flatMap { $0.values.map(\.time) }
         let limit: UnixTime = offers.reduce(tasks.now - max(age, LedgerWorkers.longestAge), min)
@@ -55,6 +58,6 @@ extension ScheduleLedger {
 
     func clearHistory(of task: TaskKey) async throws {
         try await (storage as? any RunOutputStorage)?.changeOutput(of: task, storing: nil) { $0 }
-        try await storage.clearAccount(of: task)
+        _ = try await storage.purge(task, endedBefore: UnixTime(milliseconds: .max))
     }
 }

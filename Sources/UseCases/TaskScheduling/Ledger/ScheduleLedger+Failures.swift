@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import FencedStorage
+public import FoundationSubset
 import Redlock
-
-#if canImport(FoundationEssentials)
-    public import FoundationEssentials
-#else
-    public import Foundation
-#endif
 
 extension ScheduleLedger {
     /// The failed, lost and interrupted runs of all tasks that ended since a date, newest first.

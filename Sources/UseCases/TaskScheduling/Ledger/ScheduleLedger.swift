@@ -1,15 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import FencedStorage
+public import FoundationSubset
 import Hiredis
 public import RedisTransport
 import Redlock
-
-#if canImport(FoundationEssentials)
-    public import FoundationEssentials
-#else
-    public import Foundation
-#endif
 
 /// Where it is kept what scheduled tasks ran, and did not: the same for all workers of a scheduler.
 ///
@@ -55,14 +50,12 @@ public struct ScheduleLedger: Sendable {
     /// The server must have `appendonly yes`, and must not delete keys to make room. With `appendfsync everysec`, which is the
     /// default, a power cut undoes the last second, so that what began then may run again; with `always`, it undoes nothing.
     ///
-    /// - Parameter url: `redis://host:6379/0`, as for the nodes.
+    /// - Parameters:
+    ///   - url: `redis://host:6379/0`, as for the nodes.
+    ///   - credentials: provides credentials that rotate; nil for those of the URL.
     /// - Throws: `StorageError` if it cannot be reached, or may lose what it is told.
-    public static func redis(_ url: String) async throws -> ScheduleLedger {
-        ScheduleLedger(try await RedisLedger(url))
-    }
-
-    /// The same as ``redis(_:)``, with credentials that rotate.
-    public static func redis(_ url: String, credentials: RedisCredentialsProvider) async throws -> ScheduleLedger {
+    public static func redis(_ url: String, credentials: RedisCredentialsProvider? = nil) async throws -> ScheduleLedger
+    {
         ScheduleLedger(try await RedisLedger(url, credentials: credentials))
     }
 

@@ -8,22 +8,20 @@ package import Redlock
 extension TaskRecord {
     /// The record as ledgers keep it.
     var ledgerText: String {
-        get throws { try StoredJSON.text(of: Kept(record: self)) }
+        get throws { try StoredJSON.text(of: self) }
     }
 
     /// Reads what a ledger has kept; keys that this version does not know are ignored.
     ///
     /// - Throws: ``ScheduleError`` with `newerSchema`.
     init(ledgerText text: String, task: String) throws(ScheduleError) {
-        do {
-            self = try StoredJSON.value(Kept.self, of: text).record
-        } catch {
+        guard let record = try? StoredJSON.value(Self.self, of: text), record.version == Self.currentVersion else {
             throw ScheduleError(
                 .newerSchema,
-                "this version cannot read what the ledger has of the task \"\(task)\" (\(Self.reason(of: error))): update this "
-                    + "program, or forget the task, so that workers add it anew"
+                "this version cannot read what the ledger has of the task \"\(task)\": update this program, or forget the task"
             )
         }
+        self = record
     }
 
     /// Whether workers are to read it at once: an operator has changed it, or the worker of a run has left it to others.
@@ -43,52 +41,6 @@ extension TaskRecord {
             || open.contains { $0.occurrence.origin == .trigger && !formerTriggers.contains($0.occurrence) }
     }
 
-    // MARK: Text
-
-    /// Is raised when older versions of the code would misunderstand, or lose, what is new in the text.
-    private static let textVersion = 2
-
-    /// A record with the version of its text beside its own keys.
-    private struct Kept: Codable {
-        private enum Key: CodingKey {
-            case version
-        }
-
-        let record: TaskRecord
-
-        init(record: TaskRecord) {
-            self.record = record
-        }
-
-        init(from decoder: any Decoder) throws {
-            let container = try decoder.container(keyedBy: Key.self)
-            let version = try container.decode(Int.self, forKey: .version)
-            guard version == textVersion else {
-                throw DecodingError.dataCorruptedError(
-                    forKey: .version,
-                    in: container,
-                    debugDescription: "another version of this package wrote it"
-                )
-            }
-            record = try TaskRecord(from: decoder)
-        }
-
-        func encode(to encoder: any Encoder) throws {
-            try record.encode(to: encoder)
-            var container = encoder.container(keyedBy: Key.self)
-            try container.encode(textVersion, forKey: .version)
-        }
-    }
-
-    private static func reason(of error: any Error) -> String {
-        switch error {
-        case DecodingError.typeMismatch(_, let context), DecodingError.valueNotFound(_, let context),
-            DecodingError.keyNotFound(_, let context), DecodingError.dataCorrupted(let context):
-            let path = context.codingPath.map(\.stringValue).joined(separator: ".")
-            return path.isEmpty ? context.debugDescription : "\(path): \(context.debugDescription)"
-        default: return "\(error)"
-        }
-    }
 }
 
 // MARK: - Other values as JSON
@@ -114,14 +66,6 @@ extension AccountEntry {
         switch self {
         case .run(let run): run.occurrence.time
         case .omission(let omission): omission.last.time
-        }
-    }
-
-    /// Whether it was over before a time; what waits or runs is not.
-    func ended(before end: UnixTime) -> Bool {
-        switch self {
-        case .run(let run): run.endTime.map { $0 < end } ?? false
-        case .omission(let omission): omission.last.time < end
         }
     }
 

@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+public import FoundationSubset
 public import Redlock
-
-#if canImport(FoundationEssentials)
-    public import FoundationEssentials
-#else
-    public import Foundation
-#endif
 
 /// One attempt to run an occurrence of a task, as the ledger has it.
 public struct RunRecord: Hashable, Sendable, Codable {

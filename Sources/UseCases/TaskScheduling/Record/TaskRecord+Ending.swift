@@ -35,21 +35,6 @@ enum RunEnding: Hashable, Sendable {
         }
     }
 
-    /// Whether it uses up one of the attempts; the end of a worker that says so does not.
-    fileprivate var isFailure: Bool {
-        switch self {
-        case .failed, .lost: true
-        case .succeeded, .interrupted, .superseded: false
-        }
-    }
-
-    /// Whether there may be another attempt.
-    fileprivate var isToBeRepeated: Bool {
-        switch self {
-        case .failed, .interrupted, .lost: true
-        case .succeeded, .superseded: false
-        }
-    }
 }
 
 extension TaskRecord {
@@ -84,10 +69,11 @@ extension TaskRecord {
         // Why an operator had it run is told beside the reason of its end.
         if let reason = ending.detail { ended.detail = ended.detail.map { "\(reason); note: \($0)" } ?? reason }
         ended.endTime = now
-        if ending.isFailure { ended.failureCount += 1 }
+        // The end of a worker that says so uses up no attempt.
+        if [.failed, .lost].contains(ending.state) { ended.failureCount += 1 }
         news.append(.run(ended))
         last = ended
-        let isRetried: Bool = ending.isToBeRepeated && hasAttemptsLeft(ended)
+        let isRetried: Bool = ending != .succeeded && ending != .superseded && hasAttemptsLeft(ended)
         // A deploy that passes a run to another worker is routine.
         let isHandedOver: Bool = isRetried && ending == .shutdown
         if ending == .succeeded {

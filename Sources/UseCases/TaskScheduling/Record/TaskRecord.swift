@@ -52,6 +52,9 @@ package struct TaskRecord: Hashable, Sendable, Codable {
         }
     }
 
+    /// The format of the stored text; it rises when older versions would misunderstand or lose what is new in it.
+    private(set) var version: Int = Self.currentVersion
+    static let currentVersion: Int = 2
     /// An edit can change it; the key of the record is the task's permanent ID.
     package var name: String
     /// Oldest first.
@@ -75,11 +78,7 @@ package struct TaskRecord: Hashable, Sendable, Codable {
     var pause: Pause?
     var backfills: [Backfill] = []
     /// The attempt that ended last.
-    var last: RunRecord? {
-        get { boxedLast?.run }
-        set { boxedLast = newValue.map(BoxedRun.init) }
-    }
-    private var boxedLast: BoxedRun?
+    var last: RunRecord?
     /// What the last run that succeeded was scheduled for.
     var previousSuccess: UnixTime?
     /// How many attempts have failed since the last success.
@@ -104,8 +103,8 @@ package struct TaskRecord: Hashable, Sendable, Codable {
 
     private enum CodingKeys: String, CodingKey {
         case name, formerNames, departures, definition, revision, adoptionWish, cursor, open, tokens, pause, backfills
-        case boxedLast = "last"
-        case previousSuccess, failuresInARow, source, retirement, incidents, arrival, settled, checkTime, wakeTime
+        case version, last, previousSuccess, failuresInARow, source, retirement, incidents, arrival, settled, checkTime,
+            wakeTime
     }
 
     /// A task that no worker knew before: nothing of its past is due.
@@ -308,15 +307,4 @@ extension TaskRecord {
         let identifier = position.identifier + (definition.schedule.timeZone.map { "[\($0)]" } ?? "")
         return Occurrence(identifier, .schedule, position.time)
     }
-}
-
-/// Keeps the records small, which a worker has in several dictionaries.
-private final class BoxedRun: Hashable, Sendable, Codable {
-    let run: RunRecord
-
-    init(_ run: RunRecord) { self.run = run }
-    init(from decoder: any Decoder) throws { run = try RunRecord(from: decoder) }
-    func encode(to encoder: any Encoder) throws { try run.encode(to: encoder) }
-    func hash(into hasher: inout Hasher) { hasher.combine(run) }
-    static func == (one: BoxedRun, other: BoxedRun) -> Bool { one.run == other.run }
 }

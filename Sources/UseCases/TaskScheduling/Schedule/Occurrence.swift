@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+public import FoundationSubset
 import Redlock
-
-#if canImport(FoundationEssentials)
-    public import FoundationEssentials
-#else
-    public import Foundation
-#endif
 
 /// One time at which a task is to run: by its schedule, or because it was asked for.
 public struct Occurrence: Hashable, Sendable, Codable {

@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import FoundationSubset
 import Redlock
-
-#if canImport(FoundationEssentials)
-    import FoundationEssentials
-#else
-    import Foundation
-#endif
 
 /// What the ledger keeps of a task, so that all workers follow the same rules: everything but the code that it runs.
 package struct TaskDefinition: Hashable, Sendable, Codable {

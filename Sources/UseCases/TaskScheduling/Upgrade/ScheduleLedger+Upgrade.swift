@@ -97,7 +97,8 @@ extension RedisLedger: UpgradableLedger {
             """
         let accounts: [String] = keys.account(of: task.task) + keys.account(of: heir)
         for done in stride(from: 0, to: Int.max, by: 1_000) {
-            guard try await run(script, keys: accounts, ["\(end.milliseconds)", "\(done)"]).integer ?? 0 > 0 else {
+            guard try await server.run(script, keys: accounts, ["\(end.milliseconds)", "\(done)"]).integer ?? 0 > 0
+            else {
                 return
             }
         }

@@ -49,11 +49,6 @@ struct LedgerClock: Sendable {
         reading.map { $0.moved(to: moment).earliest }
     }
 
-    /// How long it takes at most until the ledger's clock shows a time; zero if it does.
-    func delay(until time: UnixTime, from moment: ContinuousClock.Instant) -> Duration {
-        guard let now = self.time(at: moment) else { return .zero }
-        return max(.zero, time - now)
-    }
 }
 
 /// Tells when a run ends by a ledger whose clock may have been set forward since the run began.

@@ -78,7 +78,7 @@ final class LedgerView: Sendable {
 
     /// How long it takes until the ledger's clock shows a time.
     func delay(until time: UnixTime, from moment: ContinuousClock.Instant) -> Duration {
-        state.withLock { $0.clock.delay(until: time, from: moment) }
+        max(.zero, time - (self.time(at: moment) ?? time))
     }
 
     // MARK: Running tasks

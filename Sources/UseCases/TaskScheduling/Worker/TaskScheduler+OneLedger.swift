@@ -28,7 +28,7 @@ extension TaskScheduler {
     @discardableResult
     func checkLedger(_ workers: LedgerWorkers) async throws -> LedgerStanding {
         guard ledger.isPersistent, let identifier = workers.state.identifier else { return .current }
-        let own: StoreMark = StoreMark(
+        var own: StoreMark = StoreMark(
             generation: workers.state.generation,
             identifier: identifier,
             counter: workers.counter,
@@ -44,14 +44,8 @@ extension TaskScheduler {
                 stand(aside: "the lock nodes cannot be used: \(error)", for: .locks)
                 return .unknown
             }
-            mark = remembered.merged(
-                with: StoreMark(
-                    generation: own.generation,
-                    identifier: identifier,
-                    counter: own.counter,
-                    end: remembered.end
-                )
-            )
+            own.end = remembered.end
+            mark = remembered.merged(with: own)
         }
         lastReport.withLock { $0?.mark = mark }
         guard mark.isSameStore(as: own) else { return .other }

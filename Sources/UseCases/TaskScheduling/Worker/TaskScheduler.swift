@@ -3,6 +3,7 @@
 import FencedStorage
 public import Logging
 public import Redlock
+public import ServiceLifecycle
 import Synchronization
 
 /// A worker that runs scheduled tasks, each occurrence on one of all workers.
@@ -23,7 +24,7 @@ import Synchronization
 /// What is not promised: that the effects of an occurrence happen exactly once, but for those in the database of the ledger (see
 /// ``Run/complete(in:)``); that anything starts while the ledger, or a quorum of the lock nodes, cannot be reached; that a body
 /// has stopped when its run is over; any order between tasks.
-public final class TaskScheduler: Sendable {
+public final class TaskScheduler: Service {
     /// What the workers that share the tasks have in common.
     public let name: String
     /// What tells this worker from the others.
@@ -112,8 +113,8 @@ public final class TaskScheduler: Sendable {
 
     /// Runs what is due, until the task is cancelled.
     ///
-    /// On cancellation, the bodies are cancelled, and their ends are written down. ``drain()`` ends it without that. An outage of
-    /// the ledger or of the lock nodes does not end it: it is told as an event and in the log, and what was due meanwhile is
+    /// On cancellation, the bodies are cancelled, and their ends are written down. ``drain()``, or the graceful shutdown of its
+    /// `ServiceGroup`, ends it without that. An outage of the ledger or of the lock nodes does not end it: it is told as an event and in the log, and what was due meanwhile is
     /// caught up by the rules of each task.
     ///
     /// - Throws: `CancellationError`; ``ScheduleError`` with `runsAlready`; `StorageError` and `RedlockError` where trying again
@@ -130,10 +131,15 @@ public final class TaskScheduler: Sendable {
             throw ScheduleError(.runsAlready, "the scheduler \"\(name)\" runs already on \"\(worker)\"")
         }
         defer { state.withLock { $0.isRunning = false } }
-        let outcome: Result<Void, any Error> = await Result(awaiting: runLoops)
+        let outcome: Result<Void, any Error> = await Result(awaiting: {
+            try await withGracefulShutdownHandler(operation: runLoops, onGracefulShutdown: drain)
+        })
         if isDraining { await sendFinalHeartbeat() }
         try outcome.get()
     }
+
+    /// Returns this worker, which is itself a service.
+    public func service() -> some Service { self }
 
     private func runLoops() async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in

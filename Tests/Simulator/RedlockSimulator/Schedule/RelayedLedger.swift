@@ -68,10 +68,8 @@ extension RelayedLedger {
         try await relay { try await storage.account(of: task, since: start, through: end, limit: limit) }
     }
 
-    func clearAccount(of task: TaskKey) async throws { try await relay { try await storage.clearAccount(of: task) } }
-
-    func purge(_ scheduler: String, endedBefore time: UnixTime) async throws -> Int {
-        try await relay { try await storage.purge(scheduler, endedBefore: time) }
+    func purge(_ task: TaskKey, endedBefore time: UnixTime) async throws -> Int {
+        try await relay { try await storage.purge(task, endedBefore: time) }
     }
 
     func changes(of scheduler: String) -> AsyncStream<Void> { storage.changes(of: scheduler) }
