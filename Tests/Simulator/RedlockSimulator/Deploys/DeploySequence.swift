@@ -18,6 +18,8 @@ final class DeploySequence: @unchecked Sendable {
     private var calmFrom: Int64 = 0
     /// The latest time that the clocks have shown.
     private var highWater: Int64 = 0
+    /// The jobs that the operator has forgotten in the current deploy.
+    private var forgotten: Set<String> = []
     private var hasForgotten = false
 
     init(seed: Int) throws {
@@ -106,6 +108,9 @@ final class DeploySequence: @unchecked Sendable {
         let final = reach == 3 ? new : old
         let steps = order.prefix(reach).map { ($0, new) } + (reach == 3 ? [] : order.prefix(reach).map { ($0, old) })
         var firstOffer: Int64?
+        // After a backward step, this is before `start`.
+        let startByClock = fleet.second + 1
+        forgotten = []
         for (index, (number, jobs)) in steps.enumerated() {
             if world.happens(perMille: 300) { stop(number) }
             try load(jobs, on: number)
@@ -134,9 +139,9 @@ final class DeploySequence: @unchecked Sendable {
             let due = after.seconds(in: firstOffer..<max(firstOffer, settled))
             if !before.isEnabled {
                 for second in due { model.expect(after.name, atAnyOf: [second]) }
-            } else if !due.isEmpty {
-                // Either schedule may apply during the rollout, but the job is not lost between them.
-                model.expect(after.name, atAnyOf: due + before.seconds(in: start..<settled))
+            } else if !due.isEmpty, !forgotten.contains(after.name) {
+                // Either schedule may apply during the rollout, but only a forget drops the job between them.
+                model.expect(after.name, atAnyOf: due + before.seconds(in: min(start, startByClock)..<settled))
             }
         }
         return final
@@ -186,6 +191,7 @@ final class DeploySequence: @unchecked Sendable {
             }
             if wasListed { model.setPaused(false, job) }
             hasForgotten = true
+            forgotten.insert(job)
             calmFrom = world.now + 7 * .second
             wait(1)
         case 8:
