@@ -156,7 +156,7 @@ let useCases: [Target] = [
 ]
 
 let testing: [Target] = [
-    library("Sources/Testing/LocalRedis", ["CHiredis", "CSpawn", "PlatformLibc"]),
+    library("Sources/Testing/LocalRedis", ["CHiredis", "CSpawn", "FoundationSubset", "PlatformLibc"]),
     library(
         "Sources/Testing/RedlockTesting",
         ["FencedStorage", "Hiredis", "LockCore", "RedisTransport", "Redlock", logging, nioCore, nioPosix],

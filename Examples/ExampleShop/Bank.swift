@@ -29,6 +29,10 @@
             )
         }
 
+        func hasAccount(of buyer: String) async throws -> Bool {
+            try await barrier.database.read { try $0.row("SELECT name FROM accounts WHERE name = \(buyer)") != nil }
+        }
+
         func cents(of buyer: String) async throws -> Int {
             try await barrier.database.read {
                 try $0.row("SELECT cents FROM accounts WHERE name = \(buyer)")?.get("cents") ?? 0

@@ -34,7 +34,7 @@
             }
             try await database.migrate("orders", [table])
             let barrier = try await SagaBarrier(database, name: "orders")
-            let warehouse = Warehouse(stock: stock, barrier: barrier)
+            let warehouse = Warehouse(stock: stock)
             func setState(_ state: String) -> SagaAction<Order> {
                 .transaction(in: barrier) { saga, transaction in
                     _ = try transaction.run("UPDATE orders SET state = \(state) WHERE id = \(saga.id)")
@@ -52,7 +52,7 @@
                 retryPolicy: SagaRetryPolicy(longestPause: .seconds(2), attempts: 6),
                 stages: [
                     .step("accept", setState("accepted"), compensation: setState("cancelled")),
-                    .step("hold", warehouse.hold, compensation: warehouse.hold),
+                    .step("hold", warehouse.hold, compensation: warehouse.release),
                     .pivot("charge", bank.charge),
                     .retriable("sell", warehouse.sell),
                     .retriable("label", printLabel),
@@ -80,35 +80,31 @@
         }
     }
 
-    /// The steps of an order that change the stock.
+    /// The steps of an order that change the stock; the key makes each idempotent, so they need no barrier.
     private struct Warehouse {
         let stock: Inventory
-        let barrier: SagaBarrier
 
-        /// The action and its compensation in one: the barrier sees to it that no hold comes after its release.
+        /// A refusal cancels the order; after any other error, such as a database outage, the coordinator calls again.
         var hold: SagaAction<Order> {
             .call("warehouse") { saga in
-                let key = IdempotencyKey("\(saga.id)", created: saga.id.created)
-                _ = try await barrier.runExternal(saga.call) {
-                    do {
-                        _ = try await stock.reserve(saga.input.lines, for: .seconds(86_400), key: key)
-                    } catch let error as StockError where error.code == .insufficient {
-                        throw SagaFailure.abort(reason: error.message)
-                    }
-                } compensation: {
-                    do {
-                        try await stock.release(key.name)
-                    } catch let error as StockError where error.code == .unknownHold {
-                        // The action has not come that far.
-                    }
+                do {
+                    _ = try await stock.reserve(saga.input.lines, for: .seconds(86_400), key: key(of: saga.id))
+                } catch StockError.insufficient {
+                    throw SagaFailure.abort(reason: "sold out")
                 }
             }
         }
 
-        /// A hold is sold once, however often that is asked for.
-        var sell: SagaAction<Order> {
-            .call("warehouse") { saga in _ = try await stock.commit("\(saga.id)") }
+        /// It also blocks a reservation that is still in flight.
+        var release: SagaAction<Order> {
+            .call("warehouse") { saga in _ = try await stock.release(key(of: saga.id)) }
         }
+
+        var sell: SagaAction<Order> {
+            .call("warehouse") { saga in _ = try await stock.commit(key(of: saga.id)) }
+        }
+
+        private func key(of order: SagaID) -> IdempotencyKey { IdempotencyKey("\(order)", created: order.created) }
     }
 
 #endif

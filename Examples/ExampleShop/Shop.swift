@@ -42,11 +42,11 @@
             var locks = RedlockConfiguration()
             locks.label = settings.name
             let redlock = try RedlockClient(nodes: settings.nodes, configuration: locks, logger: logger)
-            let database = try await Self.open(settings.database)
+            let database = try await Self.open(settings.database, logger)
 
             let stock = try await Inventory(database, logger: logger)
             try await Self.receiveFirstDelivery(stock)
-            let bank = try await Bank(Self.open(settings.bank))
+            let bank = try await Bank(Self.open(settings.bank, logger))
             let printers = try await LabelPrinters(in: database, redlock: redlock, settings, logger: logger)
             let orders = try await Orders(in: database, stock: stock, bank: bank, printers: printers)
 
@@ -80,9 +80,11 @@
             try await application.runService()
         }
 
-        private static func open(_ url: String) async throws -> any SQLDatabase {
-            guard let address = StoreAddress(url) else { return try await PostgreSQLDatabase(url) }
-            return try await address.openDatabase()
+        private static func open(_ url: String, _ logger: Logger) async throws -> any SQLDatabase {
+            guard let address = StoreAddress(url) else {
+                return try await PostgreSQLDatabase(url, logger: logger)
+            }
+            return try await address.openDatabase(logger: logger)
         }
 
         /// Servers that start at the same moment all find the shelves empty; by its key, the delivery counts once.

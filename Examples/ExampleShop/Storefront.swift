@@ -93,6 +93,11 @@
         @Sendable private func order(_ session: Session, id: String) async throws {
             guard let id = SagaID(id) else { throw HTTPError(.badRequest, message: "this is no ID of an order") }
             let buyer = try session.requireUser()
+            guard try await bank.hasAccount(of: buyer) else {
+                // A thrown error discards the changes of a session, except for a sign-out.
+                try session.signOut()
+                throw HTTPError(.unauthorized, message: "this account is closed")
+            }
             let cart = try Article.all.map { ($0, try session.take(Self.inCart($0))) }.filter { $1 > 0 }
             guard !cart.isEmpty else { return }
             let cents = cart.reduce(0) { $0 + $1.0.cents * $1.1 }

@@ -24,11 +24,20 @@
         @Test
         func nothingIsLostInPostgreSQL() async throws {
             try await withPostgreSQL { server in
-                try await withFolder { try await trial(database: server.url, bank: server.newDatabase("bank"), in: $0) }
+                try await withFolder {
+                    try await trial(
+                        database: server.url,
+                        bank: server.newDatabase("bank"),
+                        in: $0,
+                        restart: server.crash
+                    )
+                }
             }
         }
 
-        private func trial(database: String, bank: String, in folder: URL) async throws {
+        private func trial(database: String, bank: String, in folder: URL, restart: () async throws -> Void = {})
+            async throws
+        {
             try await withLocalRedis(nodes: 3) { redis in
                 try await RedlockClient.enrolNewSet(nodes: redis.urls)
                 let servers = try await ShopServers(
@@ -60,10 +69,11 @@
                 }
                 for (step, server) in [0, 1, 0].enumerated() {
                     try await eventually("orders are under way", within: .seconds(90)) {
-                        try await books.orderCount() > 6 + 8 * step
+                        ((try? await books.orderCount()) ?? 0) > 6 + 8 * step
                     }
                     try await servers.killAndStart(server)
                     if step == 0 { await redis[2].kill() }
+                    if step == 1 { try await restart() }
                 }
                 try await servers.stop(1, for: .seconds(3))
                 let acknowledged = try await orders
@@ -73,6 +83,13 @@
                 }
 
                 #expect(try await books.violations(acknowledged: acknowledged, reportCount: reportCount ?? 0) == [])
+                #expect(servers.areAllRunning)
+
+                let closed = Buyer("closed", at: servers)
+                _ = try await closed.shop(orders: 0)
+                try await books.bank.run("DELETE FROM accounts WHERE name = 'closed'")
+                #expect(try await closed.isSignedOutByAnOrder())
+
                 // The control: a charge that came twice is found.
                 try await books.bank.run("UPDATE accounts SET cents = cents + 900 WHERE name = 'the shop'")
                 #expect(

@@ -28,6 +28,8 @@
 
         var anyPort: Int { servers.withLock { $0.values.map(\.port) }.randomElement() ?? 0 }
 
+        var areAllRunning: Bool { servers.withLock { $0.values.allSatisfy(\.process.isRunning) } }
+
         func killAndStart(_ number: Int) async throws {
             send(SIGKILL, to: number)
             try await start(number)
@@ -97,6 +99,15 @@
                 try await Task.sleep(for: .milliseconds(300))
             }
             return identifiers
+        }
+
+        /// Returns whether the shop refuses an order with 401, and no longer knows the buyer afterwards.
+        func isSignedOutByAnOrder() async throws -> Bool {
+            let page = try await request("GET", "/")
+            let identifier = String(try #require(page.firstMatch(of: /value="([0-9a-f-]{36})"/)).1)
+            let order = TrialRequest("POST", "/orders", cookie: browser.cookie, form: try form(identifier, on: page))
+            guard try await order.send(toPort: servers.anyPort)?.status == 401 else { return false }
+            return try await request("GET", "/").contains("action=/sign-in")
         }
 
         private func form(_ value: String, on page: String) throws -> String {

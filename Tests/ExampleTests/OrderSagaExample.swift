@@ -74,11 +74,7 @@
                         throw SagaFailure.abort(reason: error.message)
                     }
                 } compensation: {
-                    do {
-                        try await stock.release(key.name)
-                    } catch let error as StockError where error.code == .unknownHold {
-                        // The action has not come that far.
-                    }
+                    try await stock.release(key)
                 }
             }
             router.post("sell") { request, _ in

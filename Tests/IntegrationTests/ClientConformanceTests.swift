@@ -25,8 +25,8 @@ struct ClientConformanceTests {
     enum Backend: CaseIterable {
         case memory, redis
 
-        func run(_ body: (Site) async throws -> Void) async throws {
-            func run(_ site: Site) async throws {
+        nonisolated(nonsending) func run(_ body: nonisolated(nonsending) (Site) async throws -> Void) async throws {
+            nonisolated(nonsending) func run(_ site: Site) async throws {
                 try await body(site)
                 for client in [site.one, site.two, site.three] { await client.shutdown() }
             }

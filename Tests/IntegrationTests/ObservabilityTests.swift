@@ -51,6 +51,21 @@ struct ObservabilityTests {
     }
 
     @Test
+    func aFailedTaskIsObservedWithItsError() async throws {
+        struct Broken: Error {}
+        try await Layout.one.withClient { client, _ in
+            let scheduler = try TaskScheduler(client, name: "failing", ledger: .inMemory(), worker: "a")
+            try scheduler.add(ScheduledTask("report", schedule: .every(.seconds(1))) { _ in throw Broken() })
+            var failures = scheduler.failures.makeAsyncIterator()
+            let task = Task { try await scheduler.run() }
+            defer { task.cancel() }
+            let failure = await failures.next()
+            #expect(failure?.task == "report" && failure?.error is Broken)
+
+        }
+    }
+
+    @Test
     func countersStartAtZero() async throws {
         let metrics = Self.metrics
         try await Layout.one.withClient { client, _ in

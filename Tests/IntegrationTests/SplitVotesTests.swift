@@ -46,11 +46,11 @@ struct SplitVotesTests {
         }
     }
 
-    private func withProxies<Value>(
+    nonisolated(nonsending) private func withProxies<Value>(
         to servers: [LocalRedisServer],
         count: Int,
         _ proxies: [FaultProxy] = [],
-        _ body: ([FaultProxy]) async throws -> Value
+        _ body: nonisolated(nonsending) ([FaultProxy]) async throws -> Value
     ) async throws -> Value {
         guard proxies.count < count else { return try await body(proxies) }
         // Two for each host, to the servers that are not its own.

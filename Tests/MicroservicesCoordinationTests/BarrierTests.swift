@@ -220,7 +220,7 @@
                     fencingToken: late.call().fencingToken,
                     deadline: UnixTime(milliseconds: 253_370_764_800_000).date
                 )
-                await #expect(throws: SagaFailure.self) { try await SagaBarrier(database).run(hold) { _ in } }
+                #expect(try await errorCode { try await SagaBarrier(database).run(hold) { _ in } } == .markLost)
                 #expect(try await marks().count == 1)
             }
         }

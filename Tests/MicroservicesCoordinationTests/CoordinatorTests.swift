@@ -72,6 +72,78 @@
             }
         }
 
+        @Test(arguments: Store.allCases)
+        func aSlowCallDelaysNoOtherSagaOfItsShardInADeploy(store: Store) async throws {
+            try await store.withSite { site in
+                let gate = Gate()
+                defer { gate.open() }
+                let pay = SagaAction<Int>.call("bank") { if $0.input == 0 { await gate.pass() } }
+                let definition = try quickSaga(
+                    shards: 1,
+                    [.pivot("pay", pay, whenUnanswered: .askOperator), .retriable("ship", .nothing)]
+                )
+                let old = try await site.coordinate(definition) { $0.lockTTL = .seconds(20) }
+                let slow = try await site.start(definition, 0)
+                try await gate.awaitArrivals()
+                try await site.coordinate(definition, as: "new")
+                old.coordinator.drain()
+                #expect(try await site.end(of: site.start(definition, 1)) == .completed)
+                #expect(try await site.log.result(of: slow, timeout: .milliseconds(50)) == nil)
+                gate.open()
+                try await old.task.value
+                #expect(try await site.end(of: slow) == .completed && gate.arrivals == 1)
+                #expect(try await site.log.timeline(of: slow).map(\.author) == ["first", "first", "new"])
+            }
+        }
+
+        @Test(arguments: [false, true])
+        func aRefusedCallIsCompensatedOnlyAfterAnUnansweredAttempt(isFirstLost: Bool) async throws {
+            try await Store.sqlite.withSite { site in
+                let (attempts, refunds) = (Shared(0), Shared(0))
+                let charge = SagaAction<Int>.call("bank") { _ -> Void in
+                    attempts.change { $0 += 1 }
+                    if isFirstLost, attempts.value == 1 { throw SagaError(.unanswered, "lost") }
+                    throw SagaFailure.abort(reason: "declined")
+                }
+                let definition = try quickSaga([
+                    .step("charge", charge, compensation: .call("bank") { _ in refunds.change { $0 += 1 } })
+                ])
+                try await site.coordinate(definition)
+                #expect(try await site.end(of: site.start(definition)) == .compensated)
+                #expect(refunds.value == (isFirstLost ? 1 : 0))
+            }
+        }
+
+        @Test(arguments: Store.allCases)
+        func aBusinessKeyStartsOneSaga(store: Store) async throws {
+            try await store.withSite { site in
+                let versions = try [1, 2].map { try quickSaga(version: $0, [site.account.step("a")]) }
+                let ids = try await withThrowingTaskGroup(of: SagaID.self) { group in
+                    for number in 0..<20 {
+                        group.addTask { try await site.log.start(versions[number % 2], key: "order-1", 5) }
+                    }
+                    return try await group.reduce(into: Set<SagaID>()) { $0.insert($1) }
+                }
+                let id = try #require(try await site.log.id(of: versions[0], key: "order-1"))
+                #expect(ids == [id])
+                #expect(
+                    try await site.database.write { try site.log.enqueue(versions[0], key: "order-1", 5, in: $0) } == id
+                )
+                #expect(
+                    try await errorCode { try await site.log.start(versions[0], key: "order-1", 6) }
+                        == .repeatedWithOtherInput
+                )
+                #expect(try await errorCode { try await site.log.start(versions[0], key: "", 5) } == .invalidArgument)
+                #expect(
+                    try await site.log.start(quickSaga(named: "other", [site.account.step("a")]), key: "order-1", 5)
+                        != id
+                )
+                try await site.coordinate(versions[0], versions[1])
+                #expect(try await site.log.result(of: id, timeout: .seconds(60)) != nil)
+                #expect(try await site.account.cents == 5)
+            }
+        }
+
         @Test
         func noShardIsHandedToACoordinatorWithoutLockServers() async throws {
             try await Store.sqlite.withSite { site in

@@ -30,7 +30,8 @@ struct LateCoordinatorTests {
             if !calls.isEmpty {
                 saga.receive(calls.map { ($0, result) }, at: now, retrying: SagaRetryPolicy(), chance: 0)
             }
-            return calls.map { ($0.operation == .compensation ? "-" : "") + $0.step }.joined()
+            return calls.map { ($0.marks.map { "\($0):" } ?? ($0.operation == .compensation ? "-" : "")) + $0.step }
+                .joined()
         }
     }
 
@@ -58,13 +59,13 @@ struct LateCoordinatorTests {
     }
 
     @Test(arguments: [
-        ("undecodable: the answer of e cannot be read", true), ("invalidArgument: limit", true),
-        ("barrierMissing: 200", false),
+        (SagaError(.undecodable, "", event: "e"), true), (SagaError(.invalidArgument, ""), true),
+        (SagaError(.barrierMissing, "undecodable: the answer of e cannot be read"), false),
     ])
-    func aStepThatIsStuckOnAPayloadIsCorrectedOrCancelled(reason: String, isPayload: Bool) throws {
+    func aStepThatIsStuckOnAPayloadIsCorrectedOrCancelled(error: SagaError, isPayload: Bool) throws {
         var run = try Run([event, step, pivot])
         try run.saga.signal("e", SagaAnswer("500"), at: run.now)
-        run.serve(.needsOperator(reason))
+        run.serve(CallResult(error))
         var cancelled = run
         try cancelled.saga.cancel(reason: nil)
         #expect(cancelled.serve() == (isPayload ? "-a" : ""))
@@ -73,11 +74,14 @@ struct LateCoordinatorTests {
         #expect(run.saga.answers["e"]?.json == (isPayload ? "500" : "\"500\""))
     }
 
-    @Test(arguments: [("offer expired", SagaState.completed), (MarkStep.lostReason, .compensated)])
-    func aLateHoldAbortsOnlyIfTheMarkIsLost(refusal: String, state: SagaState) throws {
+    @Test(arguments: [
+        (CallResult.refused("offer expired"), SagaState.completed),
+        (CallResult(SagaError(.markLost, "")), .compensated),
+    ])
+    func aLateHoldAbortsOnlyIfTheMarkIsLost(refusal: CallResult, state: SagaState) throws {
         var run = try Run([step, timer, pivot])
         run.serve(.answered(BarrierOutcome(.performed, hasMarks: true)))
-        #expect(run.serve(isLate: true, .refused(refusal)) == "hold-marks:a")
+        #expect(run.serve(isLate: true, refusal) == "hold:a")
         for _ in 1...3 { run.serve(isLate: true) }
         #expect(run.saga.state == state)
     }
@@ -88,7 +92,7 @@ struct LateCoordinatorTests {
         try run.saga.signal("e", SagaAnswer(500), at: run.now)
         run.serve()
         if wasUnanswered { run.serve(.unknown("lost")) }
-        run.serve(isLate: true, .needsOperator("undecodable: the answer of e cannot be read"))
+        run.serve(isLate: true, .needsOperator("", cause: .unreadableAnswer(step: "e")))
         try run.saga.signal("e", SagaAnswer(50), at: run.now)
         #expect(run.saga.nextCalls(at: run.now).map(\.operation) == [wasUnanswered ? .inquiry : .action])
         #expect(["a", "p"].map { run.saga.answers(for: $0)["e"]?.json } == ["500", "50"])
@@ -99,33 +103,25 @@ struct LateCoordinatorTests {
         var run = try Run([event, .parallel([step, .step("b", .nothing, compensation: .nothing)]), pivot])
         try run.saga.signal("e", SagaAnswer(500), at: run.now)
         run.serve(.unknown("lost"))
-        run.saga.leaveToOperator("b", because: "undecodable: the answer of e cannot be read")
+        run.saga.leaveToOperator("b", because: "", cause: .unreadableAnswer(step: "e"))
         try run.saga.signal("e", SagaAnswer(50), at: run.now)
         #expect(["a", "b", "p"].map { run.saga.answers(for: $0)["e"]?.json } == ["500", "50", "50"])
-        run.saga.leaveToOperator("a", because: "invalidArgument: limit")
+        run.saga.leaveToOperator("a", because: "", cause: .rejectedInput)
         #expect(throws: SagaError.self) { try run.saga.signal("e", SagaAnswer(500), at: run.now) }
         try run.saga.signal("e", SagaAnswer(50), at: run.now)
         #expect(run.saga.answers(for: "a")["e"]?.json == "50")
     }
 
-    @Test
-    func aSagaThatAnOlderCoordinatorHasEndedIsCompleted() throws {
-        var run = try Run([timer, pivot])
-        for _ in 1...2 { run.serve(isLate: true, .answered(BarrierOutcome(.performed, hasMarks: true))) }
-        #expect(run.saga.state == .running)
-        run.saga.hasEnded = true
-        #expect(run.saga.state == .completed && run.saga.markOwners == ["p"])
-    }
-
     @Test(arguments: [false, true], [false, true])
-    func aRejectedReleaseIsLeftForTheSweep(isHeld: Bool, isReleased: Bool) throws {
+    func aRejectedReleaseStaysDueAfterTheEnd(isHeld: Bool, isReleased: Bool) throws {
         var run = try Run([step, timer])
         let accepted = CallResult.answered(BarrierOutcome(.performed, hasMarks: true))
         run.serve(accepted)
         run.serve(isHeld ? accepted : .refused("no"))
         for _ in 1...2 { run.serve(isLate: true, isReleased ? accepted : .refused("no")) }
         #expect(run.saga.state == .completed)
-        #expect(run.saga.markOwners == (isReleased ? [] : ["a"]))
+        #expect((run.saga.due == nil) == isReleased)
+        #expect(run.serve(isLate: true) == (isReleased ? "" : "release:a") && run.saga.due == nil)
     }
 
     @Test
@@ -139,28 +135,28 @@ struct LateCoordinatorTests {
             retrying: SagaRetryPolicy(),
             chance: 0
         )
-        #expect([run.serve(.unknown("lost")), run.serve(), run.serve()] == ["hold-marks:a", "-a", ""])
+        #expect([run.serve(.unknown("lost")), run.serve(), run.serve()] == ["hold:a", "-a", ""])
     }
 
     @Test
     func aSagaThatIsReleasingItsMarksSkipsAddedStages() throws {
         var run = try Run([step, timer])
         for _ in 1...3 { run.serve(.answered(BarrierOutcome(.performed, hasMarks: true))) }
-        #expect(run.serve(isLate: true, .unknown("lost")) == "release-marks:a")
+        #expect(run.serve(isLate: true, .unknown("lost")) == "release:a")
         run.saga.migrate(to: try quickSaga(version: 2, [step, timer, event, pivot]).erased.plan) { "1" }
         #expect(throws: SagaError.self) { try run.saga.signal("e", .empty, at: run.now) }
-        #expect([run.serve(isLate: true), run.serve()] == ["release-marks:a", ""])
+        #expect([run.serve(isLate: true), run.serve()] == ["release:a", ""])
         #expect(run.saga.state == .completed)
     }
 
     @Test(arguments: [
-        (StepResolution.done(), true, "hold-marks:a release-marks:a"), (.undone, true, "release-marks:a"),
+        (StepResolution.done(), true, "hold:a release:a"), (.undone, true, "release:a"),
         (.done(), false, ""), (.undone, false, ""),
     ])
     func aResolvedActionGetsInquiriesOnlyIfItHasMarks(resolution: StepResolution, hasMarks: Bool, calls: String) throws
     {
         var run = try Run([step, timer])
-        run.serve(.needsOperator("barrierMissing: 200"))
+        run.serve(.needsOperator("200", cause: .effectOutsideBarrier))
         try run.saga.resolve("a", as: resolution, hasMarks: hasMarks, note: "", at: run.now)
         #expect((1...4).map { _ in run.serve(isLate: true) }.filter { !$0.isEmpty }.joined(separator: " ") == calls)
         #expect(run.saga.state == (resolution == .undone ? .compensated : .completed))
@@ -174,13 +170,13 @@ struct LateCoordinatorTests {
         try run.saga.cancel(reason: nil)
         #expect(run.serve(.refused("no")) == "-a")
         try run.saga.resolve("a", as: .undone, note: "", at: run.now)
-        #expect([run.serve(), run.serve(.unknown("down"))] == ["-z", "release-marks:a"])
+        #expect([run.serve(), run.serve(.unknown("down"))] == ["-z", "release:a"])
         var abandoned = run
-        #expect([run.serve(isLate: true), run.serve()] == ["release-marks:a", ""])
+        #expect([run.serve(isLate: true), run.serve()] == ["release:a", ""])
         for _ in 1...SagaRetryPolicy().attempts { abandoned.serve(isLate: true, .unknown("down")) }
-        try abandoned.saga.resolve("release-marks:a", as: .done(), note: "", at: abandoned.now)
+        try abandoned.saga.resolve("a", as: .done(), note: "", at: abandoned.now)
         #expect(run.saga.state == .compensated && abandoned.saga.state == .compensated)
-        #expect(run.saga.ownersToRelease == [] && abandoned.saga.ownersToRelease == ["a"])
+        #expect(run.saga.due == nil && abandoned.saga.due == nil)
     }
 
     @Test
@@ -189,7 +185,7 @@ struct LateCoordinatorTests {
         run.serve(.answered(BarrierOutcome(.performed, hasMarks: true)))
         var unchanged = run
         run.saga.migrate(to: try quickSaga(version: 2, [step, pivot, timer]).erased.plan) { "1" }
-        #expect((1...4).map { _ in run.serve(isLate: true) } == ["hold-marks:a", "p", "", "release-marks:a"])
+        #expect((1...4).map { _ in run.serve(isLate: true) } == ["hold:a", "p", "", "release:a"])
         #expect([unchanged.serve(), unchanged.serve()] == ["p", ""])
         #expect(run.saga.state == .completed && unchanged.saga.state == .completed)
     }

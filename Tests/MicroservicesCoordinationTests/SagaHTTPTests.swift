@@ -32,6 +32,8 @@
             router.post("unguarded") { _, _ in
                 "\(try await account.barrier.database.write { try Account.add(1, in: $0) })"
             }
+            router.post("lost") { _, _ -> String in throw SagaError(.markLost, "taken") }
+            router.post("unreadable") { _, _ -> String in throw SagaError(.undecodable, "no", event: "approved") }
             router.post("garbled") { _, _ in try forged("<html>") }
             router.post("large") { _, _ in try forged("\"" + String(repeating: "x", count: 300_000) + "\"") }
             router.post("proxy") { _, _ -> String in throw HTTPError(.unprocessableContent, message: "hunter2") }
@@ -58,11 +60,15 @@
                         (SagaID(age: .seconds(900)).call(token: 2), "book", .tooOld),
                         (first.call(token: -1), "book", .invalidArgument),
                         (first.call(), "garbled", .undecodable), (first.call(), "large", .tooLarge),
-                        (first.call(), "nowhere", .unanswered),
+                        (first.call(), "nowhere", .unanswered), (first.call(), "lost", .markLost),
                     ]
                     for (call, path, code) in errors {
                         #expect(try await errorCode { try await bank.send(call, path) } == code)
                     }
+                    let unreadable = await #expect(throws: SagaError.self) {
+                        try await bank.send(first.call(), "unreadable")
+                    }
+                    #expect(unreadable?.event == "approved")
                     await #expect(throws: SagaFailure.abort(reason: "sold out")) {
                         try await bank.send(first.call(), "refuse")
                     }

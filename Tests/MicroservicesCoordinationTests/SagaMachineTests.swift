@@ -53,8 +53,11 @@ struct SagaMachineTests {
 
     private static let stories: [([String: CallResult], String, SagaState)] = [
         ([:], "a bc p r", .completed),
-        (["a": .refused("no")], "a -a", .compensated),
-        (["b": .refused("no"), "c": .unknown("lost")], "a bc -b-c -a", .compensated),
+        (["a": .refused("no")], "a", .compensated),
+        (["a": .refused("no", isBehindBarrier: true)], "a -a", .compensated),
+        (["b": .refused("no")], "a bc -c -a", .compensated),
+        (["b": .refused("no"), "c": .unknown("lost")], "a bc -c -a", .compensated),
+        (["b": .refused("no"), "c": .postponed("busy", pause: nil)], "a bc -a", .compensated),
         (["p": .refused("no")], "a bc p -b-c -a", .compensated),
         (["c": .unknown("lost")], "a bc c c c c c c c c", .running),
         (["a": .postponed("busy", pause: .seconds(4))], "a a a", .running),
@@ -73,10 +76,20 @@ struct SagaMachineTests {
         #expect((run.saga.due != nil) == (state == .running))
     }
 
-    @Test(arguments: [(0, "-a"), (1, "-b-c -a"), (2, "p r"), (3, "r")])
-    func theDeadlineUndoesOneStageBeyondTheLogButNeverThePivot(loggedStages: Int, calls: String) throws {
+    @Test(arguments: [false, true])
+    func aRefusalAfterAnUnansweredAttemptIsCompensated(isCrash: Bool) throws {
+        var run = try Run()
+        if isCrash { _ = run.saga.nextCalls(at: run.now) } else { run.go(1, ["a": .unknown("lost")]) }
+        #expect(run.go(10, ["a": .refused("no")]) == "a -a")
+    }
+
+    @Test(arguments: [
+        (0, false, ""), (0, true, "-a"), (1, false, "-a"), (1, true, "-b-c -a"), (2, true, "p r"), (3, true, "r"),
+    ])
+    func theDeadlineUndoesWhatWasAnnouncedButNeverThePivot(loggedStages: Int, isAnnounced: Bool, calls: String) throws {
         var run = try Run()
         run.go(loggedStages)
+        if isAnnounced { _ = run.saga.nextCalls(at: run.now) }
         run.now = run.saga.deadline
         #expect(run.go() == calls)
     }

@@ -150,15 +150,13 @@
         }
 
         @Test(arguments: Store.allCases)
-        func theNextCoordinatorReleasesTheMarksOfACompletedSaga(store: Store) async throws {
+        func theNextCoordinatorRepeatsARejectedRelease(store: Store) async throws {
             try await store.withSite { site in
-                let (barrier, calls) = (site.account.barrier, Shared(0))
+                let (barrier, calls, isFixed) = (site.account.barrier, Shared(0), Shared(false))
                 let mark = SagaAction<Int>.call("flats") { saga -> BarrierOutcome in
                     calls.change { $0 += 1 }
-                    guard saga.call.deadline > Date(), calls.value != 3 else {
-                        throw SagaFailure.abort(reason: "expired")
-                    }
                     guard calls.value != 4 else { throw SagaFailure.retry(reason: "restarting") }
+                    guard calls.value < 3 || isFixed.value else { throw SagaFailure.abort(reason: "expired") }
                     return try await barrier.run(saga.call) {
                         try $0.mark("flat", for: saga.call, ifMarked: .refuse).count
                     }
@@ -169,12 +167,13 @@
                 #expect(try await site.end(of: id) == .completed)
                 await first.stop()
                 #expect(try await barrier.database.read { try $0.marks(on: "flat") }.count == 1)
-                let ended = try await site.log.status(of: id).ended
+                #expect(try await site.log.status(of: id).ended == nil)
+                isFixed.change { $0 = true }
 
                 try await site.coordinate(definition, as: "second")
-                try await eventually { try await site.events(of: id).last == .duplicate }
+                try await eventually { try await site.events(of: id).last == .marksReleased }
                 #expect(try await barrier.database.read { try $0.marks(on: "flat") }.isEmpty)
-                #expect(try await site.log.status(of: id).ended == ended)
+                #expect(try await site.log.status(of: id).ended != nil)
             }
         }
 

@@ -149,7 +149,7 @@ struct Executable {
         }
 
         /// Waits for the end; a run that takes longer than any should is killed, and its exit code is then 9.
-        func result(within limit: Duration = .seconds(60)) async throws -> Result {
+        nonisolated(nonsending) func result(within limit: Duration = .seconds(60)) async throws -> Result {
             let process = process
             let watchdog = Task {
                 try await Task.sleep(for: limit)

@@ -238,7 +238,7 @@ class Endurance:
             )
 
     def check_shop(self):
-        is_open = "SELECT count(*) FROM sagas WHERE ended_ms IS NULL"
+        is_open = "SELECT count(*) FROM sagas WHERE closed_ms IS NULL"
         wait_until(lambda: self.site.sql(is_open) == "0")
         self.site.run(f"redlock stock audit --store {self.site.store()}")
         shipped, paid = self.site.sql(

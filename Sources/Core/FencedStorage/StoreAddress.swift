@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+public import Logging
 import RedisTransport
 
 /// The URL of a store: `sqlite:PATH`, `postgresql://…`, `host=… dbname=…` or `redis://…`.
@@ -39,8 +40,12 @@ public struct StoreAddress: Sendable {
 
     /// Opens the SQL database, and creates the file and the token table if they are missing.
     ///
+    /// - Parameter logger: receives the outages of a PostgreSQL server.
+    /// - Returns: the database.
     /// - Throws: ``StorageError``; with `invalidConnectionString` for a Redis URL, or if the trait of the database is disabled.
-    public func openDatabase() async throws -> any SQLDatabase { try await openDatabase(creating: true) }
+    public func openDatabase(logger: Logger? = nil) async throws -> any SQLDatabase {
+        try await openDatabase(creating: true, logger: logger)
+    }
 
     /// - Parameter purpose: what error messages call a Redis server.
     package func connect(creating: Bool, for purpose: String, clientName: String) async throws -> StoreConnection {
@@ -48,13 +53,14 @@ public struct StoreAddress: Sendable {
         return .redis(try RedisDataServer(text, for: purpose, configuration: .init(name: clientName)), url: text)
     }
 
-    private func openDatabase(creating: Bool) async throws -> any SQLDatabase {
+    private func openDatabase(creating: Bool, logger: Logger? = nil) async throws -> any SQLDatabase {
         #if SQLite
             if let file { return try await creating ? SQLiteDatabase(path: file) : SQLiteDatabase(existing: file) }
         #endif
         #if PostgreSQL
             if kind == .postgreSQL {
-                return try await creating ? PostgreSQLDatabase(text) : PostgreSQLDatabase(existing: text)
+                return try await creating
+                    ? PostgreSQLDatabase(text, logger: logger) : PostgreSQLDatabase(existing: text)
             }
         #endif
         let trait: String = kind == .sqlite ? "SQLite" : "PostgreSQL"

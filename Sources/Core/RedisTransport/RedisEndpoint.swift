@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import FoundationSubset
+public import RedlockSupport
+
 /// Where one Redis server is and how to sign in to it.
 ///
 /// Written as a URL: `redis://[user[:password]@]host[:port][/database]`, the same with `rediss` for TLS, or
@@ -80,7 +83,7 @@ extension RedisEndpoint: CustomReflectable {
 }
 
 /// A Redis URL that cannot be used, and why; the URL is shown without user and password.
-public struct RedisEndpointError: Error, Hashable, Sendable, CustomStringConvertible {
+public struct RedisEndpointError: DescribedError, Hashable {
     /// The URL without user and password, and without whatever may be a part of them.
     public let redactedURL: String
 

@@ -2,9 +2,25 @@
 
 public import FoundationSubset
 
+/// An error whose localized description is its description.
+public protocol DescribedError: LocalizedError, CustomStringConvertible {}
+
+extension DescribedError {
+    /// The same text as the description.
+    public var errorDescription: String? { description }
+}
+
+/// An error that tells whether a retry can help.
+///
+/// A leader campaigns again after a transient error. Conform the errors of your own database driver to get the same.
+public protocol RetryableError: Error {
+    /// Whether the cause can end by itself, as an outage, a timeout or a conflict does.
+    var isTransient: Bool { get }
+}
+
 /// An error with a code, which a `catch` clause can match, as in `catch RedlockError.timedOut`.
 @dynamicMemberLookup
-public protocol CodedError: LocalizedError, CustomStringConvertible {
+public protocol CodedError: DescribedError, RetryableError {
     /// The kinds of errors.
     associatedtype Code: ErrorCode
 
@@ -15,9 +31,6 @@ public protocol CodedError: LocalizedError, CustomStringConvertible {
 extension CodedError {
     /// The code with a name.
     public static subscript(dynamicMember name: KeyPath<Code.Type, Code>) -> Code { Code.self[keyPath: name] }
-
-    /// The same text as the description.
-    public var errorDescription: String? { description }
 }
 
 /// The kind of a ``CodedError``.

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+public import FoundationSubset
+
 /// How a set of private Redis servers is started.
 public struct LocalRedisOptions: Sendable {
     /// What a server remembers when it is killed (default: nothing).
@@ -96,7 +98,10 @@ public struct LocalRedisTLS: Sendable, Codable {
 }
 
 /// Why a local server or set could not do what was asked.
-public struct LocalRedisError: Error, Sendable, CustomStringConvertible {
+public struct LocalRedisError: LocalizedError, CustomStringConvertible {
+    /// The same text as the description.
+    public var errorDescription: String? { description }
+
     /// The kind of failure.
     @nonexhaustive(warn) public enum Code: Sendable {
         /// The program redis-server was not found.

@@ -14,7 +14,7 @@ public func withLocalRedis<Result>(
     nodes count: Int,
     options: LocalRedisOptions = LocalRedisOptions(),
     isolation: isolated (any Actor)? = #isolation,
-    _ body: (LocalRedisSet) async throws -> Result
+    _ body: nonisolated(nonsending) (LocalRedisSet) async throws -> Result
 ) async throws -> Result {
     let set = try await LocalRedisSet.start(nodes: count, options: options)
     let result: Result

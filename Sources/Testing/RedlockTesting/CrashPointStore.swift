@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import FencedStorage
+import FoundationSubset
+public import RedlockSupport
 internal import Synchronization
 
 /// A database whose transactions fail where a test wants them to: for what a crash, a lost answer or a late commit leaves.
@@ -205,7 +207,7 @@ extension CrashPointStore {
 }
 
 /// What must be true is not, after faults at some points.
-public struct CrashPointViolation: Error, Sendable, CustomStringConvertible {
+public struct CrashPointViolation: DescribedError {
     /// Where the faults were.
     public let points: [CrashPointStore.CrashPoint]
     /// What is wrong.

@@ -172,7 +172,7 @@ public func withFaultProxy<Result>(
     target: FaultProxy.Target,
     seed: UInt64 = 0,
     isolation: isolated (any Actor)? = #isolation,
-    _ body: (FaultProxy) async throws -> Result
+    _ body: nonisolated(nonsending) (FaultProxy) async throws -> Result
 ) async throws -> Result {
     let proxy = try await FaultProxy.start(target: target, seed: seed)
     do {

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import FoundationSubset
+public import RedlockSupport
+
 /// Why a ``FaultProxy`` could not be started or healed.
-@nonexhaustive(warn) public enum FaultProxyError: Error, Hashable, CustomStringConvertible, Sendable {
+@nonexhaustive(warn) public enum FaultProxyError: DescribedError, Hashable {
     /// The target is not an IP address: host names are not resolved, a test should know where its server is.
     case hostIsNotAnAddress(String)
     /// The proxy has been stopped.

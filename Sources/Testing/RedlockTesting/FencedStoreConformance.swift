@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import FencedStorage
+import FoundationSubset
 import Redlock
+public import RedlockSupport
 
 /// Tries whether a store keeps what `FencedStore` promises.
 ///
@@ -322,7 +324,7 @@ public struct FencedStoreEntry: Hashable, Sendable {
 }
 
 /// A promise that a store did not keep.
-public struct FencedStoreViolation: Error, CustomStringConvertible {
+public struct FencedStoreViolation: DescribedError {
     /// What happened.
     public let description: String
 

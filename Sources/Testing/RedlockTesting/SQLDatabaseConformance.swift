@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import FencedStorage
+import FoundationSubset
 import Redlock
+public import RedlockSupport
 
 /// Tries whether a database keeps what `SQLDatabase` promises.
 ///
@@ -365,7 +367,7 @@ public struct SQLDatabaseConformance: Sendable {
 }
 
 /// A promise that a database broke.
-public struct SQLDatabaseViolation: Error, Hashable, Sendable, CustomStringConvertible {
+public struct SQLDatabaseViolation: DescribedError, Hashable {
     /// What should have been, or what was.
     public let description: String
 

@@ -184,7 +184,7 @@ public func withScriptedServer<Result>(
     _ behaviour: ScriptedBehaviour,
     unixSocketPath: String? = nil,
     isolation: isolated (any Actor)? = #isolation,
-    _ body: (ScriptedServer) async throws -> Result
+    _ body: nonisolated(nonsending) (ScriptedServer) async throws -> Result
 ) async throws -> Result {
     let server = try await ScriptedServer.start(behaviour, unixSocketPath: unixSocketPath)
     do {

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import FoundationSubset
+public import RedlockSupport
+
 /// What a test waited for did not happen in time.
-public struct WaitTimedOut: Error, CustomStringConvertible, Sendable {
+public struct WaitTimedOut: DescribedError {
     /// How long was waited.
     public let timeout: Duration
 

@@ -2,6 +2,8 @@
 
 #if SQLite
 
+    public import RedlockSupport
+    import FoundationSubset
     public import MicroservicesCoordination
 
     /// Runs a saga of yours in memory with a fault at every point, and with every pair of faults.
@@ -85,7 +87,7 @@
     }
 
     /// A run in which a saga went wrong.
-    public struct SagaCrashStory: Error, Sendable, CustomStringConvertible {
+    public struct SagaCrashStory: DescribedError {
         /// What is wrong in the end.
         public let problem: String
         /// The calls and the faults, in their order.

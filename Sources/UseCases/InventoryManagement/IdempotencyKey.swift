@@ -26,8 +26,7 @@ public struct IdempotencyKey: Hashable, Sendable {
 extension IdempotencyKey {
     func validated() throws(StockError) -> IdempotencyKey {
         try Name(name).validate("a key")
-        // A date that never comes would never be too old. Clocks may be apart by some time.
-        guard created.timeIntervalSinceNow < 86_400, created.timeIntervalSince1970 > 0 else {
+        guard created.timeIntervalSince1970 > 0, created < .distantFuture else {
             throw StockError(.invalidArgument, "the key \(name) is dated \(created): use the date of the order")
         }
         return self

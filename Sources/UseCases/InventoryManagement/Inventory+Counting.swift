@@ -42,21 +42,23 @@ extension Inventory {
     /// }
     /// ```
     ///
-    /// - Parameter body: counts, and sets the number. It is cancelled when the lock of the count is lost.
+    /// The body counts, and sets the number. It is cancelled when the lock of the count is lost.
+    ///
     /// - Throws: ``StockError``, with `countUnderWay` if another one has begun; what the body throws; `RedlockError` with `lost` if the lock of
     ///   the count was lost.
     @discardableResult
-    public func withCount<Value: Sendable>(
+    public func withCount<Value>(
         of sku: String,
         at location: String,
-        _ body: @Sendable (StockCount) async throws -> Value
+        isolation: isolated (any Actor)? = #isolation,
+        _ body: nonisolated(nonsending) (StockCount) async throws -> Value
     ) async throws -> Value {
         guard let redlock else {
             throw StockError(.invalidArgument, "counts need an inventory with a lock client")
         }
         var (result, hasBegun) = (Value?.none, false)
         do {
-            let options = LockOptions(ttl: configuration.lockTTL, wait: .never)
+            let options = LockOptions(ttl: configuration.lockTTL, wait: .never).forModule
             // Else the article c at a/b would have the lock of b/c at a.
             let place = location.replacing("%", with: "%25").replacing("/", with: "%2F")
             return try await redlock.withLock("\(name)/count/\(place)/\(sku)", options: options) { lease in

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import FencedStorage
+import FoundationSubset
 import Redlock
 
 // MARK: For buyers
@@ -81,6 +82,12 @@ extension Inventory {
         return try sale.get()
     }
 
+    /// Sells the units that were reserved with a key, as the form that takes its name does.
+    @discardableResult
+    public func commit(_ key: IdempotencyKey, lines: [StockLine]? = nil, takesAgain: Bool = true) async throws -> Hold {
+        try await commit(key.name, lines: lines, takesAgain: takesAgain)
+    }
+
     /// Makes a hold of its own of some units, for a buyer who pays for them first.
     ///
     /// - Parameters:
@@ -95,12 +102,28 @@ extension Inventory {
         }
     }
 
-    /// Gives the units of a hold back, as the buyer does not want them.
+    /// Gives the units of a hold back.
     ///
-    /// - Throws: ``StockError``, with `holdEnded` if they were sold.
+    /// If the key has no hold, this returns an empty one, and a later reservation under the key fails with `holdEnded`. So it is a
+    /// safe compensation for a reservation that was refused, or is still in flight.
+    ///
+    /// - Throws: ``StockError``, with `holdEnded` if the units were sold.
     @discardableResult
     public func release(_ key: String) async throws -> Hold {
-        try await desk.decide(StockNeeds(holds: [Name(key)])) { book throws(StockError) in try book.release(key) }
+        try await desk.decide(StockNeeds(holds: [Name(key)])) { book throws(StockError) in
+            try book.releaseOrBlock(IdempotencyKey(key, created: book.now.date))
+        }
+    }
+
+    /// Gives back the units that were reserved with a key.
+    ///
+    /// - Throws: ``StockError``, with `holdEnded` if the units were sold, and `keyTooOld` if the hold may have been purged.
+    @discardableResult
+    public func release(_ key: IdempotencyKey) async throws -> Hold {
+        let key: IdempotencyKey = try key.validated()
+        return try await desk.decide(StockNeeds(holds: [Name(key.name)])) { book throws(StockError) in
+            try book.releaseOrBlock(key)
+        }
     }
 
     /// Takes back units that were sold.

@@ -32,7 +32,7 @@ extension Inventory {
         size: Int,
         ahead: (@Sendable (Int) -> Void)? = nil,
         isolation: isolated (any Actor)? = #isolation,
-        _ body: () async throws -> Value
+        _ body: nonisolated(nonsending) () async throws -> Value
     ) async throws -> Value {
         try Name(room).validate("a waiting room")
         guard size > 0 else {

@@ -45,6 +45,12 @@ public struct StockError: CodedError, Hashable {
 
     /// The kind of error.
     public let code: Code
+
+    /// Whether a retry can help.
+    public var isTransient: Bool {
+        [.storeUnavailable, .outcomeUnknown, .locksUnavailable, .countUnderWay].contains(code)
+    }
+
     /// What happened, and what to do.
     public let message: String
     /// What there is too little of, by article; empty for other errors.

@@ -34,6 +34,10 @@ public struct ElectionError: CodedError, Hashable {
 
     /// The kind of error.
     public let code: Code
+
+    /// Whether a retry can help.
+    public var isTransient: Bool { [.resigned, .handedOver, .notEligible, .termEnds, .outOfTouch].contains(code) }
+
     /// What happened, and what to do, without the nodes' reasons.
     public let message: String
     /// What each node answered, or why it did not, where nodes were asked.

@@ -27,7 +27,7 @@ extension LeaderElector {
             wait: .never,
             label: candidate.identity,
             note: identity
-        )
+        ).forModule
         do {
             // It stands until the successor leads: should another come first, that one hands over as well.
             try await redlock.withLock(names.handover, options: request) { _ in

@@ -33,7 +33,7 @@ extension LeaderElector {
             ttl: configuration.leaseDuration,
             label: candidate.identity,
             note: note.text
-        )
+        ).forModule
         options.stallMonitor = makeStallMonitor()
         while !Task.isCancelled {
             await options.stallMonitor?.waitForProgress()
@@ -174,7 +174,7 @@ extension LeaderElector {
             allowsHandOver: false,
             priority: priority,
             recordedGrants: Self.termsInHistory
-        )
+        ).forModule
         options.stallMonitor = makeStallMonitor()
         await options.stallMonitor?.waitForProgress()
         return options

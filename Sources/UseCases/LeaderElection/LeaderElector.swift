@@ -138,21 +138,39 @@ public final class LeaderElector: Sendable {
 
     /// Campaigns, leads, and campaigns again after each term, until the task is cancelled.
     ///
-    /// A term that is lost, handed over, or ended by `resign()`, a step that did not fit into it, and an outage of the nodes are
-    /// logged and followed by another campaign.
+    /// It campaigns again after a term that was lost, handed over or resigned, and after a transient error of the nodes or the body,
+    /// such as a database outage; see `RetryableError`. While the body keeps failing, the pause doubles up to the lease duration.
     ///
     /// - Parameter body: what to do as the leader. If it returns, the term ends, and others have the retry period to win the
     ///   next one. It must end when its task is cancelled.
-    /// - Throws: what the body throws, which ends the term and the campaigns, unless it is one of the ends above;
-    ///   `RedlockError` where trying again cannot help; ``ElectionError`` with `campaignsAlready`; `CancellationError`.
+    /// - Throws: errors of the body or the client that are not transient; ``ElectionError`` with `campaignsAlready`;
+    ///   `CancellationError`.
     public func run(_ body: @escaping @Sendable (Term) async throws -> Void) async throws {
         try beginCampaigning()
         defer { endCampaigning() }
+        let outage: OutageLog = OutageLog(of: "the leader's work", logger)
+        var backoff: Duration = .zero
         while true {
+            let start: ContinuousClock.Instant = runtime.now()
+            var failure: (any Error)?
             do {
                 try await campaign(body)
-            } catch let error where mayCampaignAgain(after: error) {
+            } catch let error where isAboutElection(error) && mayCampaignAgain(after: error) {
                 logger.notice("campaign again", metadata: ["reason": "\(error)"])
+            } catch let error where mayCampaignAgain(after: error) {
+                failure = error
+            }
+            if failure == nil || runtime.now() - start > configuration.leaseDuration {
+                outage.succeeded()
+                backoff = .zero
+            }
+            if let failure {
+                outage.failed(failure)
+                try await runtime.sleep(for: backoff)
+                backoff = min(
+                    backoff * 2 + configuration.retryPeriod,
+                    configuration.leaseDuration - configuration.retryPeriod
+                )
             }
             repeat { try await pause() } while try await isOutOfTouch()
         }
@@ -162,19 +180,47 @@ public final class LeaderElector: Sendable {
     ///
     /// An elector campaigns once at a time: neither this nor `run` is called while one of them is under way.
     ///
-    /// - Parameter body: what to do as the leader; it is given the term. It must end when its task is cancelled: it is by the
-    ///   renew deadline if the term could not be renewed, and when the candidate resigns. This waits for it without bound.
+    /// - Parameters:
+    ///   - isolation: the actor of the caller, on which the body runs; keep the default.
+    ///   - body: what to do as the leader; it is given the term. It must end when its task is cancelled: it is by the
+    ///     renew deadline if the term could not be renewed, and when the candidate resigns. This waits for it without bound.
     /// - Returns: what the body returned.
     /// - Throws: what the body throws; ``ElectionError`` with `resigned`, `handedOver` or `notEligible` if the term was ended by
     ///   that, and with `campaignsAlready`; `RedlockError` with `lost` if the term was lost, whatever the body returned, and with
     ///   `quorumUnavailable` if too few nodes answer; `CancellationError`.
     @discardableResult
-    public func withLeadership<Result: Sendable>(
-        _ body: @escaping @Sendable (Term) async throws -> Result
+    public func withLeadership<Result>(
+        isolation: isolated (any Actor)? = #isolation,
+        _ body: nonisolated(nonsending) (Term) async throws -> Result
     ) async throws -> Result {
         try beginCampaigning()
         defer { endCampaigning() }
-        return try await campaign(body)
+        var result: Result?
+        try await campaign(borrowing: { term in
+            // The capture isolates this closure, which a child task calls, to the caller's actor.
+            _ = isolation
+            result = try await body(term)
+        })
+        guard let result else { preconditionFailure("a body that did not throw has returned a result") }
+        return result
+    }
+
+    /// `@unchecked Sendable`: one child task calls the body while the caller waits.
+    private final class BorrowedBody: @unchecked Sendable {
+        var call: ((Term) async throws -> Void)?
+    }
+
+    private func campaign(isolation: isolated (any Actor)? = #isolation, borrowing body: (Term) async throws -> Void)
+        async throws
+    {
+        try await withoutActuallyEscaping(body) { body in
+            _ = isolation
+            let borrowed: BorrowedBody = BorrowedBody()
+            borrowed.call = body
+            // A child task can release what it has captured after it has finished.
+            defer { borrowed.call = nil }
+            try await campaign { try await borrowed.call?($0) }
+        }
     }
 
     /// Ends the term under way, if there is one: what leads is cancelled, and the lock is released when it has returned.
@@ -194,14 +240,11 @@ public final class LeaderElector: Sendable {
         return true
     }
 
-    /// Whether what a campaign or a term ended with is followed by another campaign, as ``run(_:)`` has it: the end of the
-    /// term, and an outage of the nodes; not what befell a lock of another name, which what leads wanted.
-    public func mayCampaignAgain(after error: any Error) -> Bool {
-        switch error {
-        case let error as RedlockError: error.resource == name && (error.code == .lost || error.code.isOutage)
-        case let error as ElectionError: [.resigned, .handedOver, .notEligible, .termEnds].contains(error.code)
-        default: false
-        }
+    /// Whether ``run(_:)`` campaigns again after an error: after the end of a term, and after any transient error.
+    public func mayCampaignAgain(after error: any Error) -> Bool { (error as? any RetryableError)?.isTransient == true }
+
+    private func isAboutElection(_ error: any Error) -> Bool {
+        error is ElectionError || (error as? RedlockError)?.resource == name
     }
 
     /// Waits as long as candidates wait between two campaigns.

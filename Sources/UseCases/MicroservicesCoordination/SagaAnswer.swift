@@ -58,11 +58,10 @@ public struct SagaAnswers: Hashable, Sendable, CustomStringConvertible {
     ///   compensation that lacks the answer of its own action is repeated after an inquiry.
     public func value<Value: Decodable>(of step: String, as type: Value.Type = Value.self) throws(SagaError) -> Value {
         guard let answer = byStep[step] else { throw .noAnswer(of: step) }
-        return try SagaJSON.value(type, of: answer.json, Self.subject(step))
+        do { return try SagaJSON.value(type, of: answer.json, "the answer of \(step)") } catch {
+            throw SagaError(error.code, error.message, event: step)
+        }
     }
-
-    /// Stored in the reason of a stuck step, where a corrected signal finds it.
-    static func subject(_ step: String) -> String { "the answer of \(step)" }
 }
 
 /// Inputs and answers as texts.

@@ -46,4 +46,6 @@ extension SagaError {
     public static var notCancellable: Code { .notCancellable }
     /// Matches ``Code/notWaiting``.
     public static var notWaiting: Code { .notWaiting }
+    /// Matches ``Code/markLost``.
+    public static var markLost: Code { .markLost }
 }

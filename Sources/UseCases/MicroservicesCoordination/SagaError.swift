@@ -52,12 +52,22 @@ public struct SagaError: CodedError, Hashable {
         case notCancellable
         /// The saga has stopped waiting for the event.
         case notWaiting
+        /// A mark has expired before the saga could hold it, and another saga has marked the resource since.
+        case markLost
     }
 
     /// The kind of error.
     public let code: Code
+
+    /// Whether a retry can help.
+    public var isTransient: Bool { [.storeUnavailable, .outcomeUnknown, .unanswered].contains(code) }
+
     /// What happened, and what to do.
     public let message: String
+    /// For `undecodable` and `invalidArgument`: the event, or other step, whose answer cannot be used.
+    public let event: String?
+    /// The step whose answer the log lacks.
+    var unansweredStep: String?
     /// The delay that the participant has requested before the next attempt.
     package var retryAfter: Duration?
 
@@ -65,8 +75,8 @@ public struct SagaError: CodedError, Hashable {
     public var description: String { message }
 
     /// An error; for a transport of your own, which carries the errors of a barrier back to the coordinator.
-    public init(_ code: Code, _ message: String) {
-        (self.code, self.message) = (code, message)
+    public init(_ code: Code, _ message: String, event: String? = nil) {
+        (self.code, self.message, self.event) = (code, message, event)
     }
 
     static func unknownSaga(_ id: SagaID) -> SagaError {
@@ -74,7 +84,12 @@ public struct SagaError: CodedError, Hashable {
     }
 
     static func noAnswer(of step: String) -> SagaError {
-        SagaError(.undecodable, "the log has no answer of \(step): only earlier stages have one for certain")
+        var error = SagaError(
+            .undecodable,
+            "the log has no answer of \(step): only earlier stages have one for certain"
+        )
+        error.unansweredStep = step
+        return error
     }
 
     static func tooOld(_ id: SagaID) -> SagaError {

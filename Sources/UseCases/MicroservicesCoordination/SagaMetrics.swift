@@ -19,8 +19,9 @@ enum SagaMetrics {
         _ = staleRefusals(version)
     }
 
-    static func logged(_ saga: Saga) {
-        if saga.activeSteps.isEmpty { results(saga.plan.version, saga.state).increment() }
+    static func logged(_ saga: Saga, after former: SagaState) {
+        let state: SagaState = saga.state
+        if state != former, state.isFinal || state == .stuck { results(saga.plan.version, state).increment() }
     }
 
     static func refusedAsStale(_ version: SagaVersion) { staleRefusals(version).increment() }

@@ -57,6 +57,12 @@ public struct PoolError: CodedError, Hashable {
 
     /// The kind of error.
     public let code: Code
+
+    /// Whether a retry can help.
+    public var isTransient: Bool {
+        [.storeUnavailable, .outcomeUnknown, .timedOut, .gateUnavailable, .revoked].contains(code)
+    }
+
     /// What happened, and what to do.
     public let message: String
 

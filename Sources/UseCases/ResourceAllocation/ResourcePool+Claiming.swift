@@ -13,9 +13,13 @@ extension ResourcePool {
     package static func withOuterClaims<Value>(
         _ claims: [String],
         isolation: isolated (any Actor)? = #isolation,
-        _ body: () async throws -> Value
+        _ body: nonisolated(nonsending) () async throws -> Value
     ) async rethrows -> Value {
-        try await $outerClaims.withValue(claims, operation: body)
+        try await $outerClaims.withValue(claims) {
+            // The capture keeps the body on the caller's actor.
+            _ = isolation
+            return try await body()
+        }
     }
 
     /// Runs the body with units of the pool, and gives them back.
@@ -42,7 +46,7 @@ extension ResourcePool {
         priority: Int = 0,
         wait: WaitPolicy = .forever,
         isolation: isolated (any Actor)? = #isolation,
-        _ body: (UnitClaim) async throws -> Value
+        _ body: nonisolated(nonsending) (UnitClaim) async throws -> Value
     ) async throws -> Value {
         let record = try newClaim(request, named: name, label: label, priority: priority)
         try register.open(record.name)
@@ -87,7 +91,7 @@ extension ResourcePool {
     public func withPort<Value>(
         wait: WaitPolicy = .forever,
         isolation: isolated (any Actor)? = #isolation,
-        _ body: (Int) async throws -> Value
+        _ body: nonisolated(nonsending) (Int) async throws -> Value
     ) async throws -> Value {
         try await withClaim(UnitRequest("port"), wait: wait) { claim in
             guard case .port(let number)? = claim.units.first?.definition.protection else {

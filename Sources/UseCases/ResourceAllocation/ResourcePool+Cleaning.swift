@@ -2,7 +2,7 @@
 
 import FencedStorage
 import Logging
-import Redlock
+package import Redlock
 public import ServiceLifecycle
 
 /// Cleans the units of one kind that their last holders did not leave clean.
@@ -23,13 +23,22 @@ public struct UnitCleaner: Service {
     /// Renewals stop if no task of the process progresses for this time; ``timeLimit`` applies unless it is positive.
     public var stallTimeout: Duration?
 
-    /// Cleans until the task is cancelled, or the service or its client shuts down; what is being cleaned then is taken not to be clean.
+    /// Cleans until the graceful shutdown of the application, which lets the cleanings in progress finish.
+    ///
+    /// If the task is cancelled, or the client shuts down, their units stay unclean.
     public func run() async throws {
-        await cancelWhenGracefulShutdown { await cleanAll() }
+        let isDraining: AtomicFlag = AtomicFlag()
+        await withGracefulShutdownHandler {
+            await cleanAll(until: isDraining)
+        } onGracefulShutdown: {
+            isDraining.set()
+            pool.register.looks.tell(())
+        }
     }
 
-    /// Does what ``run()`` does, until the task is cancelled.
-    package func cleanAll() async {
+    /// Does what ``run()`` does, outside of a service group.
+    package func cleanAll(until isDraining: AtomicFlag = AtomicFlag()) async {
+        let outage: OutageLog = OutageLog(of: "the cleaner for \(kind)", pool.logger)
         pool.register.addObserver()
         defer { pool.register.removeObserver() }
         pool.register.countCleaner(of: kind, by: 1)
@@ -37,26 +46,28 @@ public struct UnitCleaner: Service {
         pool.monitor.start()
         await withDiscardingTaskGroup { group in
             for _ in 0..<count {
-                group.addTask(executorPreference: pool.runtime.executor) { await cleanOneByOne() }
+                group.addTask(executorPreference: pool.runtime.executor) {
+                    await cleanOneByOne(until: isDraining, outage)
+                }
             }
         }
     }
 
-    private func cleanOneByOne() async {
+    private func cleanOneByOne(until isDraining: AtomicFlag, _ outage: OutageLog) async {
         let looks = pool.register.looks.listen(keepingNewest: 1)
         await pool.monitor.look()
+        if isDraining.isSet { return }
         for await _ in looks {
             do {
-                while try await cleanOne() {}
+                while !isDraining.isSet, try await cleanOne() { outage.succeeded() }
+                if isDraining.isSet { return }
             } catch is CancellationError {
                 return
             } catch let error as RedlockError where error.code == .clientShutDown {
                 return
             } catch {
-                pool.logger.warning(
-                    "units could not be cleaned; retrying in a second",
-                    metadata: ["kind": "\(kind)", "reason": "\(error)"]
-                )
+                outage.failed(error)
+                if isDraining.isSet { return }
                 try? await pool.runtime.sleep(for: .seconds(1))
             }
         }

@@ -14,7 +14,7 @@ extension ResourcePool {
             wait: wait,
             label: claim.label,
             note: (configuration.note.map { $0 + "; " } ?? "") + desk.lockNote
-        )
+        ).forModule
     }
 
     /// Runs the body with units that are kept for the claim, or seem to be free.
@@ -27,7 +27,7 @@ extension ResourcePool {
         since asked: ContinuousClock.Instant,
         by deadline: ContinuousClock.Instant?,
         isolation: isolated (any Actor)? = #isolation,
-        _ body: (UnitClaim) async throws -> Value
+        _ body: nonisolated(nonsending) (UnitClaim) async throws -> Value
     ) async throws -> Value? {
         // Without a limit, only a claim with a place to lose outlasts an outage.
         let hasQueued: Bool = runtime.now() - asked > .seconds(5)
@@ -140,12 +140,12 @@ extension ResourcePool {
 
     private func run<Value>(
         isolation: isolated (any Actor)? = #isolation,
-        _ body: (UnitClaim) async throws -> Value,
+        _ body: nonisolated(nonsending) (UnitClaim) async throws -> Value,
         with claim: UnitClaim
     ) async throws -> Value {
         defer { register.remove(claim) }
         do {
-            let value = try await Self.$outerClaims.withValue(Self.outerClaims + [claim.name]) { try await body(claim) }
+            let value = try await Self.withOuterClaims(Self.outerClaims + [claim.name]) { try await body(claim) }
             try await claim.drain()
             await giveBackPatiently(claim)
             return value

@@ -107,6 +107,7 @@ public final class ResourcePool: Sendable {
             redlock: redlock,
             configuration: configuration,
             logger: logger,
+            outage: OutageLog(of: "the pool's store", logger),
             cleanup: PeriodicCleanup(of: "old pool records", every: .seconds(900), redlock.runtime, logger)
         )
         try await PoolError.translating { try await database.migrate(Self.schema) }

@@ -6,6 +6,7 @@
     public import MicroservicesCoordination
     import NIOCore
     import NIOHTTP1
+    import Redlock
     import Tracing
     import FoundationSubset
 
@@ -76,6 +77,9 @@
             if client.tracer == nil || client.tracer is NoOpTracer {
                 InstrumentationSystem.instrument.inject(.current ?? .topLevel, into: &request.headers, using: Headers())
             }
+            // A refusal needs no compensation, whether or not the participant has the barrier that its contract requires.
+            var isRefused: Bool = false
+            defer { if !isRefused { SagaCall.barrierUse.get()?.set() } }
             let response: HTTPClientResponse = try await client.execute(request, deadline: .distantFuture)
             guard response.history.allSatisfy({ $0.request.method == request.method }) else {
                 throw SagaError(
@@ -84,6 +88,7 @@
                 )
             }
             let reply: SagaReply = try await reply(in: response)
+            isRefused = reply.result == SagaReply.refused
             guard reply.isUnproven, acceptsEmptyReplies else { return try reply.outcome(from: name) }
             return BarrierOutcome(.performed)
         }
@@ -112,7 +117,8 @@
                 result: result,
                 body: body,
                 retryAfterMilliseconds: pause,
-                hasMarks: response.headers.first(name: SagaHeader.marks.rawValue) == "true"
+                hasMarks: response.headers.first(name: SagaHeader.marks.rawValue) == "true",
+                event: response.headers.first(name: SagaHeader.event.rawValue)
             )
         }
     }

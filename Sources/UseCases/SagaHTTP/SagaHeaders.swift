@@ -20,6 +20,8 @@
         case retryAfter = "Saga-Retry-After"
         /// In a response: `true` if the step has marks.
         case marks = "Saga-Marks"
+        /// In a response: the event whose payload cannot be used.
+        case event = "Saga-Event"
     }
 
     extension SagaCall {

@@ -79,6 +79,7 @@
             var headers: HTTPFields = [.contentType: "\(contentType); charset=utf-8"]
             headers[SagaHeader.result.fieldName] = result
             headers[SagaHeader.marks.fieldName] = hasMarks ? "true" : nil
+            headers[SagaHeader.event.fieldName] = event
             headers[SagaHeader.retryAfter.fieldName] = retryAfterMilliseconds.map { "\($0)" }
             return Response(
                 status: .init(code: status),

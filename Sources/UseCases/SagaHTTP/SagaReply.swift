@@ -16,11 +16,12 @@
         let body: String
         var retryAfterMilliseconds: Int64?
         var hasMarks: Bool = false
+        var event: String?
 
         /// Whether this is an empty success that a proxy may have sent; not 202, which promises no result.
         var isUnproven: Bool { result == nil && [200, 201].contains(status) && body.allSatisfy(\.isWhitespace) }
 
-        private static let (refused, postponed) = ("refused", "postponed")
+        static let (refused, postponed) = ("refused", "postponed")
     }
 
     extension SagaReply {
@@ -48,13 +49,13 @@
                 let status =
                     switch error.code {
                     case .invalidArgument, .undecodable: 400
-                    case .blockedByCompensation, .staleCoordinator: 409
+                    case .blockedByCompensation, .staleCoordinator, .markLost: 409
                     case .tooOld: 410
                     case .tooLarge: 413
                     case .storeUnavailable, .outcomeUnknown, .unanswered: 503
                     default: 500
                     }
-                self.init(status: status, result: error.code.rawValue, body: error.message)
+                self.init(status: status, result: error.code.rawValue, body: error.message, event: error.event)
             default: return nil
             }
         }
@@ -63,7 +64,7 @@
         func outcome(from participant: String) throws -> BarrierOutcome {
             let isBodyEmpty: Bool = body.allSatisfy(\.isWhitespace)
             func failure(_ code: SagaError.Code, _ message: String) -> SagaError {
-                var error: SagaError = SagaError(code, message)
+                var error: SagaError = SagaError(code, message, event: event)
                 error.retryAfter = retryAfterMilliseconds.map { .milliseconds($0) }
                 return error
             }

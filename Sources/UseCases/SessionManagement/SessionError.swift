@@ -55,6 +55,12 @@ public struct SessionError: CodedError, Hashable {
 
     /// The kind of error.
     public let code: Code
+
+    /// Whether a retry can help.
+    public var isTransient: Bool {
+        [.storeUnavailable, .outcomeUnknown, .locksUnavailable, .busy, .conflict, .stale].contains(code)
+    }
+
     /// What happened, and what to do.
     ///
     /// It may name values, routes and servers: it is for operators, not for visitors.

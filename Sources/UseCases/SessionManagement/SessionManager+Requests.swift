@@ -13,7 +13,7 @@ extension SessionManager {
     ///   - access: what the handler does with the session.
     ///   - route: what operators know the handler by, in errors, logs and metrics: one of a few texts.
     ///   - isolation: the actor that the caller runs on.
-    ///   - handler: the work. Its changes are kept when it returns, and not if it throws.
+    ///   - handler: the work. Its changes are kept when it returns, and only a sign-out if it throws.
     /// - Returns: what the handler returned, once its changes are kept.
     /// - Throws: ``SessionError``, and what the handler throws.
     public func withSession<Value>(
@@ -21,11 +21,13 @@ extension SessionManager {
         access: SessionAccess = .merge,
         route: String = "",
         isolation: isolated (any Actor)? = #isolation,
-        _ handler: (Session) async throws -> Value
+        _ handler: nonisolated(nonsending) (Session) async throws -> Value
     ) async throws -> SessionResult<Value> {
         SessionMetrics.register(route)
         do {
             return try await withSpan("redlock.session") { span in
+                // The capture keeps the handler on the caller's actor.
+                _ = isolation
                 span.attributes["redlock.session.route"] = route
                 let secrets = try configuration.cookie.secrets(in: cookieHeaders)
                 return try await run(secrets, access, route, handler)
@@ -42,7 +44,7 @@ extension SessionManager {
         _ access: SessionAccess,
         _ route: String,
         isolation: isolated (any Actor)? = #isolation,
-        _ handler: (Session) async throws -> Value
+        _ handler: nonisolated(nonsending) (Session) async throws -> Value
     ) async throws -> SessionResult<Value> {
         var attempt = 1
         while true {
@@ -78,16 +80,32 @@ extension SessionManager {
     private func runHandler<Value>(
         with session: Session,
         isolation: isolated (any Actor)? = #isolation,
-        _ handler: (Session) async throws -> Value
+        _ handler: nonisolated(nonsending) (Session) async throws -> Value
     ) async throws -> SessionResult<Value> {
         let result: Result<SessionResult<Value>, any Error>
         do {
             result = try await .success(SessionResult(value: handler(session), setCookieHeaders: save(session)))
         } catch {
-            result = .failure(error)
+            result = .failure(await saveSignOut(of: session) ?? error)
         }
         await session.state.withLock { $0.unlock.take() }?()
         return try result.get()
+    }
+
+    /// Saves the sign-out of a handler that has thrown, also if its request was cancelled.
+    ///
+    /// - Returns: why that failed; the caller must not take the session for ended then.
+    private func saveSignOut(of session: Session) async -> (any Error)? {
+        let isNeeded: Bool = session.state.withLock { state in
+            guard case .notBegun = state.saving, state.signOutCount > 0 else { return false }
+            state.rollBack(to: SessionChanges(), signOutCount: 0)
+            return true
+        }
+        guard isNeeded else { return nil }
+        do { _ = try await Task(executorPreference: runtime.executor) { try await self.save(session) }.value } catch {
+            return error
+        }
+        return nil
     }
 
     // MARK: Alone
@@ -103,7 +121,7 @@ extension SessionManager {
         _ found: FoundSession,
         _ turn: Turn,
         isolation: isolated (any Actor)? = #isolation,
-        _ body: (FoundSession, Lease<Fenced>) async throws -> Value
+        _ body: nonisolated(nonsending) (FoundSession, Lease<Fenced>) async throws -> Value
     ) async throws -> Value {
         guard let redlock else {
             throw SessionError(
@@ -154,7 +172,7 @@ extension SessionManager {
             // A note has 256 bytes at most.
             note: turn.route.isEmpty ? nil : String(turn.route.unicodeScalars.prefix(64)),
             isFair: true
-        )
+        ).forModule
     }
 
     private func refusal(_ error: RedlockError, _ turn: Turn) -> SessionError {

@@ -41,6 +41,9 @@ public struct ScheduleError: CodedError, Hashable {
     /// The kind of error.
     public let code: Code
 
+    /// Whether a retry can help.
+    public var isTransient: Bool { false }
+
     /// What is wrong, and what to write instead.
     public let message: String
 

@@ -29,6 +29,8 @@
             /// What the barriers have made of the calls.
             var calls: [String: Int] = [:]
             var faults: [String] = []
+            /// From the start of each instant saga to its result.
+            var latencies: [Duration] = []
 
             func count(_ rules: SagaAudit.Rule...) -> Int { audit.findings.count { rules.contains($0.rule) } }
         }
@@ -42,6 +44,8 @@
         var deploy: Duration?
         /// That of most sagas.
         var deadline = Duration.seconds(600)
+        /// From when on instant sagas are timed, beside slow ones.
+        var probing: Duration?
 
         private static let (accountCount, firstBalance) = (200, 2_000)
 
@@ -66,9 +70,10 @@
                 }
 
                 async let cancelled = startSagas(plan, in: log)
+                async let latencies = probe(log)
                 async let faultsOfBanks: Void = banks.inject(bankFaults)
                 try await coordinators.inject(coordinatorFaults)
-                (outcome.audit.cancelled, _) = try await (cancelled, faultsOfBanks)
+                (outcome.audit.cancelled, outcome.latencies, _) = try await (cancelled, latencies, faultsOfBanks)
                 let calm = ContinuousClock.now
                 while try await !log.sagas(in: [.running, .compensating], limit: 1).isEmpty, .now < calm + .seconds(60)
                 {
@@ -83,9 +88,27 @@
             return outcome
         }
 
+        private func probe(_ log: SagaLog) async throws -> [Duration] {
+            guard let probing else { return [] }
+            let (definition, began) = (try BankPlan.probe(), ContinuousClock.now)
+            return try await withThrowingTaskGroup(of: Duration.self) { group in
+                for number in 0..<Int((length - probing) / .milliseconds(50)) {
+                    try await Task.sleep(until: began + probing + .milliseconds(50 * number))
+                    group.addTask {
+                        if number.isMultiple(of: 2) { try await log.start(definition, id: SagaID(), 2_500) }
+                        let (id, start) = (SagaID(), ContinuousClock.now)
+                        try await log.start(definition, id: id, 0)
+                        _ = try await log.result(of: id)
+                        return .now - start
+                    }
+                }
+                return try await group.reduce(into: []) { $0.append($1) }
+            }
+        }
+
         private func prepare(_ site: TrialSite) async throws -> BankPlan {
             var plan = plan
-            (plan.nodes, plan.log) = (site.redis.urls, site.postgreSQL.url)
+            (plan.nodes, plan.log, plan.hasProbes) = (site.redis.urls, site.postgreSQL.url, probing != nil)
             plan.databases = try [
                 site.postgreSQL.newDatabase("first"), site.postgreSQL.newDatabase("second"),
                 site.folder.appending(path: "third.db").path,
@@ -94,6 +117,7 @@
             for bank in 0..<3 {
                 try await plan.database(ofBank: bank).write { transaction in
                     try SagaEffect.createTable(in: transaction)
+                    try transaction.run("CREATE TABLE bookings (name text PRIMARY KEY, state text NOT NULL)")
                     try transaction.run("CREATE TABLE accounts (id bigint PRIMARY KEY, cents bigint NOT NULL)")
                     for account in stride(from: bank, to: Self.accountCount, by: 3) {
                         try transaction.run("INSERT INTO accounts VALUES (\(account), \(Self.firstBalance))")
@@ -149,7 +173,7 @@
                     outcome.missingCents -= try row.get("cents", as: Int.self)
                 }
             }
-            outcome.sagas = try await log.sagas(limit: .max)
+            outcome.sagas = try await log.sagas(limit: .max).filter { $0.version.name == "transfer" }
             for saga in outcome.sagas {
                 let timeline = try await log.timeline(of: saga.id)
                 outcome.audit.judge(saga, timeline)

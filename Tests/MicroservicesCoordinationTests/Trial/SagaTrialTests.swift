@@ -11,7 +11,7 @@
     import Testing
     import TrialSupport
 
-    /// Sagas in real processes: 40 s, or 17 minutes with `REDLOCK_SAGA_TRIAL=full`.
+    /// Sagas in real processes: 40 s, or 22 minutes with `REDLOCK_SAGA_TRIAL=full`.
     @Suite(.serialized)
     struct SagaTrialTests {
         private static let isFull = isFullTrial("REDLOCK_SAGA_TRIAL")
@@ -77,6 +77,42 @@
                 outcome.timeToSettle < .seconds(30)
             )
             #expect(outcome.audit.findings.isEmpty)
+        }
+
+        @Test(.enabled(if: isFull), arguments: [true, false])
+        func deploysDelayNoNewSaga(hasBarriers: Bool) async throws {
+            var trial = SagaTrial(sagaCount: 1_000, length: .seconds(120))
+            (trial.plan.hasBarriers, trial.deploy, trial.probing) = (hasBarriers, .seconds(84), .seconds(80))
+            let kills = (1...7).map { (TrialFault.kill, Duration.seconds(8 * $0), $0) }
+            let deploys = (0..<8).map { (TrialFault.deploy(edition: 2), Duration.seconds(82 + 4.5 * Double($0)), $0) }
+            let outages = [
+                (TrialFault.loseNode(.seconds(10)), Duration.seconds(20), 0), (.crashStores, .seconds(44), 0),
+            ]
+            trial.coordinatorFaults = TrialPlan(
+                repeated: [],
+                single: kills + outages + deploys,
+                over: trial.length,
+                seed: 1
+            )
+            trial.bankFaults = TrialPlan([(.kill, 4)], over: .seconds(70), seed: 2)
+            let outcome = try await trial.run()
+
+            var report = TrialReport("deploys \(hasBarriers ? "with" : "without") barriers")
+            defer { report.print() }
+            func expectNone(_ name: String, _ count: Int) { report.expect(name, "0", "\(count)", count == 0) }
+            report.tell("faults", outcome.faults.joined(separator: ", "))
+            report.tell("calls", "\(outcome.calls)")
+            report.tell("compensated", "\(outcome.sagas.count { $0.state == .compensated })")
+            expectNone("stuck or open", trial.sagaCount - outcome.sagas.count(where: \.state.isFinal))
+            expectNone("cents missing", outcome.missingCents)
+            // Only a barrier checks tokens.
+            expectNone("findings", outcome.audit.findings.count { hasBarriers || $0.rule != .staleEffect })
+            report.expect(
+                "instant sagas, p99",
+                "< 1 s",
+                outcome.latencies.summary,
+                outcome.latencies.percentile(99) < .seconds(1)
+            )
         }
 
         @Test(.enabled(if: isFull))

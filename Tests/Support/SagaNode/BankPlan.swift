@@ -6,6 +6,7 @@
     package import MicroservicesCoordination
     import AsyncHTTPClient
     import NIOCore
+    import Redlock
     import SagaHTTP
 
     /// Money that goes from one account to another.
@@ -41,6 +42,10 @@
         package var numbersCalls = false
         /// Adds an event and a timer before the pivot, and has compensations read the answers of their actions.
         package var hasWaits: Bool = false
+        /// Without barriers, the banks only remember the result of each idempotency key.
+        package var hasBarriers: Bool = true
+        /// Whether the coordinators also run ``probe()``.
+        package var hasProbes: Bool = false
 
         package static let lockTTL = Duration.seconds(2)
         private static let client = HTTPClient(configuration: .init(timeout: .init(connect: .seconds(1))))
@@ -50,6 +55,12 @@
         package func database(ofBank number: Int) async throws -> any SQLDatabase {
             let place = databases[number]
             return place.hasPrefix("/") ? try await SQLiteDatabase(path: place) : try await PostgreSQLDatabase(place)
+        }
+
+        /// A saga whose only call takes as many milliseconds as its input says.
+        package static func probe() throws -> SagaDefinition<Int> {
+            let wait: SagaAction<Int> = .call("clock") { try await Task.sleep(for: .milliseconds($0.input)) }
+            return try SagaDefinition("probe", version: 1, stages: [.pivot("wait", wait)])
         }
 
         /// The second version has one step more, and takes over what is left of the first.
@@ -112,6 +123,8 @@
                 }
                 if mayBeOvertaken, saga.call.operation == .action, Int.random(in: 0..<20) == 0 {
                     send(after: longestDelay * 4)
+                    // The bank blocks the late call, so the step is compensated although it refuses.
+                    SagaCall.barrierUse.get()?.set()
                     throw SagaFailure.abort(reason: "the coordinator gives up on a call that is on its way")
                 }
                 let delay = longestDelay * Double.random(in: 0...1)

@@ -57,7 +57,7 @@ import MutationSwitch
             let coordinator = try await SagaCoordinator(
                 log,
                 redlock: redlock,
-                definitions: [plan.transfer(version: version)],
+                definitions: [plan.transfer(version: version)] + (plan.hasProbes ? [BankPlan.probe()] : []),
                 configuration: configuration,
                 logger: logger
             )
@@ -75,6 +75,7 @@ import MutationSwitch
             router.post("book") { request, context -> BarrierOutcome in
                 let (call, booking) = try await (request.sagaCall, request.decode(as: Booking.self, context: context))
                 do {
+                    guard plan.hasBarriers else { return try await bookOnce(booking, for: call, in: barrier.database) }
                     let outcome = try await barrier.carryOut(plan.numbersCalls ? numbered(call) : call) {
                         try book(booking, for: call, in: $0)
                     }
@@ -90,6 +91,40 @@ import MutationSwitch
                 configuration: .init(address: .hostname("127.0.0.1", port: plan.ports[number])),
                 logger: logger
             ).runService()
+        }
+
+        /// Books as a payment service does: a key keeps its first result, and a refund needs a charge.
+        private static func bookOnce(_ booking: Booking, for call: SagaCall, in database: any SQLDatabase) async throws
+            -> BarrierOutcome
+        {
+            let state: String = try await database.write { transaction in
+                let key: String = "\(call.saga)/\(call.step)"
+                let former: String = try transaction.rows(
+                    "INSERT INTO bookings VALUES (\(key), 'new') ON CONFLICT (name) DO UPDATE SET name = excluded.name RETURNING state"
+                )[0].get("state")
+                var state: String = former
+                switch (call.operation == .compensation, former) {
+                case (true, "new"): state = "refused"
+                case (true, "refused"): tell("refundOfRefusal")
+                case (true, "booked"), (false, "new"):
+                    try transaction.run("SAVEPOINT booking")
+                    do {
+                        _ = try book(booking, for: call, in: transaction)
+                        state = former == "new" ? "booked" : "refunded"
+                    } catch is SagaFailure {
+                        try transaction.run("ROLLBACK TO booking")
+                        tell("refused")
+                        state = "refused"
+                    }
+                default: break
+                }
+                try transaction.run("UPDATE bookings SET state = \(state) WHERE name = \(key)")
+                return state
+            }
+            guard state == "booked" || call.operation == .compensation else {
+                throw SagaFailure.abort(reason: "the bank refuses")
+            }
+            return BarrierOutcome(.performed)
         }
 
         private static let callCounts = Mutex<[String: Int]>([:])

@@ -65,6 +65,9 @@ package struct StockHoldText: View {
     package var lines: [String] { [line] }
 
     package var line: String {
+        guard !hold.lines.isEmpty else {
+            return Reporter.inOneLine("\(hold.key): no units were held; the key can no longer reserve")
+        }
         let state =
             switch hold.state {
             case .active: "held \(end)"

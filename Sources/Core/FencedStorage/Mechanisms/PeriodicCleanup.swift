@@ -6,10 +6,10 @@ import Synchronization
 
 /// Schedules a cleanup with jitter, one run at a time; a failure is logged and retried with backoff.
 package final class PeriodicCleanup: Sendable {
-    private let subject: String
+
     private let interval: Duration
     private let runtime: Runtime
-    private let logger: Logger
+    private let outage: OutageLog
     /// The due time is nil during a run.
     private let state: Mutex<(due: ContinuousClock.Instant?, retry: Retry)>
 
@@ -20,7 +20,7 @@ package final class PeriodicCleanup: Sendable {
         _ runtime: Runtime,
         _ logger: Logger
     ) {
-        (self.subject, self.interval, self.runtime, self.logger) = (subject, interval, runtime, logger)
+        (self.interval, self.runtime, outage) = (interval, runtime, OutageLog(of: "the cleanup of \(subject)", logger))
         state = Mutex(
             (runtime.now() + (startsNow ? .zero : interval), Retry(runtime, delays: .seconds(1) ... .seconds(60)))
         )
@@ -36,15 +36,14 @@ package final class PeriodicCleanup: Sendable {
         guard isDue else { return }
         do {
             try await body()
+            outage.succeeded()
             state.withLock { state in
                 state.retry.reset()
                 state.due = runtime.now() + interval * (0.9 + 0.1 * runtime.chance())
             }
         } catch {
             state.withLock { $0.due = runtime.now() + min(interval, $0.retry.nextDelay()) }
-            if !Task.isCancelled {
-                logger.warning("cleanup of \(subject) failed, and will be retried", metadata: ["reason": "\(error)"])
-            }
+            outage.failed(error)
         }
     }
 

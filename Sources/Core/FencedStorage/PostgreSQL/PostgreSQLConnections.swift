@@ -2,6 +2,7 @@
 
 #if PostgreSQL
 
+    import Logging
     import DequeModule
     import Dispatch
     import Synchronization
@@ -12,6 +13,7 @@
         private let connectionString: String
         let configuration: PostgreSQLDatabase.Configuration
         private let state = Mutex(State())
+        private let outage: OutageLog
 
         private struct State {
             var idle: IdleConnections = IdleConnections()
@@ -39,7 +41,9 @@
             case wait
         }
 
-        init(_ connectionString: String, configuration: PostgreSQLDatabase.Configuration) throws {
+        init(_ connectionString: String, configuration: PostgreSQLDatabase.Configuration, logger: Logger? = nil) throws
+        {
+            outage = OutageLog(of: "the connection to PostgreSQL", logger ?? .silent)
             precondition(configuration.maximumConnections > 0, "a guard needs a connection")
             let parsed: PostgreSQLConnectionString = PostgreSQLConnectionString(connectionString)
             try PostgreSQLSession.validate(parsed.text)
@@ -161,8 +165,11 @@
 
         private func open() async throws -> PostgreSQLConnection {
             do {
-                return try await PostgreSQLConnection(connectionString, configuration: configuration)
+                let connection = try await PostgreSQLConnection(connectionString, configuration: configuration)
+                outage.succeeded()
+                return connection
             } catch {
+                outage.failed(error)
                 // If this was the only connection, none will be given back to the waiters.
                 let refused = state.withLock { state in
                     state.openCount -= 1

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 #if PostgreSQL
+    public import Logging
     import RedlockSupport
 
     /// A PostgreSQL database, through a few connections of libpq.
@@ -77,9 +78,12 @@
         ///   - connection: where the database is, as libpq knows it: a URL or words such as `host=db user=orders`. TLS is asked
         ///     for here, with `sslmode`. A password is better kept in a password file or a service file than here.
         ///   - configuration: timeouts and more.
+        ///   - logger: receives a warning when the server cannot be reached, and a message when it is back.
         /// - Throws: ``StorageError``.
-        public init(_ connection: String, configuration: Configuration = Configuration()) async throws {
-            let connections = try PostgreSQLConnections(connection, configuration: configuration)
+        public init(_ connection: String, configuration: Configuration = Configuration(), logger: Logger? = nil)
+            async throws
+        {
+            let connections = try PostgreSQLConnections(connection, configuration: configuration, logger: logger)
             self.connections = connections
             changeHub = Self.changeHub(on: connections)
             mayMigrate = true

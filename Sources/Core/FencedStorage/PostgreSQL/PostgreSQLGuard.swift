@@ -61,7 +61,7 @@
         public func write<Result>(
             _ grant: some FencedGrant,
             isolation: isolated (any Actor)? = #isolation,
-            _ body: (PostgreSQLTransaction) async throws -> Result
+            _ body: nonisolated(nonsending) (PostgreSQLTransaction) async throws -> Result
         ) async throws -> Result {
             try grant.validate()
             let connection = try await connections.take()

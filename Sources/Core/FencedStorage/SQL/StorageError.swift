@@ -39,6 +39,10 @@ public struct StorageError: CodedError, Hashable {
 
     /// What is known of the write.
     public let code: Code
+
+    /// Whether a retry can help.
+    public var isTransient: Bool { isPassing || cause == .readOnly || cause == .tooManyConnections }
+
     /// The code of the server's error, see https://www.postgresql.org/docs/current/errcodes-appendix.html; nil where the
     /// database sent none.
     public let sqlState: String?

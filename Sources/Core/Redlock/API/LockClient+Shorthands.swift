@@ -30,7 +30,7 @@ extension LockClient {
         ttl: Duration = LockOptions().ttl,
         wait: WaitPolicy = .forever,
         isolation: isolated (any Actor)? = #isolation,
-        _ body: (Lease<Fencing>) async throws -> Result
+        _ body: nonisolated(nonsending) (Lease<Fencing>) async throws -> Result
     ) async throws -> Result {
         try await withLock(resource, options: LockOptions(ttl: ttl, wait: wait), body)
     }
@@ -122,7 +122,7 @@ extension RedlockClient {
         ttl: Duration = LockOptions().ttl,
         wait: WaitPolicy = .forever,
         isolation: isolated (any Actor)? = #isolation,
-        _ body: (Lease<Mode.Fencing>) async throws -> Result
+        _ body: nonisolated(nonsending) (Lease<Mode.Fencing>) async throws -> Result
     ) async throws -> Result {
         try await withLock(resource, mode: mode, options: LockOptions(ttl: ttl, wait: wait), body)
     }
@@ -214,7 +214,7 @@ extension RedlockClient {
         ttl: Duration = LockOptions().ttl,
         wait: WaitPolicy = .forever,
         isolation: isolated (any Actor)? = #isolation,
-        _ body: (Lease<Fenced>) async throws -> Result
+        _ body: nonisolated(nonsending) (Lease<Fenced>) async throws -> Result
     ) async throws -> Result {
         try await withLock(resources, options: LockOptions(ttl: ttl, wait: wait), body)
     }
@@ -305,7 +305,7 @@ extension RedlockClient {
         ttl: Duration = LockOptions().ttl,
         wait: WaitPolicy = .forever,
         isolation: isolated (any Actor)? = #isolation,
-        _ body: (Lease<Fenced>) async throws -> Result
+        _ body: nonisolated(nonsending) (Lease<Fenced>) async throws -> Result
     ) async throws -> Result {
         try await withSlot(of: resource, limit: limit, options: LockOptions(ttl: ttl, wait: wait), body)
     }

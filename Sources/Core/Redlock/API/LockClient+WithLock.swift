@@ -19,16 +19,44 @@ extension LockClient {
     ///   - isolation: the actor that the caller runs on; the body runs where it was written.
     ///   - body: the work; it is given the lease.
     /// - Returns: what the body returned.
-    /// - Throws: what the body threw; `RedlockError` with `lost` if the lease was lost, whatever the body returned or threw;
+    /// - Throws: what the body threw; `RedlockError` with `lost` if the lease was lost, with any error of the body as `underlyingError`;
     ///   `heldByTask` if the task runs under the lock already and ``LockOptions/isReentrant`` is not set; and what `acquire`
     ///   throws.
     public func withLock<Result>(
         _ resource: String,
         options: LockOptions = LockOptions(),
         isolation: isolated (any Actor)? = #isolation,
-        _ body: (Lease<Fencing>) async throws -> Result
+        _ body: nonisolated(nonsending) (Lease<Fencing>) async throws -> Result
     ) async throws -> Result {
         try await withLock(LockKind.exclusive(named: resource), options: options, body)
+    }
+
+    /// Runs the body under the lock if that is free, without waiting.
+    ///
+    /// - Parameters:
+    ///   - resource: the name of the lock, 1 to 512 bytes without control characters.
+    ///   - options: the TTL and more; `wait` is ignored.
+    ///   - isolation: the actor of the caller; keep the default.
+    ///   - body: the work, which receives the lease.
+    /// - Returns: the result of the body, or nil if the lock is held.
+    /// - Throws: as `withLock`, except for `timedOut`.
+    @discardableResult
+    public func withLockIfAvailable<Result>(
+        _ resource: String,
+        options: LockOptions = LockOptions(),
+        isolation: isolated (any Actor)? = #isolation,
+        _ body: nonisolated(nonsending) (Lease<Fencing>) async throws -> Result
+    ) async throws -> Result? {
+        var (options, hasBegun): (LockOptions, Bool) = (options, false)
+        options.wait = .never
+        do {
+            return try await withLock(resource, options: options) { lease in
+                hasBegun = true
+                return try await body(lease)
+            }
+        } catch let error as RedlockError where error.code == .timedOut && !hasBegun {
+            return nil
+        }
     }
 
     /// The same for any kind of lock.
@@ -39,18 +67,22 @@ extension LockClient {
         _ lock: LockKind,
         options: LockOptions,
         isolation: isolated (any Actor)? = #isolation,
-        _ body: (Lease<Kind>) async throws -> Result
+        _ body: nonisolated(nonsending) (Lease<Kind>) async throws -> Result
     ) async throws -> Result {
         let source: LeaseSource
-        if options.isReentrant, let (lease, number) = joinLeaseOfTask(for: lock, Lease<Kind>.self) {
-            source = .joined(lease, body: number)
+        if options.isReentrant, let (lease, body, turn) = joinLeaseOfTask(for: lock, Lease<Kind>.self) {
+            source = .joined(lease, body: body, turn: turn, options.wait)
         } else {
             let operation: AcquireOperation = try core.operation(lock, options, .automatic)
             operation.canceller = BodyCanceller()
             source = .acquired(operation, as: Lease<Kind>.self)
         }
         var result: Result?
-        try await core.trace(source) { result = try await body(unsafeDowncast($0, to: Lease<Kind>.self)) }
+        try await core.trace(source) { lease in
+            // The capture isolates this closure, which a child task calls, to the caller's actor.
+            _ = isolation
+            result = try await body(unsafeDowncast(lease, to: Lease<Kind>.self))
+        }
         guard let result else { preconditionFailure("a body that did not throw has returned a result") }
         return result
     }
@@ -81,7 +113,7 @@ extension LockClientCore {
         try await withoutActuallyEscaping(body) { body in
             // Mentioned so that this closure runs where the caller does.
             _ = isolation
-            let scope = BodyScope(body: body, source: source, core: self)
+            let scope = BodyScope(body: body, source: source, core: self, isInline: TaskLeases.isInInnermostBody)
             async let child: Void = scope.run()
             try await child
         }
@@ -91,7 +123,7 @@ extension LockClientCore {
 /// How a body gets its lease.
 private enum LeaseSource {
     case acquired(AcquireOperation, as: any LeaseOfAnyKind.Type)
-    case joined(any LeaseOfAnyKind, body: Int)
+    case joined(any LeaseOfAnyKind, body: Int, turn: BodyTurns.Signal?, WaitPolicy)
 }
 
 /// Carries the body into its child task.
@@ -102,21 +134,23 @@ private struct BodyScope: @unchecked Sendable {
     let body: Body
     let source: LeaseSource
     let core: LockClientCore
+    let isInline: Bool
 
     func run() async throws {
         let (lease, number): (any LeaseOfAnyKind, Int)
         switch source {
         case .acquired(let operation, let kind):
             (lease, number) = (try await core.acquire(operation, as: kind), BodyCanceller.firstBody)
-        case .joined(let outer, let body): (lease, number) = (outer, body)
+        case .joined(let outer, let body, _, _): (lease, number) = (outer, body)
         }
         defer { withExtendedLifetime(lease) {} }
         let held: HeldLease = lease.held
         held.canceller?.begin(number)
-        var leases: [(lease: any LeaseOfAnyKind, body: Int)] = TaskLeases.all
-        leases.append((lease, number))
+        var leases: [TaskLeases.Entry] = TaskLeases.all
+        leases.append(TaskLeases.Entry(lease: lease, body: number, isInline: isInline))
         var failure: (any Error)?
         do {
+            if case .joined(_, _, let turn?, let wait) = source { try await core.awaitTurn(turn, of: held, wait) }
             try await TaskLeases.$all.withValue(leases) { try await body(lease) }
         } catch {
             failure = error
@@ -124,7 +158,20 @@ private struct BodyScope: @unchecked Sendable {
         // Expiry counts only until the release, and the release itself can detect a loss.
         let wasLost: Bool = held.isLost
         if held.canceller?.end(number) == true { await held.release(endsBody: true) }
-        if wasLost || held.state.withLock({ $0.releaseOutcome }) == .lost { throw held.lossError() }
+        if wasLost || held.state.withLock({ $0.releaseOutcome }) == .lost { throw held.lossError().wrapping(failure) }
         if let failure { throw failure }
+    }
+}
+
+extension RedlockError {
+    /// Attaches the error of a body, unless that only reports this loss.
+    fileprivate func wrapping(_ failure: (any Error)?) -> RedlockError {
+        var error: RedlockError = self
+        if let inner = failure as? RedlockError, inner.code == .lost, inner.resource == resource {
+            error.underlyingError = inner.underlyingError
+        } else if !(failure is CancellationError) {
+            error.underlyingError = failure
+        }
+        return error
     }
 }

@@ -276,10 +276,13 @@ extension LockClientCore {
     ) throws -> AcquireOperation {
         let lock = try lock()
         let wait = waits ? options.wait : .never
-        if wait != .never { try refuseIfHeldByTask(lock) }
+        let enclosing: (lock: LockKind, awaitsTask: Bool)? = wait == .never ? nil : enclosingLock(excluding: lock)
+        if let enclosing, enclosing.awaitsTask { throw Self.deadlock(on: enclosing.lock, wanting: lock) }
         try lock.validate(options, in: engine.context.profile)
         let terms = try LeaseTerms(options, renewal: renewal, configuration: engine.context.configuration)
-        return AcquireOperation(lock, terms: terms, wait: wait, looksUpHolder: waits)
+        let operation: AcquireOperation = AcquireOperation(lock, terms: terms, wait: wait, looksUpHolder: waits)
+        operation.isUnderLock = enclosing != nil
+        return operation
     }
 
     /// Waits for the lease, as a part of its caller: each async function has a frame for as long as it waits.
@@ -288,15 +291,19 @@ extension LockClientCore {
         _ operation: AcquireOperation,
         as type: Result.Type = Result.self
     ) async throws -> Result {
+        try await Result(operation.isUnderLock ? acquireInSpawnedTask(operation) : grant(of: operation), of: self)
+    }
+
+    @inline(__always)
+    nonisolated(nonsending) func grant(of operation: AcquireOperation) async throws -> HeldLease {
         operation.engine = if let partitions { try await partitions.engine(for: operation) } else { engine }
         // The closures capture one object, so that the frames of a waiter fit into its task's first allocation.
-        let held = try await withTaskCancellationHandler {
+        return try await withTaskCancellationHandler {
             // Unsafe only in name: the engine completes every operation exactly once, and this is the hot path.
             try await withUnsafeThrowingContinuation { operation.start(resuming: $0) }
         } onCancel: {
             operation.cancel()
         }
-        return Result(held, of: self)
     }
 
     func tryAcquire<Kind>(_ operation: AcquireOperation) async throws -> Lease<Kind>? {

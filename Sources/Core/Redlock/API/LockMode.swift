@@ -55,7 +55,7 @@ extension RedlockClient {
         mode: Mode,
         options: LockOptions = LockOptions(),
         isolation: isolated (any Actor)? = #isolation,
-        _ body: (Lease<Mode.Fencing>) async throws -> Result
+        _ body: nonisolated(nonsending) (Lease<Mode.Fencing>) async throws -> Result
     ) async throws -> Result {
         try await withLock(Mode.lock(named: resource), options: options, body)
     }

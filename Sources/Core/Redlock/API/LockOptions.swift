@@ -66,7 +66,7 @@ public struct LockOptions: Sendable {
     /// Whether `withLock` may be called again, with the same lock, by the task that already runs under it; false by default.
     ///
     /// The inner body then runs under the lease of the outer one, with its fencing token, TTL, label and note; the lock is
-    /// released after the last body. Without it, the inner call throws `heldByTask`.
+    /// released after the last body. Inner bodies in several tasks run one at a time. Without it, the inner call throws `heldByTask`.
     public var isReentrant: Bool
 
     /// Whether the lock is granted in the order in which it was asked for, over all processes; false by default.
@@ -106,6 +106,14 @@ public struct LockOptions: Sendable {
     public var awaitsRelease: Bool = true
     /// Ties renewal to the progress of the thread pool.
     package var stallMonitor: StallMonitor?
+    /// Whether a module takes the lock for its own work, and reports it in its own metrics and logs.
+    package private(set) var isOfModule: Bool = false
+
+    package var forModule: LockOptions {
+        var options: LockOptions = self
+        options.isOfModule = true
+        return options
+    }
 
     /// Options with the given values.
     @inline(never)  // An async caller would keep room for each piece for as long as it waits.

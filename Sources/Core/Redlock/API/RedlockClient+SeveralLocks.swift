@@ -20,7 +20,7 @@ extension RedlockClient {
         _ resources: [String],
         options: LockOptions = LockOptions(),
         isolation: isolated (any Actor)? = #isolation,
-        _ body: (Lease<Fenced>) async throws -> Result
+        _ body: nonisolated(nonsending) (Lease<Fenced>) async throws -> Result
     ) async throws -> Result {
         try await withLock(LockKind.exclusive(named: resources), options: options, body)
     }

@@ -24,7 +24,7 @@ extension RedlockClient {
         limit: Int,
         options: LockOptions = LockOptions(),
         isolation: isolated (any Actor)? = #isolation,
-        _ body: (Lease<Fenced>) async throws -> Result
+        _ body: nonisolated(nonsending) (Lease<Fenced>) async throws -> Result
     ) async throws -> Result {
         try await withLock(LockKind.slot(named: resource, count: limit), options: options, body)
     }

@@ -58,6 +58,9 @@ public struct RedlockError: CodedError {
     /// The kind of error.
     public let code: Code
 
+    /// Whether a retry can help.
+    public var isTransient: Bool { code.isOutage || [.timedOut, .lost, .leaseEnds].contains(code) }
+
     /// The resource that the call was about, if it was about one.
     public let resource: String?
 
@@ -72,6 +75,9 @@ public struct RedlockError: CodedError {
 
     /// The holders of the other slots, if all slots are held; of many slots, 16 are looked at.
     public let otherHolders: [LockStatus.Holder]
+
+    /// For `lost`: what the body of `withLock` threw, unless that was its cancellation.
+    public internal(set) var underlyingError: (any Error)?
 
     /// Why a lease was lost, as the message says it; nil for other errors.
     private var lossReason: String?
@@ -100,7 +106,10 @@ public struct RedlockError: CodedError {
 
 extension RedlockError {
     /// One line: what happened, and what each node said.
-    public var description: String { message + nodesText }
+    public var description: String {
+        // The description of an unknown error can contain secrets.
+        message + nodesText + (underlyingError.map { "; the body threw \(type(of: $0))" } ?? "")
+    }
 
     /// The same for a lost lease, without saying that it was lost, for callers that say so themselves; nil for others.
     package var lossDescription: String? { lossReason.map { $0 + nodesText } }

@@ -22,6 +22,8 @@ final class AcquireOperation: @unchecked Sendable {
     var completion: Completion?
     /// What cancels the body that is to run under the lease.
     var canceller: BodyCanceller?
+    /// Whether its task was started in a body that holds the lock.
+    var isUnderLock: Bool = false
     var isCancelled = false
     /// How many attempts failed for it, if it does not wait.
     var attemptCount = 0

@@ -10,10 +10,20 @@ final class BodyCanceller: Sendable {
     private struct State: @unchecked Sendable {
         /// Stored inline, because most leases have one body.
         var first: UnsafeCurrentTask?
-        var reentrant: [(body: Int, task: UnsafeCurrentTask)] = []
+        var reentrant: [Int: UnsafeCurrentTask] = [:]
         var lastBody: Int = firstBody
         var openCount: Int = 1
         var isCancelled: Bool = false
+        var turns: BodyTurns?
+
+        func task(of body: Int) -> UnsafeCurrentTask? {
+            body == firstBody ? first : reentrant[body]
+        }
+
+        mutating func open() -> Int {
+            (openCount, lastBody) = (openCount + 1, lastBody + 1)
+            return lastBody
+        }
     }
 
     /// The number of the body whose call acquired the lease.
@@ -22,12 +32,15 @@ final class BodyCanceller: Sendable {
     private let state: Mutex<State> = Mutex(State())
 
     /// Reserves the lease for another body and returns its number; nil if the last body has ended.
-    func join() -> Int? {
+    func join() -> Int? { state.withLock { $0.openCount > 0 ? $0.open() : nil } }
+
+    /// Reserves the lease for a body that is called within another; nil if that one has ended.
+    func join(within parent: Int, takesTurns: Bool) -> (body: Int, turn: BodyTurns.Signal?)? {
         state.withLock { state in
-            guard state.openCount > 0 else { return nil }
-            state.openCount += 1
-            state.lastBody += 1
-            return state.lastBody
+            guard state.task(of: parent) != nil else { return nil }
+            let body: Int = state.open()
+            if takesTurns, state.turns == nil { state.turns = BodyTurns() }
+            return (body, takesTurns ? state.turns?.enqueue(body, within: parent) : nil)
         }
     }
 
@@ -36,7 +49,7 @@ final class BodyCanceller: Sendable {
         withUnsafeCurrentTask { task in
             guard let task else { return }
             state.withLock { state in
-                if body == Self.firstBody { state.first = task } else { state.reentrant.append((body, task)) }
+                if body == Self.firstBody { state.first = task } else { state.reentrant[body] = task }
                 if state.isCancelled { task.cancel() }
             }
         }
@@ -45,14 +58,17 @@ final class BodyCanceller: Sendable {
     /// Unregisters a body, and returns whether it was the last.
     func end(_ body: Int) -> Bool {
         state.withLock { state in
-            if body == Self.firstBody { state.first = nil } else { state.reentrant.removeAll { $0.body == body } }
+            if body == Self.firstBody { state.first = nil } else { state.reentrant[body] = nil }
+            state.turns?.end(body)?.continuation.yield(true)
             state.openCount -= 1
             return state.openCount == 0
         }
     }
 
-    func isRunning(_ body: Int) -> Bool {
-        state.withLock { body == Self.firstBody ? $0.first != nil : $0.reentrant.contains { $0.body == body } }
+    func isRunning(_ body: Int) -> Bool { state.withLock { $0.task(of: body) != nil } }
+
+    func isCurrentTask(of body: Int) -> Bool {
+        withUnsafeCurrentTask { task in task != nil && state.withLock { $0.task(of: body) == task } }
     }
 
     /// Cancels all bodies, including those that have not begun.
@@ -60,7 +76,7 @@ final class BodyCanceller: Sendable {
         state.withLock { state in
             state.isCancelled = true
             state.first?.cancel()
-            for (_, task) in state.reentrant { task.cancel() }
+            for task in state.reentrant.values { task.cancel() }
         }
     }
 }

@@ -21,6 +21,7 @@ struct LeaseTerms: Sendable {
     /// How many of the last grants the nodes keep a record of.
     let recordedGrantCount: Int
     let stallMonitor: StallMonitor?
+    let isOfModule: Bool
     /// Whether the owner token has the label of the client, and no note or minimum hold.
     let hasPlainOwnerToken: Bool
 
@@ -55,7 +56,7 @@ struct LeaseTerms: Sendable {
         self.renewal = renewal
         isFair = options.isFair
         awaitsRelease = options.awaitsRelease
-        stallMonitor = options.stallMonitor
+        (stallMonitor, isOfModule) = (options.stallMonitor, options.isOfModule)
         // Others may not have the lock before the minimum hold is over, and the tasks of this client are no exception.
         allowsHandOver = options.allowsHandOver && options.minimumHold == nil
         priority = options.priority

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import LockCore
+
 /// A lease, with or without a fencing token.
 protocol LeaseOfAnyKind: AnyObject, Sendable {
     init(_ held: HeldLease, of client: LockClientCore)
@@ -12,39 +14,99 @@ protocol LeaseOfAnyKind: AnyObject, Sendable {
 /// Child tasks run under them as well. So does a `Task { }` that is begun in a body, as long as the body runs: it takes
 /// the task-local values with it. A detached task does not.
 enum TaskLeases {
-    @TaskLocal static var all: [(lease: any LeaseOfAnyKind, body: Int)] = []
+    struct Entry: Sendable {
+        let lease: any LeaseOfAnyKind
+        let body: Int
+        /// Whether the task of the previous entry's body made this call itself.
+        let isInline: Bool
+    }
 
-    /// Those of a client that still are held, the innermost first.
-    static func held(of engine: LockEngine) -> [any LeaseOfAnyKind] {
-        all.reversed().filter { lease, body in
-            lease.held.context.reporter === engine.context.reporter && lease.held.remaining > .zero
-                && lease.held.canceller?.isRunning(body) == true
-        }.map(\.lease)
+    @TaskLocal static var all: [Entry] = []
+
+    /// Whether the current task is that of the innermost body, and not a task that was started in it.
+    static var isInInnermostBody: Bool { all.last.map { $0.lease.held.canceller?.isCurrentTask(of: $0.body) } == true }
+
+    /// Those of a client that still are held, the innermost first, and whether their bodies certainly wait for this task.
+    static func held(of engine: LockEngine) -> [(entry: Entry, awaitsTask: Bool)] {
+        var awaitsTask: Bool = isInInnermostBody
+        return all.reversed().compactMap { entry in
+            defer { awaitsTask = awaitsTask && entry.isInline }
+            let held: HeldLease = entry.lease.held
+            guard held.context.reporter === engine.context.reporter, held.remaining > .zero,
+                held.canceller?.isRunning(entry.body) == true
+            else { return nil }
+            return (entry, awaitsTask)
+        }
     }
 }
 
 extension LockClient {
     /// Adds a body to a lease of this client that the task runs under and that covers the lock; nil if there is none.
-    func joinLeaseOfTask<Kind>(for lock: LockKind, _ kind: Lease<Kind>.Type) -> (Lease<Kind>, body: Int)? {
-        for lease in TaskLeases.held(of: engine) {
-            if let lease = lease as? Lease<Kind>, lease.held.lock.covers(lock), let body = lease.held.canceller?.join()
-            {
-                return (lease, body)
-            }
+    func joinLeaseOfTask<Kind>(for lock: LockKind, _ kind: Lease<Kind>.Type) -> (
+        Lease<Kind>, body: Int, turn: BodyTurns.Signal?
+    )? {
+        for (entry, _) in TaskLeases.held(of: engine) {
+            guard let lease = entry.lease as? Lease<Kind>, lease.held.lock.covers(lock),
+                let (body, turn) = lease.held.canceller?.join(within: entry.body, takesTurns: !lock.isShared)
+            else { continue }
+            return (lease, body, turn)
         }
         return nil
     }
 }
 
 extension LockClientCore {
-    /// Throws if the task would wait for itself.
-    func refuseIfHeldByTask(_ lock: LockKind) throws(RedlockError) {
-        guard !TaskLeases.all.isEmpty else { return }
-        for lease in TaskLeases.held(of: engine) {
-            guard let name = lock.commonName(with: lease.held.lock) else { continue }
-            let message = Self.reason(lease.held.lock, name.text, lock)
-            throw RedlockError(.heldByTask, resource: name.text, message)
+    /// Waits for the other reentrant bodies, as the policy would wait for another holder.
+    func awaitTurn(_ turn: BodyTurns.Signal, of lease: HeldLease, _ wait: WaitPolicy) async throws {
+        let limit: Duration? = if case .atMost(let time) = wait { time } else if wait == .never { .zero } else { nil }
+        let timer: Task<Void, any Error>? = limit.map { limit in
+            Task(executorPreference: runtime.executor) { [runtime] in
+                if limit > .zero { try await runtime.sleep(for: limit) }
+                turn.continuation.yield(false)
+            }
         }
+        defer { timer?.cancel() }
+        for await hasTurn in turn.stream {
+            if hasTurn { return }
+            throw RedlockError.timedOut(lease.resource, waitedMilliseconds: limit?.milliseconds ?? 0, holder: nil)
+        }
+        throw CancellationError()
+    }
+
+    /// The lock of an enclosing body that excludes the wanted one, and whether that body certainly waits for this task.
+    func enclosingLock(excluding lock: LockKind) -> (lock: LockKind, awaitsTask: Bool)? {
+        guard !TaskLeases.all.isEmpty else { return nil }
+        return TaskLeases.held(of: engine).first { lock.commonName(with: $0.entry.lease.held.lock) != nil }
+            .map { ($0.entry.lease.held.lock, $0.awaitsTask) }
+    }
+
+    /// Acquires a lock in a task that was started under it.
+    ///
+    /// Swift does not tell whether the enclosing body waits for this task, so the wait for that body is limited to one TTL.
+    func acquireInSpawnedTask(_ operation: AcquireOperation) async throws -> HeldLease {
+        let isUnlimited: Bool = operation.wait == .forever
+        let limited: AcquireOperation = AcquireOperation(
+            operation.lock,
+            terms: operation.terms,
+            wait: isUnlimited ? .atMost(.nanoseconds(operation.terms.timing.ttlNanoseconds)) : operation.wait,
+            looksUpHolder: operation.looksUpHolder
+        )
+        limited.canceller = operation.canceller
+        do {
+            return try await grant(of: limited)
+        } catch let error as RedlockError where error.code == .timedOut {
+            if let (held, _) = enclosingLock(excluding: operation.lock) {
+                let hint: String = "; if the body does not wait for this task, use Task.detached"
+                throw Self.deadlock(on: held, wanting: operation.lock, hint: hint)
+            }
+            guard isUnlimited else { throw error }
+            return try await grant(of: operation)
+        }
+    }
+
+    static func deadlock(on held: LockKind, wanting lock: LockKind, hint: String = "") -> RedlockError {
+        let name: String = lock.commonName(with: held)?.text ?? lock.resource
+        return RedlockError(.heldByTask, resource: name, reason(held, name, lock) + hint)
     }
 
     private static func reason(_ held: LockKind, _ name: String, _ wanted: LockKind) -> String {

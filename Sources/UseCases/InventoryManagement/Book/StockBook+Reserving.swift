@@ -35,6 +35,8 @@ extension StockBook {
         let key = reservation.key
         let former = holds[Name(key.name)]
         if var former {
+            // The key was released before its reservation arrived.
+            if former.lines.isEmpty, former.state == .released { throw .holdEnded(former) }
             let binding: [String] = reservation.locations.binding
             // Holds of 0.2.0 have no binding.
             let isSamePlace: Bool =
@@ -189,6 +191,22 @@ extension StockBook {
             return hold
         default: return hold
         }
+    }
+
+    /// Releases a hold, or records an empty one, so that a reservation that arrives later is refused.
+    mutating func releaseOrBlock(_ key: IdempotencyKey) throws(StockError) -> Hold {
+        guard holds[Name(key.name)] == nil else { return try release(key.name) }
+        try requireRemembered(key)
+        let empty: Hold = Hold(
+            key: key.name,
+            lines: [],
+            shortfalls: [],
+            keyTime: UnixTime(key.created),
+            createdTime: now,
+            expiryTime: now,
+            request: ""
+        )
+        return end(empty, as: .released)
     }
 
     /// Gives back the units of an active hold.

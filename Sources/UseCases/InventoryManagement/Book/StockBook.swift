@@ -35,6 +35,10 @@ struct StockBook: Sendable {
 
     /// - Throws: ``StockError`` with `keyTooOld`, for a request that is not known.
     func requireRemembered(_ key: IdempotencyKey) throws(StockError) {
+        // A date that never comes would never be too old. Clocks may be apart by some time.
+        guard UnixTime(key.created) - now < .seconds(86_400) else {
+            throw StockError(.invalidArgument, "the key \(key.name) is dated \(key.created): use the date of the order")
+        }
         guard UnixTime(key.created) >= oldestKey else {
             throw StockError(
                 .keyTooOld,

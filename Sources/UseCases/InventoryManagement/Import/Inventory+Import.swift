@@ -26,7 +26,11 @@ extension Inventory {
         progress: @Sendable (Int) -> Void = { _ in }
     ) async throws -> StockImport {
         let base: IdempotencyKey =
-            try key?.validated() ?? IdempotencyKey("import-" + String(runtime.randomBits(), radix: 36), created: Date())
+            try key?.validated()
+            ?? IdempotencyKey(
+                "import-" + String(runtime.randomBits(), radix: 36),
+                created: UnixTime(milliseconds: runtime.wallTime().milliseconds).date
+            )
         let starts: [Int] = Array(stride(from: 0, to: quantities.count, by: Self.importBatchSize))
         try Name("\(base.name)/\(quantities.count)").validate("a key with its batch number")
         let request: String = "import \(Self.digest(of: quantities))"

@@ -39,6 +39,11 @@ extension SagaError {
     }
 }
 
+extension SagaCall {
+    /// Set when the code of a step uses a barrier, which makes the compensation of that step harmless.
+    package static let barrierUse: TaskLocal<AtomicFlag?> = TaskLocal(wrappedValue: nil)
+}
+
 extension SagaFailure {
     /// Set when a barrier refuses a call.
     ///

@@ -8,6 +8,10 @@ extension BarrierRow {
     /// Returns the verdict on a repeated or late call; nil if the step must run.
     func begin() throws -> Result<BarrierOutcome, any Error>? {
         guard let found = try enter(writing: BarrierState(phase: .done)) else { return nil }
+        // A step without an effect has no marks.
+        if MarkRequest(call) != nil, [.refused, .blocked, .undone].contains(found.phase) {
+            return .success(BarrierOutcome(.emptyCompensation))
+        }
         if let verdict = found.verdict(on: call) {
             guard found.phase == .done, case .success(let repeated) = verdict else { return verdict }
             return .success(BarrierOutcome(repeated.kind, repeated.answer, hasMarks: try updateMarks()))
@@ -20,11 +24,11 @@ extension BarrierRow {
     /// Holds or releases the marks of the step if the call requests it, and returns whether it has any.
     private func updateMarks() throws -> Bool {
         let deadline: UnixTime = UnixTime(call.deadline)
-        switch MarkStep.Request.allCases.first(where: { call.operation == .inquiry && $0.deadline == deadline }) {
+        switch MarkRequest(call) {
         case .hold:
             try transaction.run("UPDATE saga_marks SET until_ms = \(deadline) WHERE \(sql: key) AND until_ms > 0")
             if try transaction.row("SELECT step FROM saga_marks WHERE \(sql: key) AND until_ms = 0") != nil {
-                throw SagaFailure.abort(reason: MarkStep.lostReason)
+                throw SagaError(.markLost, "a mark has expired, and another saga has marked its resource since")
             }
         case .release: try transaction.run("DELETE FROM saga_marks WHERE \(sql: key)")
         case nil: break

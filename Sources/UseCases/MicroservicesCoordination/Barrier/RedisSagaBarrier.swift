@@ -74,6 +74,7 @@ public final class RedisSagaBarrier: Sendable {
         _ arguments: [String]
     ) async throws -> BarrierOutcome {
         try call.validate()
+        SagaCall.barrierUse.get()?.set()
         let ownArguments = [
             "\(call.saga)/\(call.step)", call.operation.rawValue, call.shard, "\(call.fencingToken)",
             "\(call.saga.time.milliseconds)",

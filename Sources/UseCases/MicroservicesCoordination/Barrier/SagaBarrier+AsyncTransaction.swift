@@ -12,7 +12,7 @@ extension SagaBarrier {
         _ call: SagaCall,
         in transaction: any AsyncSQLTransaction,
         isolation: isolated (any Actor)? = #isolation,
-        _ body: () async throws -> Answer
+        _ body: nonisolated(nonsending) () async throws -> Answer
     ) async throws -> Result<BarrierOutcome, any Error> {
         try call.require(isCompensation: false)
         return try await carryOut(call, in: transaction) { try await SagaAnswer(body()) }
@@ -23,7 +23,7 @@ extension SagaBarrier {
         _ call: SagaCall,
         in transaction: any AsyncSQLTransaction,
         isolation: isolated (any Actor)? = #isolation,
-        _ body: () async throws -> Void
+        _ body: nonisolated(nonsending) () async throws -> Void
     ) async throws -> Result<BarrierOutcome, any Error> {
         try await run(call, in: transaction) { () -> SagaAnswer in
             try await body()
@@ -36,7 +36,7 @@ extension SagaBarrier {
         _ call: SagaCall,
         in transaction: any AsyncSQLTransaction,
         isolation: isolated (any Actor)? = #isolation,
-        _ body: () async throws -> Void
+        _ body: nonisolated(nonsending) () async throws -> Void
     ) async throws -> Result<BarrierOutcome, any Error> {
         try call.require(isCompensation: true)
         return try await carryOut(call, in: transaction) {
@@ -49,9 +49,10 @@ extension SagaBarrier {
         _ call: SagaCall,
         in transaction: any AsyncSQLTransaction,
         isolation: isolated (any Actor)? = #isolation,
-        _ body: () async throws -> SagaAnswer
+        _ body: nonisolated(nonsending) () async throws -> SagaAnswer
     ) async throws -> Result<BarrierOutcome, any Error> {
         try call.validate()
+        SagaCall.barrierUse.get()?.set()
         try await transaction.rows("SAVEPOINT saga_barrier")
         do {
             if let verdict = try await transaction.withRow(of: call, { try $0.begin() }) {
@@ -59,7 +60,13 @@ extension SagaBarrier {
             }
             let answer: SagaAnswer
             let hasMarks: AtomicFlag = AtomicFlag()
-            do { answer = try await SagaMark.wasSet.withValue(hasMarks, operation: body) } catch {
+            do {
+                answer = try await SagaMark.wasSet.withValue(hasMarks) {
+                    // The capture keeps the body on the caller's actor.
+                    _ = isolation
+                    return try await body()
+                }
+            } catch {
                 throw SagaFailure(violatedConstraint: error) ?? error
             }
             return .success(

@@ -131,6 +131,7 @@ public struct SagaBarrier: Sendable {
         _ body: @escaping @Sendable (BarrierRow) throws -> Result<Value, any Error>
     ) async throws -> Value {
         try call.validate()
+        SagaCall.barrierUse.get()?.set()
         let verdict: Result<Value, any Error> = try await database.writeSagas {
             try body(BarrierRow(call: call, transaction: $0))
         }

@@ -15,13 +15,22 @@ package struct PreparedCall: Sendable {
     package func lockNames() throws -> [String] { try code.lockNames(record.input) }
 
     package func perform(under grant: (any FencedGrant)?) async throws -> BarrierOutcome {
+        let usedBarrier: AtomicFlag = AtomicFlag()
+        do {
+            return try await SagaCall.barrierUse.withValue(usedBarrier) { try await runCode(under: grant) }
+        } catch let failure as SagaFailure where usedBarrier.isSet {
+            throw FailureBehindBarrier(failure: failure)
+        }
+    }
+
+    private func runCode(under grant: (any FencedGrant)?) async throws -> BarrierOutcome {
         var answers: SagaAnswers = record.saga.answers(for: call.step)
         func run(_ code: CallCode, _ call: SagaCall) async throws -> BarrierOutcome {
             try await code.perform(SagaContext(input: record.input, call: call, answers: answers, grant: grant))
         }
         do {
             return try await run(code, call)
-        } catch let missing as SagaError where call.operation == .compensation && missing == .noAnswer(of: call.step) {
+        } catch let missing as SagaError where call.operation == .compensation && missing.unansweredStep == call.step {
             // A crash or a timeout has lost the answer that the compensation needs, but the participant has it.
             let action: CallCode = definition.code(of: PlannedCall(step: call.step, operation: .action))
             let isFinal: AtomicFlag = AtomicFlag()

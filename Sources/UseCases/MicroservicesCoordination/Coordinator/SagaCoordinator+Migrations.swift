@@ -24,7 +24,7 @@ extension SagaCoordinator {
                 }
             } catch {
                 sightings = [:]
-                logger.warn("the saga version check failed", of: error)
+                logOutage.failed(error)
             }
         } while await pause(for: configuration.lockTTL)
     }

@@ -9,6 +9,7 @@ extension SagaCoordinator {
     /// All coordinators wait for all shards, so that a takeover depends on the lock alone.
     func campaign(for shard: String, _ dispatcher: SagaDispatcher, _ monitor: StallMonitor?) async throws {
         var options: LockOptions = LockOptions(ttl: configuration.lockTTL, isFair: true, allowsHandOver: false)
+            .forModule
         options.stallMonitor = monitor
         while !Task.isCancelled, !isDraining.isSet {
             await monitor?.waitForProgress()
@@ -27,13 +28,14 @@ extension SagaCoordinator {
                 drain()
                 throw error
             } catch {
-                logger.warn("a saga shard was lost, or cannot be acquired", of: error, ["shard": "\(shard)"])
+                (error is SagaError ? logOutage : lockOutage).failed(error)
                 guard await pause(for: configuration.lockTTL / 10 * (1 + runtime.chance())) else { return }
             }
         }
     }
 
     private func hold(_ name: String, _ dispatcher: SagaDispatcher, under lease: Lease<Fenced>) async throws {
+        lockOutage.succeeded()
         guard !isDraining.isSet else { return }
         try await log.admit(redlock.identifier.rawValue, to: name, lease.fencingToken)
         let shard = HeldShard(
@@ -43,7 +45,10 @@ extension SagaCoordinator {
                 shard: name,
                 token: lease.fencingToken,
                 author: self.name,
-                logger: logger
+                coordinator: redlock.identifier.rawValue,
+                longestRound: configuration.callTimeout * 2 + configuration.lockTTL,
+                logger: logger,
+                outage: logOutage
             ),
             lease
         )
@@ -52,17 +57,11 @@ extension SagaCoordinator {
         // A drain that began during the admission has not seen this shard.
         if isDraining.isSet { shard.leave() }
         logger.debug("a saga shard was acquired", metadata: ["shard": "\(name)", "token": "\(lease.fencingToken)"])
-        await withDiscardingTaskGroup { group in
-            for await (record, time) in shard.sagas {
-                group.addTask {
-                    dispatcher.putDown(record.saga.id, hasMoreToDo: await self.drive(record, readAt: time, in: shard))
-                }
-            }
-        }
+        await shard.waitUntilLeft()
     }
 
     /// - Returns: whether the saga may have more to do.
-    private func drive(_ record: SagaRecord, readAt time: UnixTime, in shard: HeldShard) async -> Bool {
+    func drive(_ record: SagaRecord, readAt time: UnixTime, in shard: HeldShard) async -> Bool {
         do {
             let caller = StageCaller(redlock: redlock, configuration: configuration, shard: shard, abandoned: abandoned)
             return try await shard.driver.drive(
@@ -73,10 +72,10 @@ extension SagaCoordinator {
             )
         } catch let error as SagaError where error.code == .staleCoordinator {
             SagaMetrics.refusedAsStale(record.saga.plan.version)
-            logger.warn("a saga shard was taken over", of: error)
+            if shard.isActive { lockOutage.failed(error) }
             shard.leave()
         } catch {
-            logger.warn("a saga cannot be logged; reloading it", of: error, ["saga": "\(record.saga.id)"])
+            logOutage.failed(error)
         }
         return true
     }
@@ -101,6 +100,7 @@ extension SagaCoordinator {
                     for: configuration.lockTTL
                 )
                 lastReport = runtime.now()
+                logOutage.succeeded()
                 if abandoned.isSaturated {
                     logger.error(
                         "too many timed-out saga calls are still running: handing the shards to any healthy coordinator"
@@ -118,7 +118,7 @@ extension SagaCoordinator {
                     shard.leave(for: successor)
                 }
             } catch {
-                logger.warn("the saga log cannot be written", of: error)
+                logOutage.failed(error)
                 // Other coordinators may reach it.
                 if runtime.now() - lastReport > configuration.lockTTL {
                     for shard in heldShards { shard.leave() }

@@ -51,6 +51,8 @@ public final class SagaCoordinator: Service {
     let redlock: RedlockClient
     let configuration: Configuration
     let logger: Logger
+    let logOutage: OutageLog
+    let lockOutage: OutageLog
     /// One for each version, so that a participant that hangs holds up only the sagas of its own definitions.
     private let dispatchers: [SagaDispatcher]
     let abandoned: AbandonedCalls
@@ -98,8 +100,18 @@ public final class SagaCoordinator: Service {
         let logger = logger ?? .silent
         self.logger = logger
         abandoned = AbandonedCalls(redlock.runtime, logger)
-        dispatchers = definitions.map {
-            SagaDispatcher($0.erased, log, capacity: configuration.concurrency, logger: logger)
+        (logOutage, lockOutage) = (
+            OutageLog(of: "the saga log", logger), OutageLog(of: "locking the saga shards", logger)
+        )
+        dispatchers = definitions.map { [logOutage] in
+            SagaDispatcher(
+                $0.erased,
+                log,
+                capacity: configuration.concurrency,
+                coordinator: redlock.identifier.rawValue,
+                logger: logger,
+                outage: logOutage
+            )
         }
         try await log.register(plans)
         for plan in plans { SagaMetrics.register(plan.version) }
@@ -120,7 +132,7 @@ public final class SagaCoordinator: Service {
 
     /// Begins no more calls.
     ///
-    /// When those under way are logged, the shards go to other coordinators, and ``run()`` returns.
+    /// The shards go to other coordinators immediately, and ``run()`` returns when the calls in flight are logged.
     public func drain() {
         isDraining.set()
         drainRequest.continuation.finish()
@@ -131,6 +143,18 @@ public final class SagaCoordinator: Service {
         guard !hasRun.exchange(true, ordering: .relaxed) else {
             throw SagaError(.invalidArgument, "a coordinator runs once: create a new one")
         }
+        let outcome: Result<Void, any Error> = await Result(awaiting: runLoops)
+        // Also after a cancellation, so that other coordinators need not wait for the calls that it has ended.
+        let deregistration: Task<Void, any Error> = Task(executorPreference: runtime.executor) {
+            try await self.runtime.withTimeLimit(.seconds(2)) { [self] in
+                try await log.removeAbsentCoordinators(and: redlock.identifier.rawValue)
+            }
+        }
+        if case .failure(let error) = await deregistration.result { logOutage.failed(error) }
+        try outcome.get()
+    }
+
+    private func runLoops() async throws {
         let monitor: StallMonitor? = StallMonitor(
             timeout: configuration.stallTimeout ?? configuration.lockTTL / 4,
             runtime,
@@ -138,8 +162,7 @@ public final class SagaCoordinator: Service {
         )
         try await withThrowingDiscardingTaskGroup { group in
             for dispatcher in dispatchers {
-                group.addTask { await dispatcher.run() }
-                group.addTask { await self.sweepMarks(of: dispatcher) }
+                group.addTask { await dispatcher.run { await self.drive($0, readAt: $1, in: $2) } }
                 for shard in dispatcher.definition.plan.shards {
                     group.addTask { try await self.campaign(for: shard, dispatcher, monitor) }
                 }
@@ -150,13 +173,8 @@ public final class SagaCoordinator: Service {
 
             for await _ in drainRequest.stream {}
             for shard in heldShards { shard.leave() }
-            while !heldShards.isEmpty, await pause(for: .milliseconds(10)) {}
+            while !dispatchers.allSatisfy(\.isIdle), await pause(for: .milliseconds(10)) {}
             group.cancelAll()
-        }
-        do {
-            try await log.removeAbsentCoordinators(and: redlock.identifier.rawValue)
-        } catch {
-            logger.warn("this coordinator could not deregister from the saga log", of: error)
         }
     }
 

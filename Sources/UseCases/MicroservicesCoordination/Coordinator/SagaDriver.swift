@@ -4,28 +4,42 @@ import FencedStorage
 package import Logging
 package import Redlock
 
-/// Drives the sagas of one shard under one token: it asks the ``Saga`` what to do, logs, calls, and logs again.
+/// Drives the sagas of one shard under one token.
+///
+/// Each write logs the results of one round of calls, and announces the next round. An announcement needs the current token. Results
+/// alone do not, so that a shard can change hands while its calls are in flight.
 package struct SagaDriver: Sendable {
-    private struct SagaChanged: Error {}
+    private typealias Results = [(call: PlannedCall, result: CallResult)]
 
     private let log: SagaLog
     private let definition: AnySagaDefinition
     let shard: String
     private let token: FencingToken
     private let author: String
+    private let coordinator: String
+    private let longestRound: Duration
     private let logger: Logger
+    private let outage: OutageLog?
 
-    /// - Parameter token: that with which the coordinator was admitted to the shard.
+    /// - Parameters:
+    ///   - token: that with which the coordinator was admitted to the shard.
+    ///   - author: the name of the coordinator in timelines.
+    ///   - coordinator: its identifier in the log; by default, its name.
+    ///   - longestRound: how long the calls of a round can take, with the wait for their locks.
     package init(
         _ log: SagaLog,
         _ definition: AnySagaDefinition,
         shard: String,
         token: FencingToken,
         author: String,
-        logger: Logger
+        coordinator: String? = nil,
+        longestRound: Duration = .zero,
+        logger: Logger,
+        outage: OutageLog? = nil
     ) {
-        (self.log, self.definition, self.shard) = (log, definition, shard)
-        (self.token, self.author, self.logger) = (token, author, logger)
+        (self.log, self.definition, self.shard, self.token) = (log, definition, shard, token)
+        (self.author, self.coordinator, self.longestRound) = (author, coordinator ?? author, longestRound)
+        (self.logger, self.outage) = (logger, outage)
     }
 
     /// Drives a saga until it has ended, is stuck or has to wait.
@@ -43,71 +57,63 @@ package struct SagaDriver: Sendable {
         while mayGoOn: () -> Bool,
         calling call: ([PreparedCall]) async throws -> [CallResult]
     ) async throws -> Bool {
-        var record = record
+        var (record, results): (SagaRecord, Results) = (record, [])
         let (runtime, began) = (log.runtime, log.runtime.now())
         var now: UnixTime { time + (runtime.now() - began) }
-        do {
-            while mayGoOn() {
-                let calls = record.saga.nextCalls(at: now) { [input = record.input] in
-                    try definition.waitTime(of: [$0], input: input, at: now)
-                }
-                try await write(&record, while: mayGoOn)
-                if calls.isEmpty { break }
-                let results = try await call(calls.map { prepare($0, of: record, at: now) })
-                try await write(results, of: calls, to: &record, at: now, while: mayGoOn)
+        while true {
+            let calls: [PlannedCall]?
+            do {
+                calls = try await advance(&record, with: results, at: now, isHandOver: !mayGoOn(), mayGoOn)
+            } catch let error as SagaError where error.code == .staleCoordinator {
+                _ = try await advance(&record, with: results, at: now, isHandOver: true, mayGoOn)
+                throw error
             }
-        } catch is SagaChanged {
-            return true
+            guard let calls, !calls.isEmpty else { return calls == nil || record.saga.due != nil }
+            results = zip(calls, try await call(calls.map { prepare($0, of: record, at: now) })).map { ($0, $1) }
         }
-        return record.saga.due != nil
     }
 
-    /// Releases the marks that an ended saga still holds, without reopening it.
+    /// Logs results and announces the next calls, also if a signal or a cancellation has changed the saga meanwhile.
     ///
-    /// - Returns: false if a call needs a retry.
-    func releaseMarks(of record: SagaRecord, calling call: ([PreparedCall]) async throws -> [CallResult]) async throws
-        -> Bool
-    {
-        var record: SagaRecord = record
-        var isSettled: Bool = true
-        for owner in record.saga.ownersToRelease {
-            let mark: MarkStep = MarkStep(.release, of: owner)
-            let planned: PlannedCall = PlannedCall(step: mark.name, operation: .inquiry)
-            let result: CallResult = try await call([prepare(planned, of: record, at: record.saga.deadline)])[0]
-            record.saga.unloggedEvents.append(SagaEvent(planned, result))
-            if !record.saga.receiveMarkResult(result, of: mark) { isSettled = false }
-        }
-        logger.tellEvents(of: record.saga)
-        // Failures are not stored, because their number has no bound.
-        record.saga.unloggedEvents.removeAll { $0.detail != nil }
-        guard !record.saga.unloggedEvents.isEmpty else { return isSettled }
-        return try await commit(record, while: { false }) && isSettled
-    }
-
-    /// Logs results, also if a signal or a cancellation has changed the saga during the calls.
-    private func write(
-        _ results: [CallResult],
-        of calls: [PlannedCall],
-        to record: inout SagaRecord,
+    /// - Returns: the calls to make; nil if the saga must be read again.
+    private func advance(
+        _ record: inout SagaRecord,
+        with results: Results,
         at now: UnixTime,
-        while mayGoOn: () -> Bool
-    ) async throws {
+        isHandOver: Bool,
+        _ mayGoOn: () -> Bool
+    )
+        async throws -> [PlannedCall]?
+    {
         let planned: Saga = record.saga
         while true {
-            record.saga.receive(
-                zip(calls, results).map { ($0, $1) },
-                at: now,
-                retrying: definition.retryPolicy,
-                chance: log.runtime.chance()
-            )
-            do {
-                return try await write(&record, while: mayGoOn)
-            } catch is SagaChanged {
-                guard let current = try await log.record(of: planned.id, definition.plan),
-                    current.saga.awaitsResults(of: calls, plannedFrom: planned)
-                else { throw SagaChanged() }
-                record = current
+            var next: SagaRecord = record
+            if !results.isEmpty {
+                next.saga.receive(results, at: now, retrying: definition.retryPolicy, chance: log.runtime.chance())
             }
+            let calls: [PlannedCall] =
+                isHandOver
+                ? []
+                : next.saga.nextCalls(at: now) { [input = next.input] in
+                    try definition.waitTime(of: [$0], input: input, at: now)
+                }
+            next.caller = calls.isEmpty ? nil : (coordinator, now + longestRound)
+            let hasNews: Bool = !calls.isEmpty || !next.saga.unloggedEvents.isEmpty || next.saga.due != next.logged.due
+            guard !results.isEmpty || hasNews && !isHandOver else { return [] }
+            if try await commit(next, isHandOver: isHandOver, hasResults: !results.isEmpty, mayGoOn) {
+                log.results.logged(next.saga)
+                SagaMetrics.logged(next.saga, after: next.logged.state)
+                logger.tellEvents(of: next.saga)
+                record = next
+                record.noteWritten()
+                return calls
+            }
+            // A successor that has driven the saga since has replaced or removed the claim.
+            guard !results.isEmpty, let current = try await log.record(of: planned.id, definition.plan),
+                current.caller?.coordinator == coordinator,
+                current.saga.awaitsResults(of: results.map(\.call), plannedFrom: planned)
+            else { return nil }
+            record = current
         }
     }
 
@@ -115,40 +121,38 @@ package struct SagaDriver: Sendable {
         // Marks expire by this deadline, and must outlast the waits ahead. An undecodable input fails the call itself.
         let ahead: some Sequence<String> = definition.plan.stages[record.saga.progress.stage...].lazy.flatMap(\.steps)
         let waits: Duration = (try? definition.waitTime(of: ahead, input: record.input, at: now)) ?? .zero
-        let mark: MarkStep? = MarkStep(planned.step)
         let call = SagaCall(
             saga: record.saga.id,
-            step: mark?.owner ?? planned.step,
+            step: planned.step,
             operation: planned.operation,
             shard: log.lockName(of: shard),
             fencingToken: token,
-            deadline: (mark?.request.deadline ?? record.saga.deadline + waits).date
+            deadline: (planned.marks?.deadline ?? record.saga.deadline + waits).date
         )
         return PreparedCall(planned: planned, call: call, definition: definition, record: record)
     }
 
-    /// Returns only when the log has all events of the saga for certain.
-    private func write(_ record: inout SagaRecord, while mayGoOn: () -> Bool) async throws {
-        guard !record.saga.unloggedEvents.isEmpty else { return }
-        guard try await commit(record, while: mayGoOn) else { throw SagaChanged() }
-        log.results.logged(record.saga)
-        SagaMetrics.logged(record.saga)
-        logger.tellEvents(of: record.saga)
-        record.eventCount += record.saga.unloggedEvents.count
-        record.saga.unloggedEvents = []
-    }
-
     /// Sends a write until the log answers.
     ///
-    /// An answer that is given up costs a repeated call, or the time of an operator.
-    private func commit(_ record: SagaRecord, while mayGoOn: () -> Bool) async throws -> Bool {
+    /// Results are worth a longer wait, because a result that is given up leaves its step in doubt.
+    private func commit(_ record: SagaRecord, isHandOver: Bool, hasResults: Bool, _ mayGoOn: () -> Bool) async throws
+        -> Bool
+    {
         let id = Int64(log.runtime.randomBits() >> 1)
-        let write = SagaWrite(record: record, author: author, token: token, definition: definition, id: id)
-        let graceEnd: ContinuousClock.Instant = log.runtime.now() + .milliseconds(600)
+        let write = SagaWrite(
+            record: record,
+            author: author,
+            token: token,
+            isHandOver: isHandOver,
+            definition: definition,
+            id: id
+        )
+        let graceEnd: ContinuousClock.Instant =
+            log.runtime.now() + .milliseconds(600) + (hasResults ? longestRound : .zero)
         return try await SagaError.translating {
             try await Retry(log.runtime).run(
                 if: { error in
-                    logger.warn("a saga waits for its log", of: error, ["saga": "\(write.record.saga.id)"])
+                    outage?.failed(error)
                     return log.runtime.now() < graceEnd || mayGoOn()
                 },
                 { try await log.writes.submit(write) }
@@ -169,9 +173,7 @@ extension Logger {
                 return values.compactMapValues { $0.map { .string($0) } }
             }
             switch event.kind {
-            case .refused
-            where event.step.flatMap(MarkStep.init) != nil && event.detail != SagaFailure.notArrivedReason,
-                .failed where event.step.flatMap(MarkStep.init) != nil:
+            case .marksFailed:
                 error("the marks of a saga could not be held or released: see redlock saga show", metadata: metadata)
             case .stuck: error("a step of a saga is stuck: see redlock saga show", metadata: metadata)
             case .aborted: info("a saga was aborted, and is being compensated", metadata: metadata)

@@ -137,11 +137,11 @@ public struct AnySagaDefinition: Sendable {
     }
 
     func code(of call: PlannedCall) -> CallCode {
-        if let owner = MarkStep(call.step)?.owner {
-            return codeOfCalls[PlannedCall(step: owner, operation: .retriableAction)]
-                ?? code(of: PlannedCall(step: owner, operation: .action))
-        }
-        guard let code = codeOfCalls[call] else {
+        // An inquiry without code of its own goes to the action.
+        let operations: [SagaCall.Operation] =
+            call.operation == .inquiry ? [.inquiry, .action, .retriableAction] : [call.operation]
+        guard let code = operations.lazy.compactMap({ codeOfCalls[PlannedCall(step: call.step, operation: $0)] }).first
+        else {
             preconditionFailure("\(plan.version) plans a call without code: \(call)")
         }
         return code

@@ -32,7 +32,8 @@ public struct SagaStage<Input: Sendable>: Sendable {
     /// - Parameters:
     ///   - name: what the log and the barrier know it by.
     ///   - action: does it.
-    ///   - compensation: undoes it, through the same barrier. It is also called if the action was refused, or has never arrived.
+    ///   - compensation: undoes it. It is called if the action succeeded, or an attempt of it went unanswered; without a barrier, it must
+    ///     then check that there is something to undo.
     public static func step(_ name: String, _ action: SagaAction<Input>, compensation: SagaAction<Input>) -> SagaStage {
         SagaStage(steps: [
             Step(name: name, role: .compensable, actions: [.action: action, .compensation: compensation])

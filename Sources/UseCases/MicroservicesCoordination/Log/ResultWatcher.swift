@@ -79,7 +79,8 @@ final class ResultWatcher: Sendable {
         for (saga, waiters) in waiters.sorted(by: { $0.key < $1.key }) {
             do {
                 guard let row = rows[saga.description] else { throw SagaError.unknownSaga(saga) }
-                guard try row.get("due_ms") == SQLValue.null, let result = try Saga(row, plan: SagaPlan(row)).result
+                guard try ![SagaState.running, .compensating].contains(row.getCase("state")),
+                    let result = try Saga(row, plan: SagaPlan(row)).result
                 else { continue }
                 for waiter in waiters { waiter.tell(.success(result)) }
             } catch {
@@ -93,7 +94,7 @@ final class ResultWatcher: Sendable {
     private func rows(of sagas: [String]) async throws -> [String: SQLRow] {
         try await SagaError.translating {
             let query: SQL = try """
-            SELECT \(sql: Saga.columns), due_ms, plan FROM sagas JOIN saga_definitions USING (version)
+            SELECT \(sql: Saga.columns), plan FROM sagas JOIN saga_definitions USING (version)
             WHERE \(sql: database.dialect.isOne("id", of: sagas))
             """
             let rows: [SQLRow] = try await database.pipeline([query], .reading)[0]

@@ -16,18 +16,21 @@ extension SagaLog {
 
     /// The sagas that have something to do, those first that have waited longest.
     ///
-    /// - Parameter busy: the IDs of the sagas that are being driven.
+    /// It omits the busy sagas of this coordinator, and those for which another running one has a call in flight.
     package func dueSagas(
         of plan: SagaPlan,
         in shards: [String],
         except busy: [String],
-        limit: Int
+        limit: Int,
+        for coordinator: String = ""
     ) async throws -> DueSagas {
         let dialect: SQLDialect = database.dialect
         let now: SQL = "(SELECT \(sql: dialect.clock))"
         let isOurs: SQL = try """
-        version = \(plan.version.description) AND ended_ms IS NULL
+        version = \(plan.version.description) AND closed_ms IS NULL
         AND \(sql: dialect.isOne("shard", of: shards)) AND NOT \(sql: dialect.isOne("id", of: busy))
+        AND (caller IS NULL OR caller = \(coordinator) OR call_end_ms < \(sql: now)
+            OR caller NOT IN (SELECT coordinator FROM saga_coordinators WHERE until_ms > \(sql: now)))
         """
         // In this order, a saga that becomes due between the statements is not missed.
         let queries: [SQL] = [
@@ -46,22 +49,6 @@ extension SagaLog {
             }
         }
         return due
-    }
-
-    /// The ended sagas of each shard whose marks may still be held.
-    func endedSagasWithMarks(of plan: SagaPlan, in shards: [String]) async throws -> [String: [SagaID]] {
-        @Sendable func has(_ request: MarkStep.Request) -> SQL { "progress LIKE \("%\"" + request.rawValue + "%")" }
-        let mayHaveWaited: SQL = plan.hasWaits ? "true" : "progress LIKE '%\"migratedInput\"%'"
-        return try await database.readSagas { transaction in
-            try transaction.rows(
-                """
-                SELECT id, shard FROM sagas
-                WHERE (state = 'completed' AND \(sql: has(.hold)) AND \(sql: mayHaveWaited)
-                        OR state = 'compensated' AND \(sql: has(.release)))
-                    AND \(sql: transaction.dialect.isOne("shard", of: shards))
-                """
-            ).reduce(into: [:]) { sagas, row in try sagas[row.get("shard"), default: []].append(row.get("id")) }
-        }
     }
 
     /// Keeps a damaged row out of the way of the other sagas for a while.

@@ -8,7 +8,7 @@ extension SagaLog {
     /// The name of the lock of a shard, which participants keep its token under as well.
     package func lockName(of shard: String) -> String { "saga/\(identity)/\(shard)" }
 
-    /// Shuts the former holders of a shard out of the log.
+    /// Keeps the former holders of a shard from starting calls.
     ///
     /// A coordinator does that before it reads a saga of the shard.
     ///
@@ -17,8 +17,8 @@ extension SagaLog {
         try await database.writeSagas { transaction in
             let count = try transaction.run(
                 """
-                INSERT INTO saga_shards AS kept (shard, token, coordinator) VALUES (\(shard), \(token), \(coordinator))
-                ON CONFLICT (shard) DO UPDATE SET token = excluded.token, coordinator = excluded.coordinator
+                INSERT INTO saga_shards AS kept (shard, token, holder) VALUES (\(shard), \(token), \(coordinator))
+                ON CONFLICT (shard) DO UPDATE SET token = excluded.token, holder = excluded.holder
                 WHERE kept.token <= excluded.token
                 """
             )
@@ -35,7 +35,7 @@ extension SagaLog {
 extension SagaWrite {
     /// The query for the current tokens of the shards.
     static func tokens(of writes: [SagaWrite], _ dialect: SQLDialect) throws -> SQL {
-        let shards: Set<String> = Set(writes.filter { $0.token != nil }.map(\.shard))
+        let shards: Set<String> = Set(writes.filter { $0.requiredToken != nil }.map(\.shard))
         return try "SELECT shard, token FROM saga_shards WHERE \(sql: dialect.isOne("shard", of: shards))"
     }
 

@@ -23,7 +23,7 @@ extension SagaLog {
                 FROM saga_definitions LEFT JOIN (
                     SELECT version, count(*) AS count, count(*) FILTER (WHERE state = 'stuck') AS stuck,
                         count(*) FILTER (WHERE deadline_ms < \(now)) AS overdue, \(now) - min(started_ms) AS age
-                    FROM sagas WHERE ended_ms IS NULL GROUP BY version
+                    FROM sagas WHERE closed_ms IS NULL GROUP BY version
                 ) AS backlog USING (version) ORDER BY saga_definitions.version
                 """
             ).map { row in
@@ -57,15 +57,15 @@ extension SagaLog {
             let now = try transaction.time()
             let records = try transaction.rows(
                 """
-                SELECT * FROM sagas WHERE version = \(version.description) AND ended_ms IS NULL AND due_ms IS NOT NULL
+                SELECT * FROM sagas WHERE version = \(version.description) AND closed_ms IS NULL AND due_ms IS NOT NULL
                     AND NOT \(sql: Self.hasCoordinator(at: now))
-                LIMIT \(limit) \(sql: transaction.dialect.forUpdateSkippingLocked)
+                ORDER BY state IN ('completed', 'compensated') LIMIT \(limit) \(sql: transaction.dialect.forUpdateSkippingLocked)
                 """
             ).compactMap { row -> SagaRecord? in
                 // A damaged row stays behind, and is still counted as orphaned.
                 guard var record = try? SagaRecord(row, plan: plan) else { return nil }
                 record.saga.migrate(to: newer) { [input = record.input] in try convert(input) }
-                return record
+                return record.saga.unloggedEvents.isEmpty ? nil : record
             }
             if !records.isEmpty { try Self.writeLocked(records, by: author, in: transaction) }
             return records.map(\.saga)

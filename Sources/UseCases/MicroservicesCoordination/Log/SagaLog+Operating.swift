@@ -27,12 +27,12 @@ extension SagaLog {
         return try await database.readSagas { transaction in
             let isWanted = try transaction.dialect.isOne("state", of: states.map(\.rawValue))
             let open = try Self.statuses(
-                "ended_ms IS NULL AND \(sql: isWanted) ORDER BY state <> 'stuck', id LIMIT \(limit)",
+                "closed_ms IS NULL AND \(sql: isWanted) ORDER BY state <> 'stuck', id LIMIT \(limit)",
                 in: transaction
             )
             guard states.contains(where: \.isFinal) else { return open }
             let ended = try Self.statuses(
-                "ended_ms IS NOT NULL AND \(sql: isWanted) ORDER BY id DESC LIMIT \(limit - open.count)",
+                "closed_ms IS NOT NULL AND \(sql: isWanted) ORDER BY id DESC LIMIT \(limit - open.count)",
                 in: transaction
             )
             // A saga may have ended between the two queries.
@@ -84,7 +84,7 @@ extension SagaLog {
         ).map { row in
             try SagaStatus(
                 Saga(row, plan: SagaPlan(row)),
-                ended: row.get("ended_ms"),
+                ended: row.get("closed_ms"),
                 now: now,
                 hasCoordinator: row.get("has_coordinator")
             )

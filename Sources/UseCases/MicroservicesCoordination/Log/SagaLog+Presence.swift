@@ -20,9 +20,9 @@ extension SagaLog {
             return try plans.map { plan in
                 try transaction.run(
                     """
-                    INSERT INTO saga_coordinators (version, coordinator, name, takes_shards, until_ms)
+                    INSERT INTO saga_coordinators (version, coordinator, name, is_available, until_ms)
                     VALUES (\(plan.version.description), \(coordinator), \(name), \(takesShards), \(now + life))
-                    ON CONFLICT (version, coordinator) DO UPDATE SET takes_shards = excluded.takes_shards, until_ms = excluded.until_ms
+                    ON CONFLICT (version, coordinator) DO UPDATE SET is_available = excluded.is_available, until_ms = excluded.until_ms
                     """
                 )
                 return try Self.shares(of: plan, at: now, in: transaction)
@@ -36,24 +36,26 @@ extension SagaLog {
             try transaction.run(
                 "DELETE FROM saga_coordinators WHERE coordinator = \(leaving) OR until_ms < \(sql: transaction.dialect.clock)"
             )
+            // The calls that it had in flight are left to the others.
+            if leaving != nil { try transaction.announceChange(of: SagaLogSchema.workTopic) }
         }
     }
 
     static func shares(of plan: SagaPlan, at now: UnixTime, in transaction: any SQLTransaction) throws -> [ShardShare] {
         let holders = try transaction.rows(
-            "SELECT shard, coordinator FROM saga_shards WHERE \(sql: transaction.dialect.isOne("shard", of: plan.shards)) ORDER BY shard"
+            "SELECT shard, holder FROM saga_shards WHERE \(sql: transaction.dialect.isOne("shard", of: plan.shards)) ORDER BY shard"
         )
         return try transaction.rows(
             "SELECT * FROM saga_coordinators WHERE version = \(plan.version.description) AND until_ms > \(now) ORDER BY coordinator"
         ).map { row in
             let coordinator: String = try row.get("coordinator")
-            let shards: [String] = try holders.filter { try $0.get("coordinator") == coordinator }.map {
+            let shards: [String] = try holders.filter { try $0.get("holder") == coordinator }.map {
                 try $0.get("shard")
             }
             return try ShardShare(
                 coordinator: coordinator,
                 name: row.get("name"),
-                takesShards: row.get("takes_shards"),
+                takesShards: row.get("is_available"),
                 shards: shards
             )
         }

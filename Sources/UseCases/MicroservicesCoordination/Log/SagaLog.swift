@@ -13,7 +13,8 @@ public final class SagaLog: Sendable {
     ///
     /// It stands in the names of the locks, so that several logs can share servers and participants.
     let identity: String
-    let starts: GroupCommit<Never, SagaStart, Bool>
+    /// Answers with the ID of the earlier saga, or nil for a new one.
+    let starts: GroupCommit<Never, SagaStart, SagaID?>
     /// Tried first; `starts` handles the repeats, the errors, and the first saga of a version.
     private let newStarts: GroupCommit<Never, SagaStart, Bool>
     let writes: GroupCommit<Never, SagaWrite, Bool>
@@ -56,7 +57,7 @@ public final class SagaLog: Sendable {
         Schema(
             SagaLogSchema.component,
             SagaLogSchema.migrations(identity: String(identity >> 24, radix: 16)) + [
-                .primaryKey("identity", of: "saga_log")
+                .primaryKey("identity", of: "saga_log"), SagaLogSchema.secondFormat,
             ],
             privileges: [
                 "saga_log": ["UPDATE"], "saga_definitions": ["INSERT"], "saga_events": ["INSERT", "DELETE"],
@@ -84,11 +85,15 @@ public final class SagaLog: Sendable {
         _ input: Input,
         deadline: Duration = .seconds(3_600)
     ) async throws -> Bool {
-        let start: SagaStart = try SagaStart(definition, id, input, deadline: deadline)
-        return try await SagaError.translating {
+        try await submit(SagaStart(definition, id, input, deadline: deadline)) == nil
+    }
+
+    /// - Returns: the ID of the earlier saga, or nil for a new one.
+    func submit(_ start: SagaStart) async throws -> SagaID? {
+        try await SagaError.translating {
             // A retry after an unknown commit would report a new saga as a repeat.
             try await Retry(runtime, for: .seconds(5)).run(if: { $0.isPassing && $0.code != .outcomeUnknown }) {
-                try await newStarts.submit(start) ? true : starts.submit(start)
+                try await newStarts.submit(start) ? nil : starts.submit(start)
             }
         }
     }
@@ -107,7 +112,7 @@ public final class SagaLog: Sendable {
         in transaction: any SQLTransaction
     ) throws -> Bool {
         try SagaStart.insert([SagaStart(definition, id, input, deadline: deadline)], intoLog: identity, transaction)[0]
-            .get()
+            .get() == nil
     }
 
     /// Starts a saga in a transaction of your own driver, or of `PostgreSQLGuard`, on the database of this log.
@@ -122,7 +127,7 @@ public final class SagaLog: Sendable {
         in transaction: some AsyncSQLTransaction
     ) async throws -> Bool {
         let start: SagaStart = try SagaStart(definition, id, input, deadline: deadline)
-        return try await transaction.replay { try SagaStart.insert([start], intoLog: identity, $0)[0].get() }
+        return try await transaction.replay { try SagaStart.insert([start], intoLog: identity, $0)[0].get() } == nil
     }
 
     /// Waits until a saga has ended or is stuck, whichever process drives it.
@@ -130,6 +135,19 @@ public final class SagaLog: Sendable {
     /// - Throws: ``SagaError`` with `unknownSaga`, or `storeUnavailable` after an outage of 30 s; `CancellationError`. The saga goes on in any case.
     public func result(of id: SagaID) async throws -> SagaResult {
         try await results.result(of: id)
+    }
+
+    /// Waits for a limited time until a saga has ended or is stuck.
+    ///
+    /// - Returns: nil if the saga is still going on after the timeout; it is not cancelled.
+    /// - Throws: as ``result(of:)``.
+    public func result(of id: SagaID, timeout: Duration) async throws -> SagaResult? {
+        struct TimedOut: Error {}
+        do {
+            return try await runtime.withTimeLimit(timeout, throwing: TimedOut()) { try await self.result(of: id) }
+        } catch is TimedOut {
+            return nil
+        }
     }
 
     /// Forgets the sagas that have ended and whose IDs are older than a time, and refuses to start such IDs from then on.
@@ -150,7 +168,7 @@ public final class SagaLog: Sendable {
                 let ids: [String] = try transaction.rows(
                     """
                     DELETE FROM sagas WHERE id IN (
-                        SELECT id FROM sagas WHERE id < \(SagaID.first(at: epoch)) AND ended_ms < \(epoch)
+                        SELECT id FROM sagas WHERE id < \(SagaID.first(at: epoch)) AND closed_ms < \(epoch)
                         LIMIT \(limit) \(sql: dialect.forUpdateSkippingLocked)
                     ) RETURNING id
                     """

@@ -24,6 +24,32 @@ enum SagaLogSchema {
         ]
     }
 
+    /// Adds claims and business keys, and reopens the ended sagas that may still hold marks.
+    ///
+    /// The renamed columns make running coordinators of the first format fail, and so give up their shards.
+    static let secondFormat: Migration = Migration { transaction in
+        let (text, integer): (SQL, SQL) = (transaction.dialect.textType, transaction.dialect.integerType)
+        let statements: [SQL] = [
+            "ALTER TABLE saga_shards RENAME COLUMN coordinator TO holder",
+            "ALTER TABLE saga_coordinators RENAME COLUMN takes_shards TO is_available",
+            "DELETE FROM saga_coordinators",
+            "ALTER TABLE sagas RENAME COLUMN ended_ms TO closed_ms",
+            "ALTER TABLE sagas ADD COLUMN revision \(sql: integer) NOT NULL DEFAULT 0",
+            "ALTER TABLE sagas ADD COLUMN caller \(sql: text)",
+            "ALTER TABLE sagas ADD COLUMN call_end_ms \(sql: integer)",
+            "ALTER TABLE sagas ADD COLUMN business_key \(sql: text)",
+            "CREATE UNIQUE INDEX sagas_by_key ON sagas (business_key) WHERE business_key IS NOT NULL",
+            // Their first stage may have been called.
+            #"UPDATE sagas SET progress = '{"stage":0,"steps":{}}' WHERE progress IS NULL"#,
+            """
+            UPDATE sagas SET due_ms = closed_ms, closed_ms = NULL
+            WHERE state = 'compensated' AND progress LIKE '%"release-marks:%' OR state = 'completed' AND progress LIKE '%"hold-marks:%'
+                AND (progress LIKE '%"migratedInput"%' OR version IN (SELECT version FROM saga_definitions WHERE plan LIKE '%"wait":%'))
+            """,
+        ]
+        for statement in statements { try transaction.run(statement) }
+    }
+
     private static func firstTables(_ dialect: SQLDialect) -> [SQL] {
         let (text, integer) = (dialect.textType, dialect.integerType)
         return [

@@ -6,6 +6,7 @@ import Redlock
 /// The wish to start a saga.
 struct SagaStart: Sendable {
     private let id: SagaID
+    private let key: String?
     private let plan: SagaPlan
     private let planText: String?
     private let input: String
@@ -19,12 +20,19 @@ struct SagaStart: Sendable {
     /// An ID from the far future would never be purged.
     private static let clockTolerance = Duration.seconds(300)
 
-    init<Input>(_ definition: SagaDefinition<Input>, _ id: SagaID, _ value: Input, deadline: Duration) throws {
+    init<Input>(
+        _ definition: SagaDefinition<Input>,
+        _ id: SagaID,
+        key: String? = nil,
+        _ value: Input,
+        deadline: Duration
+    ) throws {
         guard (.milliseconds(1) ... .seconds(366 * 86_400)).contains(deadline) else {
             throw SagaError(.invalidArgument, "the deadline of a saga must be between 1 ms and a year from now")
         }
         (self.id, self.deadline, plan) = (id, deadline, definition.erased.plan)
         planText = definition.erased.planText
+        self.key = try key.map { try definition.erased.plan.storedKey($0) }
         input = try SagaJSON.text(of: value, "the input")
         trace = try SagaTracing.beginTrace(of: id, plan.version)
         isSameInput = { [input] in $0 == input || (try? StoredJSON.value(Input.self, of: $0)) == value }
@@ -32,12 +40,12 @@ struct SagaStart: Sendable {
 
     /// Inserts the sagas that are new.
     ///
-    /// - Returns: for each, whether it is new.
+    /// - Returns: for each, the ID of the earlier saga, or nil if it is new.
     static func insert(
         _ starts: [SagaStart],
         intoLog identity: String,
         _ transaction: any SQLTransaction
-    ) throws -> [Result<Bool, SagaError>] {
+    ) throws -> [Result<SagaID?, SagaError>] {
         let log = try transaction.row(
             "SELECT \(sql: transaction.dialect.clock) AS now FROM saga_log WHERE identity = \(identity)"
         )
@@ -54,7 +62,7 @@ struct SagaStart: Sendable {
         if !inserted.isEmpty { try transaction.announceChange(of: SagaLogSchema.workTopic) }
 
         return try zip(starts, objections).map { start, objection in
-            if objection == nil, inserted.remove(start.id) != nil { return .success(true) }
+            if objection == nil, inserted.remove(start.id) != nil { return .success(nil) }
             return try start.compareWithFirst(transaction) ?? .failure(objection ?? .tooOld(start.id))
         }
     }
@@ -85,14 +93,18 @@ struct SagaStart: Sendable {
     }
 
     /// The answer to a repeat; nil if the log has no saga with this ID.
-    private func compareWithFirst(_ transaction: any SQLTransaction) throws -> Result<Bool, SagaError>? {
-        guard let first = try transaction.row("SELECT version, input FROM sagas WHERE id = \(id)") else { return nil }
+    private func compareWithFirst(_ transaction: any SQLTransaction) throws -> Result<SagaID?, SagaError>? {
+        let isSame: SQL = key.map { "business_key = \($0)" } ?? "id = \(id)"
+        guard let first = try transaction.row("SELECT id, version, input FROM sagas WHERE \(sql: isSame)") else {
+            return nil
+        }
+        let firstID: SagaID = try first.get("id")
         let version: String = try first.get("version")
-        if version.hasPrefix("\(plan.name)@"), isSameInput(try first.get("input")) { return .success(false) }
+        if version.hasPrefix("\(plan.name)@"), isSameInput(try first.get("input")) { return .success(firstID) }
         return .failure(
             SagaError(
                 .repeatedWithOtherInput,
-                "\(id) is a saga of \(version) with another input: each saga needs an ID of its own"
+                "\(firstID) is a saga of \(version) with another input: each saga needs \(key == nil ? "an ID" : "a key") of its own"
             )
         )
     }
@@ -130,20 +142,21 @@ struct SagaStart: Sendable {
     ) -> SQL {
         let given: JSONTable = dialect.given(
             [
-                "id": "text", "version": "text", "shard": "text", "input": "text", "trace": "text", "timeout": "bigint",
+                "id": "text", "version": "text", "shard": "text", "input": "text", "business_key": "text",
+                "trace": "text", "timeout": "bigint",
                 "created": "bigint", "plan": "text",
             ],
-            // In one order, so that two processes with the same IDs do not wait for each other.
-            starts.sorted { $0.id < $1.id }.map { start in
+            // In one order, so that two processes with the same IDs or keys do not wait for each other.
+            starts.sorted { ($0.key ?? "", $0.id) < ($1.key ?? "", $1.id) }.map { start in
                 [
                     start.id.sqlValue, .text(start.plan.version.description), .text(start.plan.shard(of: start.id)),
-                    .text(start.input), start.trace.sqlValue, .integer(start.deadline.milliseconds),
+                    .text(start.input), start.key.sqlValue, start.trace.sqlValue, .integer(start.deadline.milliseconds),
                     start.id.time.sqlValue, start.planText.sqlValue,
                 ]
             }
         )
         return """
-            INSERT INTO sagas (id, version, shard, input, trace, deadline_ms, state, started_ms, due_ms)
+            INSERT INTO sagas (id, version, shard, input, business_key, trace, deadline_ms, state, started_ms, due_ms)
             SELECT \(sql: given.columns(through: "trace")), clock.now + \(sql: given["timeout"]), \(SagaState.running.rawValue), clock.now, clock.now
             FROM \(sql: given.source), (SELECT \(sql: now) AS now) AS clock WHERE \(sql: condition(given))
             ON CONFLICT DO NOTHING RETURNING id

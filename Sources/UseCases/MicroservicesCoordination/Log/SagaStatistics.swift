@@ -67,8 +67,8 @@ extension SagaLog {
     {
         let groups = try transaction.rows(
             """
-            SELECT version, state, count(*) AS count, min(started_ms) FILTER (WHERE ended_ms IS NULL) AS oldest,
-                count(*) FILTER (WHERE ended_ms IS NULL AND deadline_ms < \(now)) AS overdue
+            SELECT version, state, count(*) AS count, min(started_ms) FILTER (WHERE closed_ms IS NULL) AS oldest,
+                count(*) FILTER (WHERE closed_ms IS NULL AND deadline_ms < \(now)) AS overdue
             FROM sagas GROUP BY version, state
             """
         )
@@ -97,7 +97,7 @@ extension SagaLog {
             """
             SELECT participant, kind, count(*) AS count FROM saga_events
             WHERE participant IS NOT NULL AND at_ms >= \(since)
-                AND saga IN (SELECT id FROM sagas WHERE id >= \(SagaID.first(at: since)) OR ended_ms IS NULL)
+                AND saga IN (SELECT id FROM sagas WHERE id >= \(SagaID.first(at: since)) OR closed_ms IS NULL)
             GROUP BY participant, kind
             """
         )

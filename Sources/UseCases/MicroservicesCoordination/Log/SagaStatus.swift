@@ -60,7 +60,7 @@ public struct SagaStatus: Hashable, Sendable {
     public let started: Date
     /// When it turns back, if it has not reached its pivot.
     public let deadline: Date
-    /// When it has ended.
+    /// When it has ended, and its marks were released.
     public let ended: Date?
     /// How long it has taken, or has been open.
     public let duration: Duration
@@ -74,26 +74,29 @@ public struct SagaStatus: Hashable, Sendable {
         (started, deadline, self.ended) = (saga.started.date, saga.deadline.date, ended?.date)
         duration = max(.zero, (ended ?? now) - saga.started)
         isOrphaned = ended == nil && !hasCoordinator
-        let failingMarkSteps: [String] = (saga.activeSteps + saga.stuckSteps).filter {
-            MarkStep($0) != nil && saga[$0].setback != nil
-        }
         steps = saga.plan.stages.enumerated().flatMap { place, stage in
-            (stage.steps + (place == saga.progress.stage ? failingMarkSteps : [])).map { name in
-                let step = saga[name]
-                let state: Step.State =
-                    if place > saga.progress.stage { .notReached } else if step.isStuck { .stuck } else if step.isUndone
-                    { .undone } else if saga.isCompensating { stage.role.isPivot ? .refused : .compensating } else {
-                        step.answer != nil ? .done : saga.wakeTime(of: name) == nil ? .running : .waiting
-                    }
+            stage.steps.map { name in
+                let setback: Saga.Setback? = saga.setback(of: name)
+                let subject: String =
+                    saga[name].setback != nil ? "" : saga.areStepsOver ? "releasing its marks: " : "holding its marks: "
                 return Step(
                     name: name,
                     stage: place + 1,
-                    state: state,
-                    problem: step.setback?.reason,
-                    nextAttempt: (step.setback?.nextAttempt ?? saga.wakeTime(of: name))?.date
+                    state: place > saga.progress.stage ? .notReached : saga.state(of: name, stage.role),
+                    problem: setback.map { subject + $0.reason },
+                    nextAttempt: (setback?.nextAttempt ?? saga.wakeTime(of: name))?.date
                 )
             }
         }
+    }
+}
+
+extension Saga {
+    fileprivate func state(of step: String, _ role: SagaPlan.Role) -> SagaStatus.Step.State {
+        if setback(of: step)?.isStuck == true { return .stuck }
+        if self[step].isUndone { return .undone }
+        if isCompensating { return role.isPivot ? .refused : needsCompensation(step) ? .compensating : .undone }
+        return self[step].answer != nil ? .done : wakeTime(of: step) == nil ? .running : .waiting
     }
 }
 

@@ -10,7 +10,7 @@ extension Saga {
                 "\(id) cannot be cancelled: it has \(isFinished ? "completed its steps" : "reached its pivot")"
             )
         }
-        for step in stuckSteps where self[step].setback?.reason.isEffectOutsideBarrier == false {
+        for step in stuckSteps where self[step].setback?.cause != .effectOutsideBarrier {
             self[step].setback = nil
         }
         abort(because: "cancelled" + (reason.map { ": \($0.forTimeline)" } ?? ""))
@@ -20,7 +20,12 @@ extension Saga {
     func awaitsResults(of calls: [PlannedCall], plannedFrom earlier: Saga) -> Bool {
         let isCancelled: Bool = isCompensating && !earlier.isCompensating
         return progress.stage == earlier.progress.stage
-            && calls.allSatisfy { self[$0.step] == (isCancelled ? Step() : earlier[$0.step]) }
+            && calls.allSatisfy { call in
+                var (step, marks): (Step, Marks?) = (earlier[call.step], earlier.progress.marks[call.step])
+                if isCancelled { step.setback = nil }
+                if isCancelled { marks?.setback = nil }
+                return self[call.step] == step && progress.marks[call.step] == marks
+            }
     }
 
     /// Keeps the answer of an action that was in flight, for its compensation.
@@ -29,13 +34,9 @@ extension Saga {
         case .answered(let outcome):
             self[step].answer = outcome.answer
             if outcome.hasMarks == true { noteMarks(of: step) }
-        case .needsOperator(let reason) where reason.isEffectOutsideBarrier: leaveToOperator(step, because: reason)
+        case .needsOperator(let reason, cause: .effectOutsideBarrier):
+            leaveToOperator(step, because: reason, cause: .effectOutsideBarrier)
         default: break
         }
     }
-}
-
-extension String {
-    /// Whether a step that failed for this reason may have an effect that its compensation would not find.
-    fileprivate var isEffectOutsideBarrier: Bool { isReason(of: .barrierMissing, .partialEffect) }
 }

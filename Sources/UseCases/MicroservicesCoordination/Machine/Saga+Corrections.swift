@@ -1,17 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 
-extension Saga {
-    /// Ends the reason of a step whose own code could not read a payload.
-    static let correctionAdvice: String = "; signal the event again to correct it"
+import Redlock
 
-    private var signalledEvents: [String] {
-        plan.stages.filter { $0.wait != nil }.flatMap(\.steps).filter { self[signal: $0] != nil }
+extension Saga {
+    private var signalledEvents: [String] { progress.signals.keys.sorted() }
+
+    /// The payload with which a step may have had its effect before a correction.
+    private subscript(payload event: String, of step: String) -> SagaAnswer? {
+        get { progress.earlierPayloads[step]?[event] }
+        set { progress.earlierPayloads[step, default: [:]][event] = newValue }
     }
 
-    /// The payload with which a step may have had its effect before a correction; it is stored as a signal is.
-    private subscript(payload event: String, of step: String) -> SagaAnswer? {
-        get { self["payload:\(event):\(step)"].answer }
-        set { progress.steps["payload:\(event):\(step)"] = newValue.map { Step(answer: $0) } }
+    /// Leaves a step to an operator, and suspends the deadline if a corrected signal can help.
+    mutating func noteObstacle(_ reason: String, _ cause: CallResult.Cause?, of call: PlannedCall, at now: UnixTime) {
+        var (reason, cause): (String, CallResult.Cause?) = (reason, cause)
+        if case .unreadableAnswer(let event) = cause, progress.signals[event] != nil {
+            if call.operation == .inquiry {
+                cause = .unreadableInInquiry(step: event)
+            } else {
+                reason += "; signal the event again to correct it"
+            }
+        }
+        leaveToOperator(call.step, because: reason, cause: cause)
+        if awaitsCorrection(call.step) { progress.deadlineSuspension = progress.deadlineSuspension ?? now }
     }
 
     /// The answers as a step has seen them, so that its compensation reverses what its action did.
@@ -38,19 +49,20 @@ extension Saga {
             self[payload: event, of: step] = stuck.contains(step) ? nil : self[payload: event, of: step] ?? earlier
         }
         for step in stuck {
-            if self[step].setback?.reason.hasSuffix(Self.correctionAdvice) == true { self[step].isInDoubt = false }
+            // An action reads its payloads before it has any effect.
+            if self[step].setback?.cause == .unreadableAnswer(step: event), !isCompensating {
+                self[step].openAttempts = max(0, self[step].openAttempts - 1)
+            }
             self[step].setback = nil
         }
-        self[signal: event] = payload
+        progress.signals[event] = payload
         self[event].answer = payload
-        // An older coordinator does not record since when a step is stuck.
-        deadlineSuspension = deadlineSuspension ?? started
+        // A row in the first format may not record since when its step is stuck.
+        progress.deadlineSuspension = progress.deadlineSuspension ?? started
         unloggedEvents.append(SagaEvent(.signalled, step: event, detail: "corrected"))
     }
 
     func awaitsCorrection(_ step: String) -> Bool { signalledEvents.contains { isStuck(step, onPayloadOf: $0) } }
-
-    func namesPayload(_ reason: String) -> Bool { signalledEvents.contains(where: reason.namesPayload) }
 
     func isStuckOnEarlierPayload(of event: String) -> Bool {
         stuckSteps.contains { self[payload: event, of: $0] != nil && isStuck($0, onPayloadOf: event) }
@@ -61,18 +73,15 @@ extension Saga {
     }
 
     private func isStuck(_ step: String, onPayloadOf event: String) -> Bool {
-        guard self[step].isStuck, let reason = self[step].setback?.reason else { return false }
-        guard !namesPayload(reason) else { return reason.namesPayload(of: event) }
-        // A participant does not name the event, so its rejection counts only if no step can have used the payload,
-        // or if that has already been corrected.
+        switch self[step].setback?.cause {
+        case .unreadableAnswer(let name), .unreadableInInquiry(let name):
+            if progress.signals[name] != nil { return name == event }
+        case .rejectedInput: break
+        default: return false
+        }
+        // A rejection that names no event counts only if no step can have used the payload, or if that has already been corrected.
         let later: [String] = steps(after: event)
-        return reason.isReason(of: .undecodable, .invalidArgument) && later.contains(step)
+        return later.contains(step)
             && (self[payload: event, of: step] == nil ? later : [step]).allSatisfy { self[$0].answer == nil }
-    }
-}
-
-extension String {
-    fileprivate func namesPayload(of event: String) -> Bool {
-        hasPrefix("\(SagaError.Code.undecodable): \(SagaAnswers.subject(event)) ")
     }
 }

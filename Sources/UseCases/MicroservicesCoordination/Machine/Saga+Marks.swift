@@ -2,98 +2,107 @@
 
 import Redlock
 
-/// An implicit step that ties the marks of another step to the life of a saga with waits, whose end no deadline predicts.
+/// A call that ties the marks of a step to the life of a saga with waits, whose end no deadline predicts.
 ///
-/// It is an inquiry with a reserved deadline, so any transport carries it, and an older barrier takes it for a repeat.
-struct MarkStep {
-    enum Request: String, CaseIterable {
-        case hold = "hold-marks:"
-        case release = "release-marks:"
+/// It travels as an inquiry with a reserved deadline, so that any transport carries it.
+enum MarkRequest: CaseIterable, Sendable {
+    case hold, release
 
-        /// In the year 9999, so that a participant that checks deadlines accepts both.
-        var deadline: UnixTime { UnixTime(milliseconds: self == .hold ? 253_370_764_800_000 : 253_370_851_200_000) }
-    }
+    /// In the year 9999, so that a participant that checks deadlines accepts both.
+    var deadline: UnixTime { UnixTime(milliseconds: self == .hold ? 253_370_764_800_000 : 253_370_851_200_000) }
 
-    /// The reason with which a barrier refuses to hold a mark.
-    static let lostReason: String = "a mark has expired, and another saga has marked its resource since"
-
-    let request: Request
-    /// The step that has set the marks.
-    let owner: String
-
-    var name: String { request.rawValue + owner }
-
-    init(_ request: Request, of owner: String) { (self.request, self.owner) = (request, owner) }
-
-    init?(_ name: String) {
-        guard let request = Request.allCases.first(where: { name.hasPrefix($0.rawValue) }) else { return nil }
-        self.init(request, of: String(name.dropFirst(request.rawValue.count)))
+    init?(_ call: SagaCall) {
+        guard call.operation == .inquiry,
+            let request = Self.allCases.first(where: { $0.deadline == UnixTime(call.deadline) })
+        else { return nil }
+        self = request
     }
 }
 
 extension Saga {
+    /// The marks that one step has set at its participant.
+    struct Marks: Hashable, Sendable, Codable {
+        enum Phase: String, Sendable, Codable {
+            /// They end by themselves, after the deadline.
+            case expiring
+            case toHold
+            /// They may last until they are released.
+            case held
+            /// The participant has rejected their release, which is repeated after the end of the saga.
+            case rejected
+        }
+
+        var phase: Phase
+        var setback: Setback?
+    }
+
     /// Records the marks even without a wait, because a migration can add one.
-    mutating func noteMarks(of step: String) { self[MarkStep(.hold, of: step).name] = Step() }
+    mutating func noteMarks(of step: String) {
+        progress.marks[step] = Marks(phase: plan.hasWaits ? .toHold : .expiring)
+    }
 
-    /// Schedules the release of marks that no compensation will remove, because an operator has undone their step.
-    mutating func scheduleRelease(of step: String) { self[MarkStep(.release, of: step).name] = Step() }
+    var areStepsOver: Bool { openStages.allSatisfy(\.isEmpty) }
 
-    /// Whether the marks of the step may have lost their expiry.
-    func holdsMarks(of step: String) -> Bool { self[MarkStep(.hold, of: step).name].answer != nil }
+    /// The step whose marks are held before any further step.
+    var pendingHold: String? {
+        progress.marks.filter { $1.phase == .toHold }.keys.min().flatMap { areStepsOver ? nil : $0 }
+    }
 
-    /// Returns false for a result that needs a retry.
-    mutating func receiveMarkResult(_ result: CallResult, of mark: MarkStep) -> Bool {
-        let step: String = mark.name
+    /// The pending hold, or else the releases once all steps or compensations are done; none that is stuck.
+    var markCalls: [PlannedCall] {
+        guard !progress.marks.isEmpty else { return [] }
+        let calls: [PlannedCall] =
+            if areStepsOver {
+                progress.marks.filter { $1.phase != .expiring }.keys.sorted().map {
+                    PlannedCall(step: $0, operation: .inquiry, marks: .release)
+                }
+            } else {
+                pendingHold.map { [PlannedCall(step: $0, operation: .inquiry, marks: .hold)] } ?? []
+            }
+        return calls.filter { progress.marks[$0.step]?.setback?.isStuck != true }
+    }
+
+    mutating func receiveMarkResult(_ result: CallResult, of call: PlannedCall, _ retry: RetryPlan) {
+        guard let marks = progress.marks[call.step] else { return }
+        let event: SagaEvent = SagaEvent(call, result)
+        // A rejected release is repeated without end, so its failures are not stored.
+        if marks.phase != .rejected || event.detail == nil { unloggedEvents.append(event) }
+        let next: Marks? =
+            call.marks == .hold
+            ? afterHold(result, of: call.step, retry) : afterRelease(result, of: call.step, marks, retry)
+        progress.marks[call.step] = next
+    }
+
+    private mutating func afterHold(_ result: CallResult, of step: String, _ retry: RetryPlan) -> Marks {
         switch result {
         // One attempt protects a compensation that becomes stuck; retries would delay it.
-        case _ where isCompensating && mark.request == .hold: self[step] = Step(answer: .empty)
-        case .postponed, .unknown: return false
-        case .refused(MarkStep.lostReason) where canTurnBack: abort(because: MarkStep.lostReason)
-        case .refused(MarkStep.lostReason): leaveToOperator(step, because: MarkStep.lostReason)
-        case .answered where mark.request == .release, .refused(SagaFailure.notArrivedReason):
-            forgetMarks(of: mark.owner)
+        case _ where isCompensating: break
+        case .postponed(let reason, let pause, _), .unknown(let reason, let pause):
+            return Marks(phase: .toHold, setback: nextSetback(of: step, because: reason, after: pause, retry))
+        case .needsOperator(let reason, cause: .markLost):
+            guard canTurnBack else { return Marks(phase: .toHold, setback: stuck(step, because: reason)) }
+            abort(because: reason)
         // Code in front of the barrier may reject a late call, which must not change the outcome of the saga.
-        case .answered, .refused, .needsOperator: self[step] = Step(answer: .empty)
+        case .answered, .refused, .needsOperator: break
         }
-        return true
+        return Marks(phase: .held)
     }
 
-    /// A hold may have had its effect before its result was logged, so it must be completed even if a migration removes the wait.
-    mutating func keepPendingHolds() {
-        for owner in markOwners where plan.hasWaits { self[MarkStep(.hold, of: owner).name].isInDoubt = true }
-    }
-
-    private mutating func forgetMarks(of owner: String) {
-        for request in MarkStep.Request.allCases { progress.steps[MarkStep(request, of: owner).name] = nil }
-    }
-
-    /// The steps whose marks are neither released nor compensated.
-    var markOwners: [String] {
-        progress.steps.keys.compactMap(MarkStep.init).filter { $0.request == .hold && !self[$0.owner].isUndone }
-            .map(\.owner).sorted()
-    }
-
-    /// The steps whose marks the end of the saga must release.
-    var ownersToRelease: [String] {
-        guard isCompensating else { return markOwners }
-        return progress.steps.keys.compactMap(MarkStep.init).filter { $0.request == .release }.map(\.owner).sorted()
-    }
-
-    /// Marks are held before any further step, and released after the last.
-    var nextMarkStep: String? {
-        guard !hasEnded else { return nil }
-        if isCompensating, openStages.allSatisfy(\.isEmpty),
-            let release = ownersToRelease.map({ MarkStep(.release, of: $0).name }).first(where: {
-                self[$0].answer == nil
-            })
-        {
-            return release
+    private mutating func afterRelease(_ result: CallResult, of step: String, _ marks: Marks, _ retry: RetryPlan)
+        -> Marks?
+    {
+        switch result {
+        // A purge has deleted the marks.
+        case .answered, .needsOperator(_, cause: .tooOld): return nil
+        case .postponed(let reason, let pause, _) where marks.phase != .rejected,
+            .unknown(let reason, let pause) where marks.phase != .rejected:
+            return Marks(phase: .held, setback: nextSetback(of: step, because: reason, after: pause, retry))
+        case .postponed(let reason, _, _), .unknown(let reason, _), .refused(let reason, _),
+            .needsOperator(let reason, _):
+            return Marks(
+                phase: .rejected,
+                setback: retry.setback(after: (marks.setback?.failures ?? 0) + 1, because: reason)
+            )
         }
-        return markOwners.compactMap { owner -> String? in
-            let hold: String = MarkStep(.hold, of: owner).name
-            guard self[hold].answer != nil else { return plan.hasWaits || self[hold].isInDoubt ? hold : nil }
-            let release: String = MarkStep(.release, of: owner).name
-            return !isCompensating && isFinished && self[release].answer == nil ? release : nil
-        }.min()
     }
 }

@@ -17,12 +17,18 @@ extension Saga {
             }
             progress.migratedInput = try input()
             unloggedEvents.append(SagaEvent(.migrated, detail: "from \(plan.version) to \(newer.version)"))
-            keepPendingHolds()
             plan = newer
+            for (step, marks) in progress.marks where marks.phase == .expiring && !areStepsOver { noteMarks(of: step) }
         } catch {
+            // An ended saga with a pending release stays in its version.
+            guard !state.isFinal else { return }
             let reason =
                 (error as? SagaError)?.reason ?? "the migration to \(newer.version) has failed: \(error)".forTimeline
             while let step = activeSteps.first { leaveToOperator(step, because: reason) }
+            for call in markCalls {
+                let setback: Setback = stuck(call.step, because: reason)
+                progress.marks[call.step]?.setback = setback
+            }
         }
     }
 }

@@ -14,16 +14,17 @@ extension Saga {
     /// Has stuck steps called again: the step of that name, or all.
     mutating func retry(_ name: String?, note: String?) throws(SagaError) {
         for step in try requireStuck(name) {
-            if self[step].isInDoubt, role == .unrepeatablePivot {
+            if self[step].openAttempts > 0, role == .unrepeatablePivot {
                 guard name != nil else {
                     throw SagaError(
                         .unrepeatable,
                         "\(step) of \(id) may have had its effect, and would have it twice: resolve it, or name the step to retry it"
                     )
                 }
-                self[step].isInDoubt = false
+                self[step].openAttempts = 0
             }
             self[step].setback = nil
+            progress.marks[step]?.setback = nil
             unloggedEvents.append(SagaEvent(.retried, step: step, detail: note?.forTimeline))
         }
     }
@@ -36,18 +37,26 @@ extension Saga {
         at now: UnixTime
     ) throws(SagaError) {
         try requireStuck(step)
-        if hasMarks, MarkStep(step) != nil || plan.wait(of: step) != nil || !isCompensating && !role.isRepeatable {
+        let isAboutMarks: Bool = !self[step].isStuck
+        if hasMarks, !isAboutMarks, plan.wait(of: step) != nil || !isCompensating && !role.isRepeatable {
             throw SagaError(
                 .invalidArgument,
                 "\(step) has no marks that a coordinator can hold or release: omit --has-marks (hasMarks)"
             )
         }
         switch resolution {
-        case _ where isCompensating && MarkStep(step)?.request == .release:
+        case .undone where isAboutMarks && areStepsOver && !isCompensating:
+            throw SagaError(
+                .invalidArgument,
+                "the release of the marks of \(step) cannot be undone: retry it, or resolve it as done"
+            )
+        case _ where isAboutMarks && areStepsOver:
             unloggedEvents.append(SagaEvent(.resolvedAsDone, step: step, detail: note.forTimeline))
-            self[step] = Step(answer: .empty)
-        case .undone where MarkStep(step) != nil && isFinished:
-            throw SagaError(.invalidArgument, "\(step) cannot be undone: retry it, or resolve it as done")
+            progress.marks[step] = nil
+        case .done where isAboutMarks:
+            unloggedEvents.append(SagaEvent(.resolvedAsDone, step: step, detail: note.forTimeline))
+            progress.marks[step] = Marks(phase: .held)
+            advance(at: now)
         case .done where isCompensating:
             throw SagaError(
                 .invalidArgument,
@@ -66,15 +75,17 @@ extension Saga {
             if !wasFinished { advance(at: now) }
         case .undone:
             unloggedEvents.append(SagaEvent(.resolvedAsUndone, step: step, detail: note.forTimeline))
-            if hasMarks || holdsMarks(of: step) { scheduleRelease(of: step) }
+            // No compensation removes the marks.
+            let needsRelease: Bool = hasMarks || progress.marks[step]?.phase ?? .expiring != .expiring
             markUndone(step)
+            if needsRelease { progress.marks[step] = Marks(phase: .held) }
             if !isCompensating { abort(because: "an operator has resolved \(step) as undone") }
         }
     }
 
     @discardableResult
     private func requireStuck(_ name: String?) throws(SagaError) -> [String] {
-        let stuck = stuckSteps
+        let stuck = stuckSteps + markCalls.map(\.step).filter { progress.marks[$0]?.phase == .rejected }
         guard !stuck.isEmpty else { throw SagaError(.notStuck, "no step of \(id) is stuck: the saga is \(state)") }
         guard let name else { return stuck }
         guard stuck.contains(name) else {

@@ -3,14 +3,6 @@
 import Redlock
 
 extension Saga {
-    /// Signals are stored among the steps, under names that no step can have: older clients preserve those, but drop new fields.
-    private static let signalPrefix: String = "signal:"
-
-    subscript(signal event: String) -> SagaAnswer? {
-        get { self[Self.signalPrefix + event].answer }
-        set { progress.steps[Self.signalPrefix + event] = newValue.map { Step(answer: $0) } }
-    }
-
     /// Stores an event for the coordinator to consume; a repeat changes nothing.
     mutating func signal(_ event: String, _ payload: SagaAnswer, at now: UnixTime) throws(SagaError) {
         let events: [String] = plan.stages.filter { $0.wait ?? .timer != .timer }.flatMap(\.steps)
@@ -20,7 +12,7 @@ extension Saga {
                 "\(plan.version) has no event \(event.printable()); it has \(events.isEmpty ? "none" : events.joined(separator: ", "))"
             )
         }
-        if let first = self[signal: event] {
+        if let first = progress.signals[event] {
             guard first != payload || isStuckOnEarlierPayload(of: event) else { return }
             return try correct(event, to: payload)
         }
@@ -33,7 +25,7 @@ extension Saga {
                 "\(id) no longer waits for \(event): \(progress.abortReason ?? (isFinished ? "its steps are complete" : "the wait has ended"))"
             )
         }
-        self[signal: event] = payload
+        progress.signals[event] = payload
         self[event].setback = nil
         unloggedEvents.append(SagaEvent(.signalled, step: event))
     }

@@ -38,6 +38,12 @@ public struct SagaEvent: Hashable, Sendable {
         case resumed
         /// An event did not arrive in time.
         case timedOut
+        /// The marks of a step last until the saga ends.
+        case marksHeld
+        /// The marks of a step were removed.
+        case marksReleased
+        /// The marks of a step could not be held or released.
+        case marksFailed
     }
 
     /// What has happened.
@@ -56,6 +62,8 @@ public struct SagaEvent: Hashable, Sendable {
     package init(_ call: PlannedCall, _ result: CallResult) {
         (step, operation) = (call.step, call.operation)
         switch result {
+        case .answered where call.marks != nil:
+            (kind, detail) = (call.marks == .hold ? .marksHeld : .marksReleased, nil)
         case .answered(let outcome):
             detail = nil
             switch outcome.kind {
@@ -63,9 +71,10 @@ public struct SagaEvent: Hashable, Sendable {
             case .duplicate: kind = .duplicate
             case .emptyCompensation: kind = .emptyCompensation
             }
-        case .refused(let reason): (kind, detail) = (.refused, reason)
-        case .postponed(let reason, _): (kind, detail) = (.postponed, reason)
-        case .unknown(let reason, _), .needsOperator(let reason): (kind, detail) = (.failed, reason)
+        case .postponed(let reason, _, _): (kind, detail) = (.postponed, reason)
+        case .refused(let reason, _): (kind, detail) = (call.marks == nil ? .refused : .marksFailed, reason)
+        case .unknown(let reason, _), .needsOperator(let reason, _):
+            (kind, detail) = (call.marks == nil ? .failed : .marksFailed, reason)
         }
     }
 }

@@ -33,7 +33,7 @@ package struct SagaPlan: Hashable, Sendable, Codable {
     package struct Stage: Hashable, Sendable, Codable {
         package let role: Role
         package let steps: [String]
-        /// Set if its one step calls nothing; a field and not a role, so that older clients can still read the plan.
+        /// Set if its one step calls nothing.
         package var wait: Wait?
     }
 

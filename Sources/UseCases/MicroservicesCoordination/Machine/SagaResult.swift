@@ -13,8 +13,8 @@
 extension Saga {
     /// Nil while a coordinator has something to do.
     var result: SagaResult? {
-        guard activeSteps.isEmpty else { return nil }
-        if let step = stuckSteps.first, let setback = self[step].setback {
+        guard ![.running, .compensating].contains(state) else { return nil }
+        if let step = stuckSteps.first, let setback = setback(of: step) {
             return .stuck(step: step, reason: setback.reason)
         }
         return progress.abortReason.map { .compensated(reason: $0) } ?? .completed(answers)

@@ -15,6 +15,7 @@ struct PoolMonitor: Sendable {
     let redlock: RedlockClient
     let configuration: ResourcePool.Configuration
     let logger: Logger
+    let outage: OutageLog
     let cleanup: PeriodicCleanup
 
     private var runtime: Runtime { redlock.runtime }
@@ -30,7 +31,7 @@ struct PoolMonitor: Sendable {
                 repeat {
                     let start: ContinuousClock.Instant = runtime.now()
                     repeat { try? await runtime.sleep(for: Self.roundTime) } while runtime.now() - start < pollDelay
-                    do { try await makeRound() } catch { warn(of: error) }
+                    do { try await makeRound() } catch { outage.failed(error) }
                 } while !register.endMonitoringIfEmpty()
                 group.cancelAll()
             }
@@ -68,14 +69,14 @@ struct PoolMonitor: Sendable {
         await ChangeWatcher().run(on: desk.database.changes(of: desk.topic), runtime) {
             if needsChanges { try await desk.refresh() }
             return Self.roundTime * 10
-        } onFailure: { error, outage in
-            if outage < Self.roundTime { warn(of: error) }
+        } onFailure: { error, _ in
+            outage.failed(error)
         }
     }
 
     /// Reads what others have decided.
     func look() async {
-        do { try await desk.refresh() } catch { warn(of: error) }
+        do { try await desk.refresh() } catch { outage.failed(error) }
     }
 
     /// Deletes old records on schedule, or if many have piled up: processes that end within a second, as commands do, never make a round.
@@ -87,12 +88,9 @@ struct PoolMonitor: Sendable {
         }
     }
 
-    private func warn(of error: any Error) {
-        logger.warning("pool maintenance failed; retrying in a second", metadata: ["reason": "\(error)"])
-    }
-
     private func makeRound() async throws {
         let book = try await desk.refresh()
+        outage.succeeded()
         // Any decision marks all units unclean then.
         if desk.needsDistrust { try await desk.decide { _ in } }
         await purgeIfDue()

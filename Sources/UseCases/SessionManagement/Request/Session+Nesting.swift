@@ -7,12 +7,12 @@ extension Session {
     /// Runs a part of the request with another access, for nested middleware.
     ///
     /// The request still has one session and one save. A lock acquired here is held until that save. If the body throws, its
-    /// changes are discarded.
+    /// changes are discarded, except a sign-out.
     public func withAccess<Value>(
         _ access: SessionAccess,
         route: String = "",
         isolation: isolated (any Actor)? = #isolation,
-        _ body: () async throws -> Value
+        _ body: nonisolated(nonsending) () async throws -> Value
     ) async throws -> Value {
         if case .exclusive(let wait, let waiters) = access.kind, lease == nil, let found = state.withLock({ $0.found })
         {
@@ -25,15 +25,15 @@ extension Session {
                 return try await withAccess(access, body)
             }
         }
-        let outer: (access: SessionAccess, changes: SessionChanges) = state.withLock { state in
+        let outer: (access: SessionAccess, changes: SessionChanges, signOutCount: Int) = state.withLock { state in
             state.nestedAttempts = access.attempts
-            return (exchange(&state.access, with: access), state.changes)
+            return (exchange(&state.access, with: access), state.changes, state.signOutCount)
         }
         defer { state.withLock { $0.access = outer.access } }
         do {
             return try await body()
         } catch {
-            state.withLock { $0.changes = outer.changes }
+            state.withLock { $0.rollBack(to: outer.changes, signOutCount: outer.signOutCount) }
             throw error
         }
     }

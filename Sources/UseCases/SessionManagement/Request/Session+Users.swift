@@ -53,11 +53,14 @@ extension Session {
 
     /// Ends the session with this request, whatever others do with it at the same moment.
     ///
-    /// What the handler sets after that is for the visitor who goes on.
+    /// The sign-out is saved even if the handler throws. What the handler sets after it is for the visitor who goes on.
     ///
     /// - Throws: ``SessionError``, as ``set(_:to:)``.
     public func signOut() throws(SessionError) {
-        try change { $0.changes = SessionChanges(transition: .signOut, startsAnew: true) }
+        try change { state in
+            state.changes = SessionChanges(transition: .signOut, startsAnew: true)
+            state.signOutCount += 1
+        }
     }
 
     /// Gives the browser a new cookie for the same session.

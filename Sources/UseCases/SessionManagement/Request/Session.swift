@@ -5,8 +5,8 @@ import Synchronization
 
 /// The session of one request: its values, and who has signed in.
 ///
-/// What the handler changes is kept when it has returned, all in one step, or nothing of it: if the handler throws, the session is
-/// as it was. So a request that was answered has its changes in, and a request that failed can be made again.
+/// What the handler changes is kept when it has returned, all in one step, or nothing of it: if the handler throws, only a
+/// sign-out is kept. So a request that was answered has its changes in, and a request that failed can be made again.
 ///
 /// ```swift
 /// try session.update(.cart) { $0.append(item) }
@@ -25,6 +25,8 @@ public final class Session: Sendable {
         var nestedAttempts: Int?
         var changes = SessionChanges()
         var saving = Saving.notBegun
+        /// How often the handler has signed out.
+        var signOutCount: Int = 0
         /// By what the lock of the session is called that was kept; nil before that, and without a session.
         var keptLock: String?
         /// The revocations that this request has made itself.
@@ -167,6 +169,11 @@ public final class Session: Sendable {
 }
 
 extension Session.State {
+    /// Discards the changes since an earlier state, except a sign-out.
+    mutating func rollBack(to earlier: SessionChanges, signOutCount count: Int) {
+        changes = signOutCount > count ? SessionChanges(transition: .signOut, startsAnew: true) : earlier
+    }
+
     /// What was kept of a session that the handler has not left.
     var record: SessionRecord? { changes.startsAnew ? nil : found?.snapshot.record }
 

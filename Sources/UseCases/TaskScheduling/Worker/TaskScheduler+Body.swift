@@ -2,6 +2,7 @@
 
 import Logging
 import Redlock
+import Synchronization
 import Tracing
 
 /// The body of a task, within its limits.
@@ -12,17 +13,26 @@ extension TaskScheduler {
             span.attributes["redlock.task"] = task.name
             span.attributes["redlock.occurrence"] = record.occurrence.identifier
             span.attributes["redlock.attempt"] = record.attempt
+            let thrown: Failure = Failure()
             let ending = await withTaskGroup(of: RunEnding?.self) { group in
                 group.addTask { [self] in
                     do {
                         try await task.body(run)
                         return .succeeded
                     } catch {
-                        return self.ending(after: error)
+                        let ending: RunEnding = self.ending(after: error)
+                        if ending.state == .failed { thrown.error.withLock { $0 = error } }
+                        return ending
                     }
                 }
                 group.addTask { [self] in await untilItMustEnd(task, run) }
                 return await outcome(of: &group, task, run, record)
+            }
+            if case .failed(let reason) = ending {
+                let error: any Error = thrown.error.withLock(\.self) ?? RunFailure(reason)
+                failureHub.tell(
+                    TaskFailure(task: task.name, occurrence: record.occurrence, attempt: record.attempt, error: error)
+                )
             }
             if ending != .succeeded { span.setStatus(SpanStatus(code: .error)) }
             return ending

@@ -41,8 +41,8 @@ extension TaskScheduler {
         try Task.checkCancellation()
     }
 
-    /// A child that throws would cancel only the other children, and not the loop.
-    private final class Failure: Sendable {
+    /// Carries an error out of a child task, without cancelling its siblings.
+    final class Failure: Sendable {
         let error: Mutex<(any Error)?> = Mutex(nil)
     }
 

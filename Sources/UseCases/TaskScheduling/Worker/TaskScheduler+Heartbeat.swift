@@ -103,7 +103,7 @@ extension TaskScheduler {
     /// Takes a lock that no task has, and gives it back.
     package func tryLocks() async throws {
         // If it is not free, another worker tries it at the same time.
-        let options: LockOptions = LockOptions(ttl: configuration.lockTTL, label: worker)
+        let options: LockOptions = LockOptions(ttl: configuration.lockTTL, label: worker).forModule
         try await redlock.tryAcquire("schedule/\(name)", options: options)?.release()
     }
 }

@@ -40,7 +40,7 @@ extension TaskScheduler {
             label: worker,
             // Each run has a token of its own.
             allowsHandOver: false
-        )
+        ).forModule
     }
 
     /// Runs the body under the lock of a task.
@@ -73,7 +73,8 @@ extension TaskScheduler {
         } catch let verdict as ClockVerdict {
             follow(verdict)
         } catch let error where isPassing(error) {
-            logger.warning("the ledger cannot be used", metadata: ["task": "\(id)", "reason": "\(error)"])
+            // The heartbeat reports the outage.
+            logger.debug("the ledger cannot be used", metadata: ["task": "\(id)", "reason": "\(error)"])
         } catch is Declined {
         } catch is CancellationError where isDraining && !Task.isCancelled {
             // It waited, and nothing is to begin any more.

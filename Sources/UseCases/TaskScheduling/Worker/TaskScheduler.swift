@@ -38,6 +38,7 @@ public final class TaskScheduler: Service {
     let logger: Logger
     let metrics: ScheduleMetrics
     package let eventHub = EventHub<ScheduleEvent>()
+    let failureHub: EventHub<TaskFailure> = EventHub()
     package let incidentHub: EventHub<ScheduleIncident> = EventHub()
     /// The edited or restored crontab lines that have inherited a pause.
     package let pausedArrivals: EventHub<TaskStatus> = EventHub()
@@ -108,6 +109,9 @@ public final class TaskScheduler: Service {
 
     /// What happens to this worker from the moment at which an iteration begins, each with a queue of its own.
     public var events: EventSequence<ScheduleEvent> { EventSequence(eventHub) }
+
+    /// The attempts that fail on this worker from the start of an iteration, with their errors, for an error tracker.
+    public var failures: EventSequence<TaskFailure> { EventSequence(failureHub) }
 
     // MARK: Running
 

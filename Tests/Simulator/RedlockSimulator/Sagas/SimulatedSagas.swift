@@ -41,12 +41,12 @@ final class SimulatedSagas: @unchecked Sendable {
         logStore = try await Store(on: hosts[0])
         banks = try await [Store(on: hosts[1]), Store(on: hosts[2])]
         log = try await SagaLog(logStore.database, runtime: runtime)
-        // The time line would show a stale write only if the successor had written to the same saga before.
+        // A former holder may log results, but must not announce calls.
         try await logStore.database.run(
             """
-            CREATE TRIGGER judge BEFORE INSERT ON saga_events
-            WHEN new.token < (SELECT token FROM saga_shards JOIN sagas USING (shard) WHERE id = new.saga)
-            BEGIN SELECT RAISE(ABORT, 'a coordinator writes after the admission of its successor'); END
+            CREATE TRIGGER judge BEFORE UPDATE ON sagas
+            WHEN new.write_id <> coalesce(old.write_id, 0) AND new.caller <> (SELECT holder FROM saga_shards WHERE shard = new.shard)
+            BEGIN SELECT RAISE(ABORT, 'a coordinator announces a call after the admission of its successor'); END
             """
         )
         for bank in banks {
@@ -80,8 +80,9 @@ final class SimulatedSagas: @unchecked Sendable {
         for saga in sagas {
             let timeline: [SagaTimelineEntry] = try await log.timeline(of: saga.id)
             // A saga that migrates with only its releases left needs all stages of version 1, but not those that version 2 adds.
-            let laterSteps: [String] = timeline.drop { $0.event.kind != .migrated }.compactMap { $0.event.step }
-            let wasFinished: Bool = !laterSteps.isEmpty && laterSteps.allSatisfy { $0.hasPrefix("release-marks:") }
+            let later: [SagaEvent] = timeline.drop { $0.event.kind != .migrated }.map(\.event).filter { $0.step != nil }
+            let wasFinished: Bool =
+                !later.isEmpty && later.allSatisfy { $0.operation == .inquiry && $0.step == "debit" }
             audit.judge(saga, timeline) { !wasFinished || !["added", "receipt"].contains($0) }
         }
         var problems = audit.findings.map(\.description)

@@ -110,6 +110,7 @@ struct StockReleaseCommand: ParsableCommand {
         abstract: "Release the units of a hold.",
         discussion: """
             A hold that was sold cannot be released; the command fails with exit code 1. Repeating the command changes nothing.
+            A key without a hold is blocked, so that a reservation that arrives later is refused.
 
             With --json prints the hold, as `redlock stock reserve` does.
 

@@ -23,14 +23,14 @@ extension LeaseKeeper {
         if heir == nil, let line = lease.line, line.holder === lease, let next = line.waiters.first,
             let successor = lease.handOver(to: next, now: now)
         {
-            context.reporter.handedOver(heldNanoseconds: lease.granted.nanoseconds(until: now))
+            context.reporter.released(lease, at: now, isHandOver: true)
             remove(lease)
             lease.callEndHandlers()
             line.serve(next, with: successor)
             caller?.resume()
             return
         }
-        context.reporter.released(heldNanoseconds: lease.granted.nanoseconds(until: now))
+        context.reporter.released(lease, at: now)
         // Counted first, so that the keeper does not count as idle in between.
         unfinished.releaseCount += 1
         remove(lease)
@@ -92,7 +92,7 @@ extension LeaseKeeper {
                 longestRemaining: max(.nanoseconds(max(0, begun.nanoseconds(until: expiry))), rest ?? .zero),
                 restOfMinimumHold: rest
             )
-            context.reporter.releaseUnconfirmed(unconfirmed)
+            context.reporter.releaseUnconfirmed(unconfirmed, isOfModule: lease.terms.isOfModule)
             return .unconfirmed(unconfirmed)
         }
     }

@@ -188,7 +188,7 @@ final class LeaseKeeper {
         case .extended(let extended):
             let capped = min(extended, lease.holdEnd)
             lease.state.withLock { ($0.validUntil, $0.problems) = (max($0.validUntil, capped), []) }
-            context.reporter.extended()
+            context.reporter.extended(lease)
             return .extended(validUntil: capped)
         case .lost:
             lease.state.withLock { [report = context.report(problems)] in $0.problems = report }

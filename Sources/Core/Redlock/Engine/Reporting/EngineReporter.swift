@@ -19,7 +19,7 @@ final class EngineReporter: Sendable {
     // MARK: Locks
 
     func granted(_ lease: HeldLease, waitedNanoseconds: Int64) {
-        metrics.granted(waitedNanoseconds: waitedNanoseconds)
+        if !lease.terms.isOfModule { metrics.granted(waitedNanoseconds: waitedNanoseconds) }
         events.tell(
             .granted(
                 resource: lease.resource,
@@ -35,13 +35,14 @@ final class EngineReporter: Sendable {
         )
     }
 
-    func notObtained(_ resource: String, _ error: any Error) {
-        metrics.refused(error)
-        logger.debug("lock not obtained", metadata: ["resource": "\(resource)", "reason": "\(error)"])
+    func notObtained(_ operation: AcquireOperation, _ error: any Error) {
+        // An outage is the same for all locks.
+        if !operation.terms.isOfModule || (error as? RedlockError)?.code.isOutage == true { metrics.refused(error) }
+        logger.debug("lock not obtained", metadata: ["resource": "\(operation.lock.resource)", "reason": "\(error)"])
     }
 
-    func contended(_ resource: String) {
-        metrics.contended()
+    func contended(_ resource: String, isOfModule: Bool) {
+        if !isOfModule { metrics.contended() }
         events.tell(.contended(resource: resource))
         logger.trace("lock is held by others", metadata: ["resource": "\(resource)"])
     }
@@ -50,13 +51,12 @@ final class EngineReporter: Sendable {
 
     func raised() { metrics.raised() }
 
-    func extended() { metrics.extended() }
+    func extended(_ lease: HeldLease) { if !lease.terms.isOfModule { metrics.extended() } }
 
-    func released(heldNanoseconds: Int64) { metrics.released(heldNanoseconds: heldNanoseconds) }
-
-    func handedOver(heldNanoseconds: Int64) {
-        metrics.released(heldNanoseconds: heldNanoseconds)
-        metrics.handedOver()
+    func released(_ lease: HeldLease, at now: Instant, isHandOver: Bool = false) {
+        guard !lease.terms.isOfModule else { return }
+        metrics.released(heldNanoseconds: lease.granted.nanoseconds(until: now))
+        if isHandOver { metrics.handedOver() }
     }
 
     func notExtendedYet(_ lease: HeldLease, _ nodes: [RedlockError.NodeReport]) {
@@ -76,13 +76,18 @@ final class EngineReporter: Sendable {
     func lost(_ lease: HeldLease, _ reason: LossReason) {
         metrics.lost(reason)
         events.tell(.lost(resource: lease.resource, reason: reason.text))
-        logger.warning("lease lost", metadata: ["resource": "\(lease.resource)", "reason": "\(reason.text)"])
+        logger.log(
+            level: lease.terms.isOfModule ? .debug : .warning,
+            "lease lost",
+            metadata: ["resource": "\(lease.resource)", "reason": "\(reason.text)"]
+        )
     }
 
-    func releaseUnconfirmed(_ release: UnconfirmedRelease) {
+    func releaseUnconfirmed(_ release: UnconfirmedRelease, isOfModule: Bool) {
         metrics.releaseUnconfirmed()
         events.tell(.releaseUnconfirmed(release))
-        logger.warning(
+        logger.log(
+            level: isOfModule ? .debug : .warning,
             "release not confirmed by a quorum",
             metadata: [
                 "resource": "\(release.resource)",

@@ -142,7 +142,9 @@ extension LineDriver {
             )
         )
         if let count = findings.agreedSlotCount { return refuseAll(agreedSlotCount: count) }
-        if reason == .contended { context.reporter.contended(lock.resource) }
+        if reason == .contended {
+            context.reporter.contended(lock.resource, isOfModule: waiters.all.allSatisfy(\.terms.isOfModule))
+        }
         for operation in waiters.all.filter({ !keeps($0, at: now) }) { room.giveUp(operation) }
         perform(line.waitersReviewed(in: situation))
         if reason == .quorumUnavailable, waiters.count > 0 { room.nodes.reconnect() }

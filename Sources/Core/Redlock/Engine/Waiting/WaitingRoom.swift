@@ -122,7 +122,7 @@ final class WaitingRoom {
         operation.line?.leave(operation)
         guard let completion = operation.completion.take() else { return }
         leaving[operation.number] = nil
-        context.reporter.notObtained(operation.lock.resource, error)
+        context.reporter.notObtained(operation, error)
         completion.resume(throwing: error)
     }
 

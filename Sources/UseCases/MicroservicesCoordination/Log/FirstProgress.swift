@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Redlock
+
+/// The first format of the column `progress`, in which other state was stored among the steps, under names with a colon.
+///
+/// A row is converted when it is read, and gets the current format with its next write.
+struct FirstProgress: Decodable {
+    private struct Step: Decodable {
+        let answer: SagaAnswer?, isUndone: Bool, isInDoubt: Bool, setback: Saga.Setback?, wakeTime: UnixTime?
+    }
+
+    let format: Int?
+    private let stage: Int, abortReason: String?, steps: [String: Step], migratedInput: String?
+
+    func converted(for plan: SagaPlan, hasEnded: Bool) -> Saga.Progress {
+        var progress: Saga.Progress = Saga.Progress()
+        (progress.stage, progress.abortReason, progress.migratedInput) = (stage, abortReason, migratedInput)
+        for (name, step) in steps {
+            let parts: [String] = name.split(separator: ":").map(String.init)
+            switch (parts.first, parts.count) {
+            case ("signal", 2): progress.signals[parts[1]] = step.answer
+            case ("payload", 3): progress.earlierPayloads[parts[2], default: [:]][parts[1]] = step.answer
+            case ("deadline", 2): progress.deadlineSuspension = step.wakeTime
+            case ("hold-marks", 2), ("release-marks", 2):
+                progress.marks[parts[1]] = marks(of: parts[1], plan, hasEnded: hasEnded)
+            default:
+                progress.steps[name] = Saga.Step(
+                    answer: step.answer,
+                    isUndone: step.isUndone,
+                    setback: step.setback.map(Self.withCause),
+                    wakeTime: step.wakeTime
+                )
+            }
+        }
+        // Only the calls of an unrepeatable pivot were announced, so any other step of the stage may have been called.
+        for current in plan.stages.dropFirst(stage).prefix(1) where current.wait == nil {
+            for name in current.steps
+            where steps[name]?.answer == nil && (current.role.isRepeatable || steps[name]?.isInDoubt == true) {
+                progress.steps[name, default: Saga.Step()].openAttempts = 1
+            }
+        }
+        return progress
+    }
+
+    private func marks(of step: String, _ plan: SagaPlan, hasEnded: Bool) -> Saga.Marks? {
+        if let release = steps["release-marks:\(step)"] {
+            // An answer stands for a release that was rejected or skipped.
+            return release.answer != nil || hasEnded
+                ? Saga.Marks(phase: .rejected) : Saga.Marks(phase: .held, setback: release.setback)
+        }
+        guard let hold = steps["hold-marks:\(step)"], steps[step]?.isUndone != true else { return nil }
+        guard hold.answer != nil || hold.isInDoubt || plan.hasWaits else { return Saga.Marks(phase: .expiring) }
+        return hasEnded
+            ? Saga.Marks(phase: .rejected)
+            : Saga.Marks(phase: hold.answer == nil ? .toHold : .held, setback: hold.setback)
+    }
+
+    /// The cause of a stuck step was part of its reason.
+    private static func withCause(_ setback: Saga.Setback) -> Saga.Setback {
+        guard setback.isStuck else { return setback }
+        var setback: Saga.Setback = setback
+        let words: [Substring] = setback.reason.split(separator: " ")
+        if setback.reason.hasPrefix("undecodable: the answer of "), words.count > 4 {
+            let isInAction: Bool = setback.reason.hasSuffix("; signal the event again to correct it")
+            setback.cause =
+                isInAction ? .unreadableAnswer(step: String(words[4])) : .unreadableInInquiry(step: String(words[4]))
+        } else if ["undecodable:", "invalidArgument:"].contains(words.first) {
+            setback.cause = .rejectedInput
+        } else if ["barrierMissing:", "partialEffect:"].contains(words.first) {
+            setback.cause = .effectOutsideBarrier
+        }
+        return setback
+    }
+}

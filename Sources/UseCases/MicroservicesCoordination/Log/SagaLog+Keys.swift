@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+
+public import FencedStorage
+import Redlock
+
+/// Sagas that are identified by a key of the application, such as an order number.
+extension SagaLog {
+    /// Starts a saga for a business key, unless the definition has one for it.
+    ///
+    /// The log remembers the key as long as the saga: by default, for 30 days after its end.
+    ///
+    /// - Parameters:
+    ///   - definition: the steps. A repeat may name another version; the first one counts.
+    ///   - key: 1 to 200 bytes without control characters, such as `order-42`.
+    ///   - input: what the steps are given; the same in each repeat.
+    ///   - deadline: when the saga is compensated, unless it has reached its pivot or is stuck; an hour by default.
+    /// - Returns: the ID of the new or the earlier saga.
+    /// - Throws: as ``start(_:id:_:deadline:)``; after a transient error, call it again with the same key.
+    @discardableResult
+    public func start<Input>(
+        _ definition: SagaDefinition<Input>,
+        key: String,
+        _ input: Input,
+        deadline: Duration = .seconds(3_600)
+    )
+        async throws -> SagaID
+    {
+        let id: SagaID = SagaID()
+        return try await submit(SagaStart(definition, id, key: key, input, deadline: deadline)) ?? id
+    }
+
+    /// Starts a saga for a business key, in a transaction on the database of this log.
+    ///
+    /// - Returns: the ID of the new or the earlier saga.
+    @discardableResult
+    public func enqueue<Input>(
+        _ definition: SagaDefinition<Input>,
+        key: String,
+        _ input: Input,
+        deadline: Duration = .seconds(3_600),
+        in transaction: any SQLTransaction
+    ) throws -> SagaID {
+        let id: SagaID = SagaID()
+        let start: SagaStart = try SagaStart(definition, id, key: key, input, deadline: deadline)
+        return try SagaStart.insert([start], intoLog: identity, transaction)[0].get() ?? id
+    }
+
+    /// Returns the saga that was started for a business key, or nil if the log has none.
+    ///
+    /// - Throws: ``SagaError``.
+    public func id<Input>(of definition: SagaDefinition<Input>, key: String) async throws -> SagaID? {
+        let stored: String = try definition.erased.plan.storedKey(key)
+        return try await database.readSagas {
+            try $0.row("SELECT id FROM sagas WHERE business_key = \(stored)")?.get("id")
+        }
+    }
+}
+
+extension SagaPlan {
+    /// All versions of a definition share their keys.
+    func storedKey(_ key: String) throws(SagaError) -> String {
+        guard (1...200).contains(key.utf8.count), !key.containsControlCharacters else {
+            throw SagaError(.invalidArgument, "the key of a saga has 1 to 200 bytes without control characters")
+        }
+        return "\(name)/\(key)"
+    }
+}
