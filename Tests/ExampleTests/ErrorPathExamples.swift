@@ -37,10 +37,17 @@
             let release = SagaAction<[StockLine]>.call("stock") { saga -> Void in
                 try await stock.release("\(saga.id)")
             }
+            let sell = SagaAction<[StockLine]>.call("stock") { saga -> Void in
+                try await stock.commit("\(saga.id)")
+            }
             let checkout = try SagaDefinition(
                 "checkout",
                 version: 1,
-                stages: [.step("reserve", reserve, compensation: release), .pivot("charge", charge)]
+                stages: [
+                    .step("reserve", reserve, compensation: release),
+                    .pivot("charge", charge),
+                    .retriable("sell", sell),
+                ]
             )
             // hide
             let task = Task {
@@ -93,17 +100,19 @@
             await #expect(throws: Suspended.self) { try await task.value }
         }
 
-        @Test
-        func aSignOutIsSavedAlthoughTheHandlerThrows() async throws {
-            let sessions = try SessionManager(store: .inMemory())
+        @Test(arguments: [false, true])
+        func aSignOutIsSavedAlthoughTheHandlerFails(isCancelled: Bool) async throws {
+            let sessions = try await SessionManager(store: .sql(SQLiteDatabase.inMemory()))
             let cookies = try await sessions.withSession(cookieHeaders: []) { try $0.signIn(as: "ann") }
                 .setCookieHeaders
-            await #expect(throws: Suspended.self) {
-                try await sessions.withSession(cookieHeaders: cookies) { session in
+            let request = Task {
+                _ = try await sessions.withSession(cookieHeaders: cookies) { session in
                     try session.signOut()
-                    throw Suspended()
+                    guard isCancelled else { throw Suspended() }
+                    withUnsafeCurrentTask { $0?.cancel() }
                 }
             }
+            #expect(await ((try? request.value) != nil) == isCancelled)
             #expect(try await sessions.withSession(cookieHeaders: cookies) { $0.user }.value == nil)
         }
     }

@@ -140,6 +140,7 @@
                 )
                 try await site.coordinate(versions[0], versions[1])
                 #expect(try await site.log.result(of: id, timeout: .seconds(60)) != nil)
+                #expect(try await site.log.result(of: id, timeout: .zero) != nil)
                 #expect(try await site.account.cents == 5)
             }
         }

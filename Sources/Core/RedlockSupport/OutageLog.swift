@@ -12,6 +12,8 @@ package final class OutageLog: Sendable {
     /// - Parameter subject: what can fail, such as `the saga log`.
     package init(of subject: String, _ logger: Logger) { (self.subject, self.logger) = (subject, logger) }
 
+    package var isOngoing: Bool { isFailing.load(ordering: .relaxed) }
+
     /// Ignores the errors of a cancelled task.
     package func failed(_ error: any Error) {
         guard !Task.isCancelled else { return }

@@ -151,19 +151,27 @@ public final class LeaderElector: Sendable {
         let outage: OutageLog = OutageLog(of: "the leader's work", logger)
         var backoff: Duration = .zero
         while true {
-            let start: ContinuousClock.Instant = runtime.now()
             var failure: (any Error)?
             do {
-                try await campaign(body)
+                try await campaign { [runtime, configuration, isFailing = backoff > .zero] term in
+                    // Work that lasts for a lease duration has recovered.
+                    let recovery: Task<Void, any Error>? =
+                        !isFailing
+                        ? nil
+                        : Task(executorPreference: runtime.executor) {
+                            try await runtime.sleep(for: configuration.leaseDuration)
+                            outage.succeeded()
+                        }
+                    defer { recovery?.cancel() }
+                    try await body(term)
+                }
             } catch let error where isAboutElection(error) && mayCampaignAgain(after: error) {
                 logger.notice("campaign again", metadata: ["reason": "\(error)"])
             } catch let error where mayCampaignAgain(after: error) {
                 failure = error
             }
-            if failure == nil || runtime.now() - start > configuration.leaseDuration {
-                outage.succeeded()
-                backoff = .zero
-            }
+            if failure == nil { outage.succeeded() }
+            if !outage.isOngoing { backoff = .zero }
             if let failure {
                 outage.failed(failure)
                 try await runtime.sleep(for: backoff)

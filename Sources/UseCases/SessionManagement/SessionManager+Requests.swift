@@ -92,7 +92,7 @@ extension SessionManager {
         return try result.get()
     }
 
-    /// Saves the sign-out of a handler that has thrown, also if its request was cancelled.
+    /// Saves the sign-out of a handler that has thrown.
     ///
     /// - Returns: why that failed; the caller must not take the session for ended then.
     private func saveSignOut(of session: Session) async -> (any Error)? {
@@ -102,7 +102,7 @@ extension SessionManager {
             return true
         }
         guard isNeeded else { return nil }
-        do { _ = try await Task(executorPreference: runtime.executor) { try await self.save(session) }.value } catch {
+        do { _ = try await save(session) } catch {
             return error
         }
         return nil

@@ -17,12 +17,13 @@ extension SessionManager {
             // Another task of the handler does it, or has done so.
             return try await session.endOfSaving()
         }
-        let outcome: Result<[String], any Error>
-        do {
-            outcome = .success(try await setCookieHeaders(keeping: changes, of: found, for: session))
-        } catch {
-            outcome = .failure(error)
+        @Sendable func write() async -> Result<[String], any Error> {
+            await Result(awaiting: { try await setCookieHeaders(keeping: changes, of: found, for: session) })
         }
+        // A cancelled request must not lose its sign-out.
+        let isShielded: Bool = session.state.withLock { $0.signOutCount > 0 }
+        let outcome: Result<[String], any Error> =
+            isShielded ? await Task(executorPreference: runtime.executor, operation: write).value : await write()
         session.endSaving(outcome)
         return try outcome.get()
     }

@@ -77,7 +77,7 @@ extension Inventory {
                         if let oldest: UnixTime = try transaction.row("SELECT oldest_key_ms FROM stock_memory")?.get(
                             "oldest_key_ms"
                         ) {
-                            try StockBook(now: oldest, oldestKey: oldest).requireRemembered(key)
+                            try StockBook(now: transaction.time(), oldestKey: oldest).requireRemembered(key)
                         }
                         return start
                     }

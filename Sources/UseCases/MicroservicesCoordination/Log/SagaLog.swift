@@ -146,7 +146,8 @@ public final class SagaLog: Sendable {
         do {
             return try await runtime.withTimeLimit(timeout, throwing: TimedOut()) { try await self.result(of: id) }
         } catch is TimedOut {
-            return nil
+            // A short timeout can end before the first read.
+            return try? await runtime.withTimeLimit(.seconds(1)) { try await self.status(of: id).result }
         }
     }
 
