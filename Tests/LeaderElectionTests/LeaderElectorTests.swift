@@ -129,16 +129,21 @@ struct LeaderElectorTests {
             await #expect(throws: Failure.self) { try await electors[0].run { _ in throw Failure() } }
             let leader = try await electors[0].currentLeader()
             #expect(leader == nil)
-            // What befalls another lock that the leader wants is its own affair.
+            // A timeout on another lock is transient, and an invalid name is not.
             let others = try RedlockClient(nodes: redis.urls)
             let lease = try await others.acquire("other")
             let own = try RedlockClient(nodes: redis.urls)
+            let terms = Shared(0)
             let error = await #expect(throws: RedlockError.self) {
                 try await electors[0].run { _ in
-                    _ = try await own.acquire("other", options: LockOptions(wait: .atMost(.milliseconds(50))))
+                    terms.change { $0 += 1 }
+                    _ = try await own.acquire(
+                        terms.value == 1 ? "other" : "",
+                        options: LockOptions(wait: .atMost(.milliseconds(50)))
+                    )
                 }
             }
-            #expect(error?.resource == "other")
+            #expect(error?.code == .invalidArgument && terms.value == 2)
             await lease.release()
             await own.shutdown()
             await others.shutdown()

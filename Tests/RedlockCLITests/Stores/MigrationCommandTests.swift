@@ -74,8 +74,8 @@
                     file: URL(filePath: #filePath).deletingLastPathComponent().path
                         + "/../../Support/Fixtures/\(version)/\(fixture).postgresql.sql"
                 )
-                // The ledger has a later migration, which fails if it repeats an addition.
-                if fixture == "ledger" { #expect(try await migrate(server.url).exitCode == 0) }
+                // These have a later migration, which fails if it repeats an addition.
+                if fixture != "stock" { #expect(try await migrate(server.url).exitCode == 0) }
                 #expect(try await migrate(server.url, "--check").exitCode == 0)
             }
         }
