@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Redlock
+import Redlock
 
 /// What a barrier answers to a call that has succeeded.
 public struct BarrierOutcome: Hashable, Sendable, Codable {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Redlock
+import Redlock
 
 /// A call with all that its code needs.
 package struct PreparedCall: Sendable {

@@ -2,7 +2,7 @@
 
 import FencedStorage
 package import Logging
-package import Redlock
+import Redlock
 
 /// Drives the sagas of one shard under one token.
 ///

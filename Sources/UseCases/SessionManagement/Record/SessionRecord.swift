@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Redlock
+import Redlock
 
 /// What a store keeps of a session.
 ///

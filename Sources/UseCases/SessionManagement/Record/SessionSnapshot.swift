@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Redlock
+import Redlock
 
 /// What a store knows a session by: the hash of its cookie, so that a copy of the store gives no access.
 package struct SessionDigest: Hashable, Sendable {

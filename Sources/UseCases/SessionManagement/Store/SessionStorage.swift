@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Redlock
+import Redlock
 
 /// Where sessions are kept: a Redis server, a database, or this process.
 ///

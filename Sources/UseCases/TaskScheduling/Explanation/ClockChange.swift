@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Redlock
+import Redlock
 
 /// A moment at which the clocks of a region are set forward or back, and what becomes of a schedule then.
 package struct ClockChange: Hashable, Sendable {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Redlock
+import Redlock
 
 /// What a cron expression means: in words and in times, on the days on which clocks change, and to other programs.
 package struct ScheduleExplanation: Hashable, Sendable {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Redlock
+import Redlock
 
 /// A reason why jobs did not run, which one worker reports once.
 package struct ScheduleIncident: Hashable, Sendable, Codable {

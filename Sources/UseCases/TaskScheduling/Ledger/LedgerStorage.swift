@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Redlock
+import Redlock
 
 /// Where a ledger keeps its records: a database, a Redis server, or this process.
 ///

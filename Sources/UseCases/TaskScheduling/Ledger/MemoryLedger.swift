@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Redlock
+import Redlock
 import Synchronization
 
 /// A ledger in the memory of this process.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Redlock
+import Redlock
 
 extension ScheduleLedger {
     /// The newest entry in the account of a task.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import FencedStorage
-package import Redlock
+import Redlock
 
 // What the ledgers have in common.
 

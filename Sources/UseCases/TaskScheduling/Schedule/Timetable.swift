@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Redlock
+import Redlock
 
 /// The times of one task's schedule, in their order.
 package struct Timetable: Sendable {
