@@ -72,30 +72,8 @@
                 try await stocks[0].define("mug", at: "berlin")
                 let file = try StockCSV(Array("sku,qty\nmug,5".utf8))
                 await #expect(throws: StockError.self) {
-                    try await stocks[0].validateDefaultLocation(of: file, key: nil)
+                    try await stocks[0].importQuantities(file.quantities)
                 }
-            }
-        }
-
-        @Test
-        func aNamedLocationDoesNotDoubleTheDefault() async throws {
-            try await DatabaseKind.memory.withShop { stocks, _ in
-                func warnings(_ text: String, at location: String? = nil) async throws -> Int {
-                    let file = try StockCSV(Array(text.utf8), location: location)
-                    return try await stocks[0].validateDefaultLocation(of: file, key: nil).count
-                }
-                let export = "Handle,SKU,COO,Shop\nmug,mug,,5"
-                try await stocks[0].importQuantities([StockQuantity("mug", at: "default", 5)])
-                await #expect(throws: StockError.self) { try await warnings(export) }
-                #expect(try await warnings(export, at: "Shop") == 1)
-                #expect(try await warnings("sku,location,quantity\nmug,Shop,5") == 1)
-                #expect(try await warnings("sku,location,quantity\nmug,Shop,5\nmug,default,0") == 0)
-                try await stocks[0].importQuantities([StockQuantity("mug", at: "Shop", 1)])
-                #expect(try await warnings(export) == 1)
-                #expect(try await warnings("sku,qty\nmug,5") == 1)
-                try await stocks[0].importQuantities(["default", "Shop"].map { StockQuantity("mug", at: $0, 0) })
-                #expect(try await warnings("sku,qty\nmug,5") == 1)
-                #expect(try await warnings(export) == 0)
             }
         }
 
@@ -178,7 +156,13 @@
                 let change = count - model.shelves[places[0], default: 0]
                 return (
                     model.add(change, at: places[0]),
-                    { try await $0.importQuantities([StockQuantity(sku, at: places[0], count)], key: key) }
+                    {
+                        try await $0.importQuantities(
+                            [StockQuantity(sku, at: places[0], count)],
+                            key: key,
+                            newLocations: places
+                        )
+                    }
                 )
             case 4:
                 return (

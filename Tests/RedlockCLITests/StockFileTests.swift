@@ -25,10 +25,10 @@ struct StockFileTests {
         let header = "sku,location,quantity\n"
         let file = header + "=1+1,a,0\nMug,a,1\nmug,a,10\n"
         try await run("init")
-        let preview = try await run("import - --dry-run", file)
+        let preview = try await run("import - --dry-run", file, exitCode: 64)
         #expect(preview.errors.contains("differ only in case"))
-        #expect(try await run("export").output == header)
-        #expect(try await run("import - --key launch", file).output.hasPrefix("3 created"))
+        #expect(try await run("export").output == "sku,location,quantity,stock_version\n")
+        #expect(try await run("import - --key launch --allow-similar-skus", file).output.hasPrefix("3 created"))
         try await run("reserve mug 2 --key first --for 1h")
         try await run("reserve mug 5 --key order --for 1h --replacing first --at a")
         try await run("extend order --for 2h")
@@ -42,7 +42,11 @@ struct StockFileTests {
         try await run("reserve mug 3 --key far --for 1h --at b", exitCode: 1)
         try await run("import - --key launch", file)
         let export = try await run("export").output
-        #expect(Set(export.split(separator: "\n").dropFirst()) == ["'=1+1,a,0", "Mug,a,1", "mug,a,6", "mug,b,2"])
+        #expect(
+            Set(export.replacing(/,v[0-9].*/, with: "").split(separator: "\n").dropFirst()) == [
+                "'=1+1,a,0", "Mug,a,1", "mug,a,6", "mug,b,2",
+            ]
+        )
         #expect(
             try await run("import -", export).output.hasPrefix("0 created, 0 changed, 4 unchanged\nSKU from \"sku\"")
         )

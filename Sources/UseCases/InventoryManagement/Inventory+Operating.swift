@@ -45,14 +45,19 @@ extension Inventory {
         }
     }
 
-    /// Whether a delivery, a correction or a return with this key was applied.
-    ///
-    /// - Throws: ``StockError``.
-    func wasApplied(_ key: String) async throws -> Bool {
-        try await StockError.translating { [database] in
-            try await database.read { transaction in
-                try transaction.row("SELECT 1 AS found FROM stock_requests WHERE name = \(key)") != nil
+    /// Returns a location of the store other than the given one.
+    package func location(otherThan location: String) async throws -> String? {
+        try await StockError.translating {
+            try await database.read {
+                try $0.row("SELECT location FROM stock_levels WHERE location <> \(location) LIMIT 1")?.get("location")
             }
         }
+    }
+
+    /// Deletes the progress of imports without a key, whose files are a new count after a day or after any finished import.
+    func forgetInterruptedImports(before time: UnixTime) async throws {
+        let statement: SQL =
+            "DELETE FROM stock_requests WHERE name > '(import) ' AND name < '(import)!' AND key_ms < \(time)"
+        _ = try await StockError.translating { try await database.run(statement) }
     }
 }

@@ -101,9 +101,12 @@ extension StockBook {
     // MARK: Corrections
 
     /// Sets the units on hand, creates missing levels, and fills backorders.
-    mutating func setQuantities(_ quantities: ArraySlice<StockQuantity>, cause: String) throws(StockError) {
+    mutating func setQuantities(_ quantities: [StockQuantity], cause: String) throws(StockError) {
         for entry in quantities {
             let place: StockPlace = entry.place
+            if let level = levels[place], let conflict = entry.origin?.conflict(with: level) {
+                throw StockError(.countOutdated, conflict)
+            }
             let level: StockLevel = levels[place] ?? newLevel(at: place)
             levels[place] = level
             _ = try correct(place, by: entry.quantity - level.onHand, .counted, cause, nil, .refuse)

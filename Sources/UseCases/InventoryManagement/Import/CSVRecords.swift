@@ -11,6 +11,9 @@ struct CSVRecords {
     private(set) var row: Int = 0
     /// Whether text follows a closing quote in the last record, so that its cells cannot be trusted.
     private(set) var isMalformed: Bool = false
+    /// How many delimiters the last record has in cells of several lines.
+    private(set) var quotedDelimiterCount: Int = 0
+
     static let quotingRule: String = "a quoted cell must end with a quote; double the quotes inside it"
 
     init(_ bytes: [UInt8], delimiter: UInt8) { (self.bytes, self.delimiter) = (bytes, delimiter) }
@@ -18,7 +21,7 @@ struct CSVRecords {
     /// The cells, without surrounding whitespace; nil at the end.
     mutating func next() throws(StockError) -> [String]? {
         guard position < bytes.count else { return nil }
-        (row, isMalformed) = (row + 1, false)
+        (row, isMalformed, quotedDelimiterCount) = (row + 1, false, 0)
         var cells: [String] = []
         repeat { cells.append(try cell()) } while skip(delimiter)
         _ = skip(Self.carriageReturn)
@@ -51,6 +54,9 @@ struct CSVRecords {
             guard skip(Self.quote) else {
                 while skip(Self.space) {}
                 while !isAtEndOfCell { (position, isMalformed) = (position + 1, true) }
+                if content.contains(Self.lineFeed) || content.contains(Self.carriageReturn) {
+                    quotedDelimiterCount += content.count { $0 == delimiter }
+                }
                 return Self.trimmed(content)
             }
             content.append(Self.quote)

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import FencedStorage
 import FoundationSubset
 import Redlock
 
@@ -9,131 +8,65 @@ extension Inventory {
 
     /// Sets the units on hand of many levels, creates missing ones, and fills backorders; other levels stay.
     ///
-    /// Everything is validated first. Batches are then committed one by one, so that sales continue.
+    /// Everything is validated first. Batches are then committed one by one, so that sales continue, and a repeat of an interrupted
+    /// import resumes it. A row of an export changes its level only if it was edited.
     ///
     /// - Parameters:
     ///   - quantities: each SKU and location at most once.
-    ///   - key: a repeat with the same key skips committed batches, and so keeps later sales; without one, it sets them again.
+    ///   - key: a repeat with the same key changes nothing, even after the import has finished.
+    ///   - newLocations: the locations that it may create; the first one of a store needs no declaration if it is alone.
+    ///   - allowsSimilarSKUs: whether a new SKU may differ from another only in case, normalisation or leading zeros.
     ///   - isDryRun: validates and reports without writing.
     ///   - progress: receives the number of committed entries.
     /// - Returns: a summary.
-    /// - Throws: ``StockError``, with `insufficient` if a quantity is below what is promised to buyers.
+    /// - Throws: ``StockError``, with `insufficient` if a quantity is below what is promised to buyers, and `countOutdated` if the
+    ///   level of an edited row has moved since its export.
     @discardableResult
     public func importQuantities(
         _ quantities: [StockQuantity],
         key: IdempotencyKey? = nil,
+        newLocations: [String] = [],
+        allowsSimilarSKUs: Bool = false,
         isDryRun: Bool = false,
         progress: @Sendable (Int) -> Void = { _ in }
     ) async throws -> StockImport {
-        let base: IdempotencyKey =
-            try key?.validated()
-            ?? IdempotencyKey(
-                "import-" + String(runtime.randomBits(), radix: 36),
-                created: UnixTime(milliseconds: runtime.wallTime().milliseconds).date
-            )
-        let starts: [Int] = Array(stride(from: 0, to: quantities.count, by: Self.importBatchSize))
-        try Name("\(base.name)/\(quantities.count)").validate("a key with its batch number")
-        let request: String = "import \(Self.digest(of: quantities))"
-        let appliedCount: Int = try await firstUnapplied(of: starts, base, request) ?? quantities.count
-        var summary: StockImport = try await validate(quantities, appliedCount: appliedCount)
-        var isRepeat: Bool = !isDryRun
-        for start in starts where !isDryRun {
-            let batch: ArraySlice<StockQuantity> = quantities[start...].prefix(Self.importBatchSize)
-            let batchKey: IdempotencyKey = IdempotencyKey("\(base.name)/\(start)", created: base.created)
-            let skus: Set<Name> = Set(batch.map(\.place.article))
+        let (digest, now) = (Self.digest(of: quantities), UnixTime(milliseconds: runtime.wallTime().milliseconds))
+        let base = try key?.validated() ?? IdempotencyKey("(import) \(String(digest, radix: 36))", created: now.date)
+        try await forgetInterruptedImports(before: now - .seconds(86_400))
+        let starts = Array(stride(from: 0, to: quantities.count, by: Self.importBatchSize))
+        let (names, request) = (starts.map { Name("\(base.name)/\($0)") }, "import \(digest)")
+        let appliedCount = try await desk.decide(StockNeeds(requests: Set(names))) { book throws(StockError) in
+            // The copy checks the key as a commit would.
+            var copy = book
+            if let name = names.first {
+                try copy.once(IdempotencyKey(name.text, created: base.created), request) { _ in }
+            }
+            return zip(starts, names).first { book.formerRequests[$1] == nil }?.0 ?? quantities.count
+        }
+        var check = try ImportCheck(quantities, appliedCount: appliedCount)
+        try await forEachPageOfLevels { for level in $0 { check.compare(with: level) } }
+        let summary = try check.result(newLocations: newLocations, allowsSimilarSKUs: allowsSimilarSKUs)
+        guard !isDryRun else { return summary }
+
+        for (start, name) in zip(starts, names) where start >= appliedCount {
+            let range = start..<min(start + Self.importBatchSize, quantities.count)
+            let batch = range.filter { check.isChange[$0] }.map { quantities[$0] }
+            let skus = Set(batch.map(\.place.article))
+            let needs = StockNeeds(requests: [name], skus: skus, backordersOf: skus)
             do {
-                let wasApplied: Bool = try await desk.decide(
-                    StockNeeds(requests: [Name(batchKey.name)], skus: skus, backordersOf: skus)
-                ) { book throws(StockError) in
-                    let wasApplied: Bool = book.formerRequests[Name(batchKey.name)] != nil
-                    try book.once(batchKey, request) { book throws(StockError) in
+                try await desk.decide(needs) { book throws(StockError) in
+                    try book.once(IdempotencyKey(name.text, created: base.created), request) {
+                        book throws(StockError) in
                         try book.setQuantities(batch, cause: base.name)
                     }
-                    return wasApplied
                 }
-                isRepeat = isRepeat && wasApplied
             } catch let error as StockError where start > 0 {
-                throw StockError(
-                    error.code,
-                    "\(error); \(start) of \(quantities.count) entries are imported, and the key \(base.name) resumes",
-                    shortfalls: error.shortfalls
-                )
+                let message = "\(error); \(start) of \(quantities.count) entries are imported, and a repeat resumes"
+                throw StockError(error.code, message, shortfalls: error.shortfalls)
             }
-            progress(batch.endIndex)
+            progress(range.upperBound)
         }
-        // A concurrent duplicate may have committed since the validation.
-        if isRepeat { (summary.createdCount, summary.changedCount, summary.unchangedCount) = (0, 0, quantities.count) }
-        return summary
-    }
-
-    /// Returns the start of the first batch that is not committed, and checks the key as a commit would.
-    private func firstUnapplied(of starts: [Int], _ key: IdempotencyKey, _ request: String) async throws -> Int? {
-        try await StockError.translating { [database] in
-            try await database.read { transaction in
-                for start in starts {
-                    let name: String = "\(key.name)/\(start)"
-                    guard let row = try transaction.row("SELECT request FROM stock_requests WHERE name = \(name)")
-                    else {
-                        if let oldest: UnixTime = try transaction.row("SELECT oldest_key_ms FROM stock_memory")?.get(
-                            "oldest_key_ms"
-                        ) {
-                            try StockBook(now: transaction.time(), oldestKey: oldest).requireRemembered(key)
-                        }
-                        return start
-                    }
-                    guard try row.get("request") == request else {
-                        throw StockError(
-                            .keyReused,
-                            "the key \(key.name) belongs to another request: the file or its options have changed, or 0.3.0 read it differently; use a new key"
-                        )
-                    }
-                }
-                return nil
-            }
-        }
-    }
-
-    private func validate(_ quantities: [StockQuantity], appliedCount: Int) async throws -> StockImport {
-        var indices: [StockPlace: Int] = Dictionary(minimumCapacity: quantities.count)
-        var (skus, locations): (SimilarNames, SimilarNames) = (SimilarNames(), SimilarNames())
-        for (index, entry) in quantities.enumerated() {
-            try entry.validate()
-            guard indices.updateValue(index, forKey: entry.place) == nil else {
-                throw StockError(.invalidArgument, "\(entry.sku) at \(entry.location) is listed twice")
-            }
-            skus.check(entry.place.article, isImported: true)
-            locations.check(entry.place.site, isImported: true)
-        }
-        var summary: StockImport = StockImport(unchangedCount: appliedCount)
-        var conflicts: [(location: String, shortfall: Shortfall)] = []
-        try await forEachPageOfLevels { levels in
-            for level in levels {
-                skus.check(level.article, isImported: false)
-                locations.check(level.place.site, isImported: false)
-                guard let index = indices[level.place], index >= appliedCount else { continue }
-                let (quantity, promised): (Int, Int) = (
-                    quantities[index].quantity, level.held + level.backordered - level.backorderLimit
-                )
-                if quantity == level.onHand { summary.unchangedCount += 1 } else { summary.changedCount += 1 }
-                if quantity < promised {
-                    conflicts.append(
-                        (level.location, Shortfall(sku: level.sku, requested: promised, available: quantity))
-                    )
-                }
-            }
-        }
-        guard conflicts.isEmpty else {
-            let list: [String] = conflicts.map {
-                "\($1.sku) at \($0) would have \($1.available), and buyers hold \($1.requested)"
-            }
-            throw StockError(
-                .insufficient,
-                "nothing was imported: \(list.joined(separator: "; ")); commit or release those holds first",
-                shortfalls: conflicts.map(\.shortfall)
-            )
-        }
-        summary.createdCount = quantities.count - summary.changedCount - summary.unchangedCount
-        summary.warnings = locations.warnings + skus.warnings
+        try await forgetInterruptedImports(before: UnixTime(milliseconds: .max))
         return summary
     }
 

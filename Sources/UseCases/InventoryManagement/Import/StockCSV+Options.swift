@@ -11,8 +11,10 @@ extension StockCSV {
         public var skuColumn: String?
         /// The column of the units on hand, from which nothing is subtracted.
         public var quantityColumn: String?
-        /// The column of the locations; `none` ignores every column that looks like it.
+        /// The column of the locations; `none` ignores a column with the title `Location`.
         public var locationColumn: String?
+        /// How to read a number such as `1,250`; by default, it is refused.
+        public var decimalMark: DecimalMark?
         /// What to do with a SKU that has several rows for one location.
         public var duplicates: DuplicateRule = .refuse
         /// Whether invalid rows are skipped with a warning, instead of refusing the file.
@@ -20,6 +22,14 @@ extension StockCSV {
 
         /// Creates options that refuse every ambiguity.
         public init(location: String? = nil) { self.location = location }
+    }
+
+    /// The character before the decimal places of a number.
+    @nonexhaustive public enum DecimalMark: Hashable, Sendable {
+        /// `1,250` is a thousand and 250.
+        case point
+        /// `1.250` is a thousand and 250.
+        case comma
     }
 
     /// Which quantity counts if a SKU has several rows for one location.

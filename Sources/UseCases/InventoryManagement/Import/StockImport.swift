@@ -8,6 +8,8 @@ public struct StockQuantity: Hashable, Sendable {
     public var location: String
     /// The units, including held ones.
     public var quantity: Int
+    /// Set if the entry is a row of an export.
+    var origin: StockVersion?
 
     /// A quantity.
     public init(_ sku: String, at location: String, _ quantity: Int) {
@@ -32,27 +34,6 @@ public struct StockImport: Hashable, Sendable {
     public internal(set) var changedCount: Int = 0
     /// How many have the quantity, or were imported under the same key.
     public internal(set) var unchangedCount: Int = 0
-    /// Names that differ only in case or Unicode normalisation; they remain distinct.
+    /// What people should know about it.
     public internal(set) var warnings: [String] = []
-}
-
-/// Finds names that people would take for the same.
-struct SimilarNames {
-    /// String keys compare by canonical equivalence.
-    private var spellings: [String: Name] = [:]
-    private var reported: Set<Name> = []
-    private var last: Name = ""
-    private(set) var warnings: [String] = []
-
-    /// - Parameter isImported: false for existing names, which are compared only with imported ones.
-    mutating func check(_ name: Name, isImported: Bool) {
-        guard exchange(&last, with: name) != name else { return }
-        let folded: String = name.text.lowercased()
-        guard let first = spellings[folded] else {
-            if isImported { spellings[folded] = name }
-            return
-        }
-        guard first != name, reported.insert(name).inserted else { return }
-        warnings.append("\"\(first)\" and \"\(name)\" differ only in case or Unicode normalisation, and are kept apart")
-    }
 }

@@ -11,9 +11,12 @@ struct StockImportCommand: ParsableCommand {
         commandName: "import",
         abstract: "Set quantities from a CSV file.",
         discussion: """
-            Reads the columns sku,location,quantity, or an export of Shopify or WooCommerce, of up to 256 MiB. Sets the \
-            units on hand, fills backorders, and leaves other SKUs alone. Nothing is written if the file is ambiguous or \
-            a row is invalid (exit code 64), or below the held units (1). After an interruption, repeat it with the same --key.
+            Reads the columns sku,location,quantity, or an export of Shopify, WooCommerce or Magento, of up to 256 MiB. Sets \
+            the units on hand, fills backorders, and leaves other SKUs alone. Of a file from `redlock stock export`, only \
+            the edited rows are applied.
+
+            Nothing is written if a row is invalid or a location is unknown (exit code 64), or if a quantity is below the held \
+            units or its level has moved since the export (1). After an interruption, repeat the command.
 
             With --json prints {"created", "changed", "unchanged", "dryRun", "warnings", "columns"}.
 
@@ -37,7 +40,7 @@ struct StockImportCommand: ParsableCommand {
     @Option(
         name: .long,
         parsing: .unconditional,
-        help: ArgumentHelp("A repeat with this key skips imported rows, and so keeps later sales.", valueName: "name")
+        help: ArgumentHelp("A repeat with this key changes nothing.", valueName: "name")
     )
     var key: String?
 
@@ -70,6 +73,23 @@ struct StockImportCommand: ParsableCommand {
     )
     var duplicates: StockCSV.DuplicateRule?
 
+    @Option(
+        name: .long,
+        parsing: .unconditionalSingleValue,
+        help: ArgumentHelp("Create this location; repeat it for several.", valueName: "location")
+    )
+    var newLocation: [String] = []
+
+    @Option(
+        name: .long,
+        help: ArgumentHelp("point reads 1,250 as 1250; comma reads 1.250 so.", valueName: "mark"),
+        transform: choice(of: ["point": StockCSV.DecimalMark.point, "comma": .comma])
+    )
+    var decimalMark: StockCSV.DecimalMark?
+
+    @Flag(help: "Create SKUs that differ from others only in case, normalisation or leading zeros.")
+    var allowSimilarSkus: Bool = false
+
     @Flag(help: "Skip invalid rows with a warning.")
     var skipInvalid: Bool = false
 
@@ -84,43 +104,66 @@ struct StockImportCommand: ParsableCommand {
         (options.skuColumn, options.quantityColumn, options.locationColumn) = (
             skuColumn, quantityColumn, locationColumn
         )
-        (options.duplicates, options.skipsInvalidRows) = (duplicates ?? .refuse, skipInvalid)
+        (options.duplicates, options.skipsInvalidRows, options.decimalMark) = (
+            duplicates ?? .refuse, skipInvalid, decimalMark
+        )
         do {
             return try StockCSV(
-                SettingsFile.contents(path: file == "-" ? "/dev/stdin" : file, mebibytes: 256),
+                validRowsOf: SettingsFile.contents(path: file == "-" ? "/dev/stdin" : file, mebibytes: 256),
                 options: options
             )
         } catch {
-            var lines: [Substring] = "\(error)".split(separator: "\n")
-            if lines.count > 2, !common.command.output.json {
-                let reporter: Reporter = common.command.output.reporter(resource: nil)
-                for line in lines.dropLast() {
-                    reporter.report(.error(CommandFailure(exitCode: ExitStatus.usage, String(line))))
-                }
-                lines.removeFirst(lines.count - 1)
-            }
-            throw UsageError("\(file) was not imported: \(lines.joined(separator: "; "))")
+            throw refusal(["\(error)"], exitCode: ExitStatus.usage)
         }
     }
 
+    /// Prints each reason on its own line, and the last one with the failure.
+    private func refusal(_ reasons: [String], exitCode: Int32) -> CommandFailure {
+        var lines: [String] = reasons.flatMap { $0.split(separator: "\n").map(String.init) }
+        if !common.command.output.json {
+            let reporter: Reporter = common.command.output.reporter(resource: nil)
+            for line in lines.dropLast() { reporter.report(.error(CommandFailure(exitCode: exitCode, line))) }
+            lines = lines.suffix(1)
+        }
+        return CommandFailure(exitCode: exitCode, "\(file) was not imported: \(lines.joined(separator: "; "))")
+    }
+
+    /// A file with invalid rows is still checked against the store, so that one error names all that it needs.
+    private func apply(_ table: StockCSV, to inventory: Inventory) async throws -> StockImport {
+        if table.usesDefaultLocation, let other = try await inventory.location(otherThan: StockCSV.defaultLocation) {
+            let problem: String =
+                "it names no location, and the store has \(other): pass --at LOCATION or --location-column NAME"
+            throw refusal(table.refusal + [problem], exitCode: ExitStatus.usage)
+        }
+        let (progress, isValid): (ProgressLine, Bool) = (ProgressLine(common.command.output), table.refusal.isEmpty)
+        defer { progress.show(nil) }
+        do {
+            let key: IdempotencyKey? = key.map { IdempotencyKey($0, created: Date()) }
+            let summary: StockImport = try await inventory.importQuantities(
+                table.quantities,
+                key: key,
+                newLocations: newLocation,
+                allowsSimilarSKUs: allowSimilarSkus,
+                isDryRun: dryRun || !isValid
+            ) {
+                progress.show("\($0) of \(table.quantities.count) rows")
+            }
+            if isValid { return summary }
+        } catch let error as StockError where !isValid || error.code == .invalidArgument || error.message.contains("\n")
+        {
+            throw refusal(
+                table.refusal + [error.message],
+                exitCode: !isValid || error.code == .invalidArgument ? ExitStatus.usage : 1
+            )
+        }
+        throw refusal(table.refusal, exitCode: ExitStatus.usage)
+    }
+
     func run() throws {
-        let table: StockCSV = try read()
-        let (reporter, progress): (Reporter, ProgressLine) = (
-            common.command.output.reporter(resource: nil), ProgressLine(common.command.output)
-        )
-        try common.run { [key, dryRun] stock in
-            let locationWarnings: [String] = try await stock.use {
-                try await $0.validateDefaultLocation(of: table, key: key)
-            }
-            let summary: StockImport = try await stock.use { inventory in
-                defer { progress.show(nil) }
-                return try await inventory.importQuantities(
-                    table.quantities,
-                    key: key.map { IdempotencyKey($0, created: Date()) },
-                    isDryRun: dryRun
-                ) { progress.show("\($0) of \(table.quantities.count) rows") }
-            }
-            let warnings: [String] = locationWarnings + table.warnings + summary.warnings
+        let (table, reporter): (StockCSV, Reporter) = (try read(), common.command.output.reporter(resource: nil))
+        try common.run { stock in
+            let summary: StockImport = try await stock.use { try await apply(table, to: $0) }
+            let warnings: [String] = table.warnings + summary.warnings
             for warning in warnings.prefix(20) { reporter.report(.warning(warning)) }
             if warnings.count > 20 { reporter.report(.warning("\(warnings.count - 20) more; --json lists all")) }
             return Message(
@@ -142,8 +185,8 @@ struct StockExportCommand: ParsableCommand {
         commandName: "export",
         abstract: "Print all quantities as CSV.",
         discussion: """
-            Prints sku,location,quantity with the units on hand, as `redlock stock import` reads it. Names that a \
-            spreadsheet would evaluate get a leading apostrophe. Read-only.
+            Prints sku,location,quantity,stock_version with the units on hand. By the version, `redlock stock import` applies only \
+            the rows that you have edited, and never undoes a sale. Names that a spreadsheet would evaluate get a leading apostrophe. Read-only.
 
             EXAMPLES
               redlock stock export > stock.csv

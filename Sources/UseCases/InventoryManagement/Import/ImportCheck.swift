@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Compares the entries of an import with the levels of the store, before anything is written.
+struct ImportCheck {
+    private let quantities: [StockQuantity]
+    /// The entries that no earlier attempt has committed.
+    private var indices: [StockPlace: Int] = [:]
+    private var newSKUs: Set<Name> = []
+    /// The spellings of each imported SKU, in the file and in the store.
+    private var spellings: [String: [Name]] = [:]
+    private var locations: Set<Name> = []
+    private var conflicts: [String] = []
+    private var shortfalls: [Shortfall] = []
+    private var summary: StockImport = StockImport()
+    /// Whether each entry has to be written.
+    private(set) var isChange: [Bool]
+
+    init(_ quantities: [StockQuantity], appliedCount: Int) throws(StockError) {
+        (self.quantities, isChange) = (quantities, Array(repeating: true, count: quantities.count))
+        (summary.unchangedCount, summary.createdCount) = (appliedCount, quantities.count - appliedCount)
+        if appliedCount > 0 { summary.warnings = ["\(appliedCount) rows were imported by an earlier run"] }
+        for (index, entry) in quantities.enumerated().dropFirst(appliedCount) {
+            try entry.validate()
+            guard indices.updateValue(index, forKey: entry.place) == nil else {
+                throw .invalid("\(entry.sku) at \(entry.location) is listed twice")
+            }
+            let sku = entry.place.article
+            if newSKUs.insert(sku).inserted { spellings[Self.folded(sku), default: []].append(sku) }
+        }
+    }
+
+    /// Strings compare by canonical equivalence, so this also ignores normalisation.
+    private static func folded(_ sku: Name) -> String { sku.text.drop { $0 == "0" || $0 == "'" }.lowercased() }
+
+    mutating func compare(with level: StockLevel) {
+        let sku = level.article
+        locations.insert(level.place.site)
+        if newSKUs.remove(sku) == nil, spellings[Self.folded(sku)]?.contains(sku) == false {
+            spellings[Self.folded(sku)]?.append(sku)
+        }
+        guard let index = indices[level.place] else { return }
+        let (entry, promised) = (quantities[index], level.held + level.backordered - level.backorderLimit)
+        summary.createdCount -= 1
+        isChange[index] = entry.quantity != level.onHand && entry.quantity != entry.origin?.onHand
+        guard isChange[index] else { return summary.unchangedCount += 1 }
+        summary.changedCount += 1
+        if let conflict = entry.origin?.conflict(with: level) { return conflicts.append(conflict) }
+        guard entry.quantity < promised else { return }
+        shortfalls.append(Shortfall(sku: level.sku, requested: promised, available: entry.quantity))
+        conflicts.append("\(sku) at \(level.location) would have \(entry.quantity), and buyers hold \(promised)")
+    }
+
+    /// Returns the summary, or throws everything that the caller has to declare or correct.
+    func result(newLocations: [String], allowsSimilarSKUs: Bool) throws(StockError) -> StockImport {
+        var problems: [String] = []
+        let unknown = Set(quantities.map(\.place.site)).subtracting(locations).sorted().map(\.text)
+        let undeclared = unknown.filter { !newLocations.contains($0) }
+        let options = undeclared.map { "--new-location '\($0.replacing("'", with: #"'\''"#))'" }
+        if !options.isEmpty, !locations.isEmpty || unknown.count > 1 {
+            let known = locations.sorted().map(\.text).listed.joined(separator: ", ")
+            problems.append("the store has \(known.isEmpty ? "no locations yet" : "only the locations " + known)")
+            problems.append("delete totals, and declare the real locations: " + options.listed.joined(separator: " "))
+        }
+        let similar = spellings.values.filter { $0.count > 1 && $0.contains(where: newSKUs.contains) }
+        if !similar.isEmpty, !allowsSimilarSKUs {
+            problems += similar.map { "\($0.map(\.text)) differ only in case, Unicode form or zeros" }.sorted().listed
+            problems.append("correct these SKUs, or pass --allow-similar-skus if they are different articles")
+        }
+        guard !problems.isEmpty || !conflicts.isEmpty else { return summary }
+        let code: StockError.Code = shortfalls.isEmpty ? .countOutdated : .insufficient
+        let message = (conflicts.listed + problems).joined(separator: "\n")
+        throw StockError(problems.isEmpty ? code : .invalidArgument, message, shortfalls: shortfalls)
+    }
+}
