@@ -104,6 +104,14 @@ groups:
           summary: Sagas of {{ $labels.definition }} are open, and no coordinator has that version.
           runbook_url: docs/troubleshooting.md#a-saga-is-stuck
 
+      - alert: RedlockPoolBlocked
+        expr: redlock_pool_blocked_claims > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Claims in the pool {{ $labels.pool }} wait for units that need an operator.
+          runbook_url: docs/troubleshooting.md#a-pool-is-blocked
+
       - alert: RedlockStoreDown
         expr: redlock_store_usable == 0
         for: 1m

@@ -108,6 +108,26 @@ def claims():
         print(f"an unsatisfiable --same over {count} racks: {seconds:.2f} s")
 
 
+def burst(count):
+    """Returns the processor time of each of some simultaneous claims, in milliseconds."""
+    jobs = [start("claim -q board -- sleep 0.1") for _ in range(count)]
+    ends = [os.wait4(job.pid, 0) for job in jobs]
+    if failed := sum(status != 0 for _, status, _ in ends):
+        sys.exit(f"{failed} of {count} claims failed")
+    return 1000 * sum(use.ru_utime + use.ru_stime for _, _, use in ends) / count
+
+
+def bursts():
+    for store in ("sqlite:pools.db", URL):
+        os.environ["REDLOCK_POOL_STORE"] = store
+        for count in (1000, 10000):
+            define(f"burst{count}{store[0]}", count)
+            alone = statistics.median(burst(1) for _ in range(9))
+            each = statistics.median(burst(200) for _ in range(3))
+            name = f"{store.split(':')[0]}, {count} units"
+            print(f"{name}: {alone:.0f} ms alone, {each:.0f} ms among 200")
+
+
 def cpu_seconds(jobs):
     rows = [Path(f"/proc/{job.pid}/stat").read_text().split() for job in jobs]
     return sum(int(row[13]) + int(row[14]) for row in rows) / os.sysconf("SC_CLK_TCK")
@@ -146,6 +166,6 @@ with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
     nodes = subprocess.check_output(up, text=True).split("=", 1)[1].strip("'\n")
     stack.callback(run, f"local down --directory {folder}/nodes")
     os.environ.update(REDLOCK_REDIS=nodes, REDLOCK_STOCK=URL, REDLOCK_POOL_STORE=URL)
-    for part in (stock, claims, waiters):
+    for part in (stock, claims, bursts, waiters):
         if part.__name__ in sys.argv[2:] or len(sys.argv) == 2:
             part()

@@ -100,6 +100,14 @@ tests:
           - {labels: '{alertname="RedlockScheduleIncident"}', value: 1}
           - {labels: '{alertname="RedlockWorkerNotReady"}', value: 2}
 
+  - name: claims that wait for an operator
+    interval: 1m
+    input_series:
+      - *exporter
+      - {series: 'redlock_pool_blocked_claims{pool="lab"}', values: 0 1x10}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 10m, exp_samples: [{labels: '{alertname="RedlockPoolBlocked"}', value: 1}]}
+
   - name: stuck and orphaned sagas
     interval: 1m
     input_series:

@@ -63,13 +63,20 @@
 
             func run(_ name: String, leavesClean: Bool) async throws {
                 let record = ClaimRecord(name: name, request: request, client: desk.client, label: name)
-                while try await desk.decide({ book throws(PoolError) in
-                    try book.ask(record)
-                    return book.claims[name]?.units.isEmpty ?? true
-                }) { try await clean() }
+                while try await desk.decide(
+                    .whole,
+                    { book throws(PoolError) in
+                        try book.ask(record)
+                        return book.claims[name]?.units.isEmpty ?? true
+                    }
+                ) { try await clean() }
                 let token = board.lock()
                 if isPlanted(.unitShownBeforeMark) { board.use() }
-                guard try await desk.decide({ book throws(PoolError) in try book.begin(record, ["b"], under: token) })
+                guard
+                    try await desk.decide(
+                        .whole,
+                        { book throws(PoolError) in try book.begin(record, ["b"], under: token) }
+                    )
                 else { return try await run(name, leavesClean: leavesClean) }
                 if !isPlanted(.unitShownBeforeMark) { board.use() }
                 if leavesClean { board.clean() }
@@ -86,10 +93,13 @@
                     label: "",
                     isCleaning: true
                 )
-                guard try await desk.decide({ $0.assignCleaning(record, .immediately) }) != nil else { return }
+                guard try await desk.decide(.whole, { $0.assignCleaning(record, .immediately) }) != nil else { return }
                 let token = board.lock()
                 guard
-                    try await desk.decide({ book throws(PoolError) in try book.begin(record, ["b"], under: token) })
+                    try await desk.decide(
+                        .whole,
+                        { book throws(PoolError) in try book.begin(record, ["b"], under: token) }
+                    )
                 else { return }
                 board.clean()
                 try await desk.decide { $0.end(record, ["b"], under: token, trouble: [:]) }

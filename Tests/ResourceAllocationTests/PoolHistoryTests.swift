@@ -48,7 +48,9 @@
             try await withPool { site in
                 try await site.database.write { transaction in
                     for name in (1...100).map({ "gone \($0)" }) {
-                        try transaction.run("INSERT INTO pool_records VALUES ('lab', 'claim', \(name), 1, NULL, 0)")
+                        try transaction.run(
+                            "INSERT INTO pool_records (pool, kind, name, version, value, changed_ms) VALUES ('lab', 'claim', \(name), 1, NULL, 0)"
+                        )
                     }
                 }
                 let pool = try await ResourcePool.quick("lab", in: site.database, site.pool.redlock)

@@ -165,29 +165,44 @@ class GateTests(unittest.TestCase):
         self.assert_exit(75)
         self.assertIn("cut short", run("pool history b"))
 
-    def test_only_a_rejection_excuses_a_reset_upload(self):
+    def test_no_reply_excuses_a_reset_upload(self):
         self.device.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
-        for reply, code in (b"HTTP/1.1 413 No\r\n\r\n", 0), (b"welcome", 75):
+        reply = b"HTTP/1.1 413 No\r\n\r\n"
+        with socket.create_connection(self.claim()) as link:
+            link.sendall(bytes(60_000))
+            with self.device.accept()[0] as served:
+                served.recv(1)
+                served.sendall(reply)
+                self.assertEqual(link.recv(99), reply)
+            self.assertEqual(read(link)[2], "reset")
+        self.assert_exit(75)
+
+    def test_after_the_device_has_closed_only_a_tls_alert_may_be_lost(self):
+        alert, data = (
+            b"\x17\x03\x03\x00\x13" + bytes(19),
+            b"\x17\x03\x03\x00\x1b" + bytes(27),
+        )
+        for last, code in (alert, 0), (data, 75):
             with socket.create_connection(self.claim()) as link:
-                link.sendall(bytes(60_000))
+                link.sendall(b"hello")
                 with self.device.accept()[0] as served:
-                    served.recv(1)
-                    served.sendall(reply)
-                    self.assertEqual(link.recv(99), reply)
-                self.assertEqual(read(link)[2], "reset")
+                    served.recv(99)
+                self.assertEqual(read(link)[2], "closed")
+                link.sendall(last)
             self.assert_exit(code)
 
-    def test_a_rejection_counts_only_if_it_was_read_before_the_close(self):
-        self.device.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
-        for count, code in (99, 0), (1, 75):
-            with socket.create_connection(self.claim()) as link:
-                link.sendall(bytes(60_000))
-                served = self.device.accept()[0]
-                served.recv(1)
-                served.sendall(b"HTTP/1.1 413 No\r\n\r\n")
-                link.recv(count)
-            served.close()
-            self.assert_exit(code)
+    def test_another_command_does_not_make_up_for_a_lost_one(self):
+        place, address = self.device.getsockname(), self.claim()
+        self.device.close()
+        with socket.create_connection(address) as link:
+            link.sendall(b"set 1")
+            self.assertEqual(read(link)[2], "reset")
+        device = self.enterContext(socket.create_server(place))
+        with socket.create_connection(address) as link:
+            link.sendall(b"set 10")
+        with device.accept()[0] as served:
+            self.assertEqual(read(served)[0], 6)
+        self.assert_exit(75)
 
     def test_an_upload_that_is_closed_with_unread_input_fails_the_claim(self):
         with socket.create_connection(self.claim()) as link:

@@ -218,7 +218,7 @@ extension ResourcePool {
         by deadline: ContinuousClock.Instant? = nil
     ) async throws -> [String] {
         func ask() async throws -> [String] {
-            try await desk.decide(by: storeDeadline(for: deadline)) { book throws(PoolError) in
+            try await desk.decide(PoolScope(record), by: storeDeadline(for: deadline)) { book throws(PoolError) in
                 try book.ask(record, inPlaceOfOthers: inPlaceOfOthers)
                 book.extendHeartbeat(of: record.client)
                 return book.claims[record.name]?.units ?? []
@@ -257,8 +257,10 @@ extension ResourcePool {
 
     /// Withdraws a failed claim; if the database is blocked, that continues in the background.
     private func abandon(_ record: ClaimRecord) async {
+        // A cancelled claim has no wait limit to keep, and its process may be about to exit.
+        let limit: Duration = .seconds(Task.isCancelled ? 10 : 2)
         _ = await Task(executorPreference: runtime.executor) { [self] in
-            try await runtime.withTimeLimit(.seconds(2), throwing: CancellationError()) {
+            try await runtime.withTimeLimit(limit, throwing: CancellationError()) {
                 try await self.withdraw(record)
             }
         }.result
@@ -267,7 +269,7 @@ extension ResourcePool {
     /// Takes a claim out of the line, also when its task is cancelled: others would wait for it.
     func withdraw(_ record: ClaimRecord) async throws {
         try await Task(executorPreference: runtime.executor) { [desk] in
-            try await desk.decide { $0.withdraw(record) }
+            try await desk.decide(.own()) { $0.withdraw(record) }
         }.value
     }
 }

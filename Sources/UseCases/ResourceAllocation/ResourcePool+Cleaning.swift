@@ -2,7 +2,7 @@
 
 import FencedStorage
 import Logging
-package import Redlock
+import Redlock
 public import ServiceLifecycle
 
 /// Cleans the units of one kind that their last holders did not leave clean.
@@ -85,7 +85,7 @@ public struct UnitCleaner: Service {
             isCleaning: true,
             lockTTL: pool.configuration.lockTTL
         )
-        guard let unit = try await pool.desk.decide({ $0.assignCleaning(record, time) }) else { return false }
+        guard let unit = try await pool.desk.decide(.whole, { $0.assignCleaning(record, time) }) else { return false }
         let lock = pool.desk.lockName(of: unit)
         var options: LockOptions = pool.lockOptions(record)
         options.stallMonitor = StallMonitor(

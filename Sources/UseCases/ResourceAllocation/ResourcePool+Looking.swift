@@ -20,6 +20,8 @@ public struct PoolClaim: Hashable, Sendable {
     public let isProcessAlive: Bool
     /// Why its units are wanted back; nil if they are not.
     public let revocation: String?
+    /// Whether it waits for units that are drained, benched, or unclean without a cleaner.
+    public let needsOperator: Bool
 }
 
 /// One use of a unit, from its history.
@@ -65,6 +67,7 @@ extension ResourcePool {
         let book = try await look()
         let waiting = book.claims.all.filter { $0.state == .waiting }.sorted { $0.isBefore($1) }
         let others = book.claims.all.filter { $0.state != .waiting && !$0.isCleaning }.sorted { $0.number < $1.number }
+        let blocked: Set<UnitRequest> = book.blockedRequests
         return (others + waiting).map { claim in
             PoolClaim(
                 name: claim.name,
@@ -73,7 +76,8 @@ extension ResourcePool {
                 units: claim.units,
                 since: (claim.heldSince ?? claim.since).date,
                 isProcessAlive: claim.token != nil || book.isThere(claim.client),
-                revocation: claim.revocation?.reason
+                revocation: claim.revocation?.reason,
+                needsOperator: claim.state == .waiting && book.isThere(claim.client) && blocked.contains(claim.request)
             )
         }
     }
@@ -83,6 +87,9 @@ extension ResourcePool {
     /// - Parameter claim: its name.
     /// - Throws: ``PoolError``, with `unknownClaim` if no claim of that name waits.
     public func explainWait(of claim: String) async throws -> WaitExplanation {
+        if register.isOpen(claim), !register.hasWaiters {
+            throw PoolError(.unknownClaim, "the claim \(claim) does not wait")
+        }
         let book = try await look(isSample: register.isOpen(claim))
         guard var explanation = book.explanation(of: claim) else {
             let units = book.claims[claim]?.units.joined(separator: ", ")

@@ -55,8 +55,23 @@ extension ResourcePool {
             guard unit.claim == nil else {
                 throw PoolError(.unitInUse, "a claim has \(unit.definition.name): mark it when it is given back")
             }
-            (unit.cleanToken, unit.trouble, unit.restsUntil) = (unit.grantedToken, nil, nil)
-            unit.distrustedToken = nil
+            unit.markClean()
+        }
+    }
+
+    /// Marks all unclean units that no claim has as clean.
+    ///
+    /// - Parameter kind: limits it to the units of this kind.
+    /// - Throws: ``PoolError``, with `unknownUnit` if the pool has no such kind.
+    public func markAllClean(kind: String? = nil) async throws {
+        try await endLostClaims()
+        try await desk.decide { book throws(PoolError) in
+            let units: [UnitRecord] = book.units.all.filter {
+                !$0.isRemoved && $0.definition.kind == kind ?? $0.definition.kind
+            }
+            if let kind, units.isEmpty { throw PoolError.unknownUnit(kind) }
+            for unit in units where unit.claim == nil && !unit.isClean { book.units[unit.definition.name]?.markClean() }
+            book.assignUnits()
         }
     }
 

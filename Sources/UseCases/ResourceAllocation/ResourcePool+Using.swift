@@ -29,8 +29,6 @@ extension ResourcePool {
         isolation: isolated (any Actor)? = #isolation,
         _ body: nonisolated(nonsending) (UnitClaim) async throws -> Value
     ) async throws -> Value? {
-        // Without a limit, only a claim with a place to lose outlasts an outage.
-        let hasQueued: Bool = runtime.now() - asked > .seconds(5)
         var claim: UnitClaim?
         do {
             let value: Value? = try await redlock.withLock(units.map(desk.lockName), options: options) { lease in
@@ -49,10 +47,12 @@ extension ResourcePool {
             return nil
         } catch let error as RedlockError
             where claim == nil && (error.code.isOutage || error.code == .lost)
-            && deadline.map({ runtime.now() < $0 }) ?? hasQueued
+            && deadline.map({ runtime.now() < $0 }) ?? true
         {
-            var retry: Retry = Retry(runtime, until: deadline, delays: .seconds(1) ... .seconds(1))
-            guard try await retry.backOff() else { throw error }
+            // A lock of its own outlasts an outage by the client's policy, and keeps no unit from others.
+            let wait: WaitPolicy = deadline.map { .atMost($0 - runtime.now()) } ?? .forever
+            try await redlock.acquire(desk.lockName(of: "claim " + record.name), options: lockOptions(record, wait))
+                .release()
             return nil
         } catch {
             guard claim?.isRevoked == true else { throw error }
@@ -76,7 +76,7 @@ extension ResourcePool {
             for unit in units { await unit.access?.close() }
             // Shielded from cancellation, because the use is already recorded.
             try await Task(executorPreference: runtime.executor) { [desk, configuration] in
-                try await desk.decide { [rest = configuration.lockTTL] in
+                try await desk.decide(.own()) { [rest = configuration.lockTTL] in
                     $0.decline(record.name, under: token, problems, for: rest)
                 }
             }.value
@@ -97,7 +97,7 @@ extension ResourcePool {
     ) async throws
         -> [UnitDefinition]?
     {
-        return try await desk.decide(by: storeDeadline(for: deadline)) { book throws(PoolError) in
+        return try await desk.decide(.own(), by: storeDeadline(for: deadline)) { book throws(PoolError) in
             if book.claims[record.name] == nil, !record.isCleaning { try book.ask(record) }
             return try book.begin(record, names, under: token) ? names.compactMap { book.units[$0]?.definition } : nil
         }
@@ -182,7 +182,7 @@ extension ResourcePool {
     func end(_ claim: UnitClaim, _ decision: @escaping @Sendable (inout PoolBook) -> Void) async throws {
         try await Task(executorPreference: runtime.executor) { [desk] in
             await claim.closeUnits()
-            try await desk.decide { decision(&$0) }
+            try await desk.decide(.own()) { decision(&$0) }
             claim.noteEnd()
         }.value
     }

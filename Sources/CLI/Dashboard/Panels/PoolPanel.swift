@@ -25,7 +25,18 @@ struct PoolPanel: Panel {
         return "\(pool.units.count { $0.unit.state == .free }) of \(pool.units.count) free\(waiting)"
     }
 
+    private var blocked: [PoolClaim] { pool.waiting.filter(\.needsOperator) }
+
     var troubles: [Trouble] {
+        guard let first = blocked.first else { return benchedUnits }
+        let claims: String = blocked.count == 1 ? "a claim waits" : "\(blocked.count) claims wait"
+        let text: String =
+            "Pool \"\(pool.pool)\": \(claims) for units such as \(first.request) that are unclean or out of service; "
+            + "run a cleaner, or `redlock pool clean` or `redlock pool restore`"
+        return [Trouble(severity: .warning, subject: first.name, text: text)] + benchedUnits
+    }
+
+    private var benchedUnits: [Trouble] {
         pool.units.compactMap { text in
             guard case .benched = text.unit.state else { return nil }
             let name = text.unit.definition.name
@@ -37,7 +48,15 @@ struct PoolPanel: Panel {
     var json: JSONObject { pool.json }
 
     var gauges: [Gauge] {
-        [Gauge("pool_waiting_claims", "How many claims wait.", ["pool": pool.pool], pool.waiting.count)]
+        [
+            Gauge("pool_waiting_claims", "How many claims wait.", ["pool": pool.pool], pool.waiting.count),
+            Gauge(
+                "pool_blocked_claims",
+                "How many claims only an operator can unblock.",
+                ["pool": pool.pool],
+                blocked.count
+            ),
+        ]
             + UnitState.names.map { state in
                 let count = pool.units.count { $0.unit.state.name == state }
                 return Gauge(

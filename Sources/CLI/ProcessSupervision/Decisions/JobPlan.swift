@@ -16,6 +16,8 @@ package struct JobPlan: Sendable {
     package var lossText: String = "the lock was lost"
     /// Whether background processes, other than daemons, are killed instead of awaited when the command exits normally.
     package var killsBackground: Bool = false
+    /// How long an interrupted wait may take to leave its queue.
+    package var withdrawalTime: Duration = .seconds(2)
     /// Whether the job may finish without the lock.
     package var continuesAfterLoss: Bool = false
     /// Whether HUP only asks the command to reload, and never ends the supervision.

@@ -127,8 +127,12 @@ struct Supervision {
         switch phase {
         case .waiting, .interrupted:
             guard isEnding else { return [] }
-            // An orderly end takes a round trip; a second signal does not wait for it.
-            phase = .interrupted(giveUpAt: moment.now + (record.interruption == nil ? .seconds(2) : .zero))
+            // A second signal shortens the wait for an orderly end, but `timeout` sends every signal twice.
+            let end: Instant = moment.now + (record.interruption == nil ? plan.withdrawalTime : .seconds(1))
+            phase =
+                if case .interrupted(let earlier) = phase { .interrupted(giveUpAt: min(earlier, end)) } else {
+                    .interrupted(giveUpAt: end)
+                }
             record.interruption = record.interruption ?? number
             return [.cancelWaiting]
         case .lingering where isEnding && number != SIGHUP:

@@ -22,11 +22,7 @@ extension StoreDiagnosis {
             fileSystem: Self.fileSystem(of: path.map { String(cString: $0) } ?? file, in: mounts ?? "")
         )
         if let path { findings.append(Self.privacy(of: String(cString: path))) }
-        var volume = statvfs()
-        // Some file systems report no size.
-        if statvfs(file, &volume) == 0, volume.f_blocks > 0,
-            Double(volume.f_bavail) * Double(volume.f_frsize) < 1_048_576
-        {
+        if DiskSpace.isFull(at: file) {
             findings.append(.fail(.primary, "its disk is full: less than 1 MiB is available", "free some space"))
         }
     }

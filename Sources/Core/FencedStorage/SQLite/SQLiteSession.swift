@@ -156,7 +156,9 @@
             let now = ContinuousClock.now
             if attempt == 0 { endOfWait = now + busyTimeout }
             guard now < endOfWait, !mustStop else { return false }
-            usleep(200 << UInt32(min(attempt, 4)))
+            // The pause grows with the wait, or hundreds of waiting processes would take the processors from the writer.
+            let waited: Int64 = (busyTimeout - (endOfWait - now)).milliseconds
+            usleep(max(200 << UInt32(min(attempt, 4)), UInt32(min(waited * 100, 50_000))))
             return true
         }
     }

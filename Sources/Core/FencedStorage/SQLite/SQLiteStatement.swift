@@ -119,7 +119,14 @@
         }
 
         private static func lastError(of database: OpaquePointer) -> StorageError {
-            StorageError(sqliteCode: sqlite3_extended_errcode(database), String(cString: sqlite3_errmsg(database)))
+            let code: Int32 = sqlite3_extended_errcode(database)
+            // Only a failed write to the database or its log has the code for a full disk.
+            if [SQLITE_IOERR, SQLITE_CANTOPEN].contains(code & 0xFF), let file = sqlite3_db_filename(database, "main"),
+                DiskSpace.isFull(at: String(cString: file))
+            {
+                return StorageError(sqliteCode: SQLITE_FULL, "the disk is full")
+            }
+            return StorageError(sqliteCode: code, String(cString: sqlite3_errmsg(database)))
         }
     }
 

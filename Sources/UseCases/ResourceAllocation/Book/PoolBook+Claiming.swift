@@ -15,6 +15,7 @@ extension PoolBook {
             claim.request = claim.request.resolvingNames(among: definitions { !$0.isRemoved })
         }
         noteSign(of: claim.client)
+        forgetSilentClients()
         if let former = claims[claim.name] {
             guard former.request.needs == claim.request.needs,
                 former.request.sharedAttribute == claim.request.sharedAttribute
@@ -41,8 +42,9 @@ extension PoolBook {
             claims[claim.name]?.client = claim.client
             claims[claim.name]?.request = claim.request
         } else {
-            try requirePossible(claim.request)
-            guard !wouldWaitForItself(claim) else {
+            // A claim that a partial book leaves waiting is decided again with the whole pool.
+            if !isPartial { try requirePossible(claim.request) }
+            guard isPartial || !wouldWaitForItself(claim) else {
                 throw PoolError(
                     .wouldDeadlock,
                     "\(claim.request) is held by tasks that wait for units of this one, which would deadlock: claim all units at once"
@@ -113,12 +115,12 @@ extension PoolBook {
         let isCondemned: Bool = unit.distrustedToken == token
         if !isCondemned { unit.trouble = trouble }
         if isCondemned {
-            let time: Duration = max(rest, trouble == nil ? .zero : unit.definition.protection.restTime ?? .zero)
+            let time: Duration = max(rest, trouble == nil ? .zero : unit.definition.restTime ?? .zero)
             if time > .zero { unit.restsUntil = now + time }
         } else if trouble == nil {
             unit.cleanToken = unit.grantedToken
             unit.failedCleanings = 0
-        } else if let time = unit.definition.protection.restTime {
+        } else if let time = unit.definition.restTime {
             unit.cleanToken = unit.grantedToken
             unit.restsUntil = now + max(time, rest)
         } else {

@@ -11,7 +11,7 @@ extension PoolBook {
 
     /// Gives units that are free to the claims that wait, in their order.
     mutating func assignUnits() {
-        takeBackUnclaimedUnits()
+        if !isPartial { takeBackUnclaimedUnits() }
         guard claims.all.contains(where: { $0.state == .waiting }), units.all.contains(where: isOnOffer) else { return }
         let line = line
         var matcher: UnitMatcher = matcher(expecting: expectedUnits(for: line))
@@ -50,10 +50,21 @@ extension PoolBook {
         // Their holders wait for further units, which must not be kept from them.
         let blocked: Set<String?> = Set(line.flatMap(\.outerClaims))
         return definitions { unit in
-            let willBeClean: Bool = unit.isClean || unit.claim != nil && unit.distrustedToken != unit.grantedToken
-            return unit.isInService && !isOnOffer(unit) && !blocked.contains(unit.claim)
-                && (willBeClean || isThere(Self.cleaner(of: unit.definition.kind)))
+            return unit.isInService && !isOnOffer(unit) && !blocked.contains(unit.claim) && willBeClean(unit)
         }
+    }
+
+    private func willBeClean(_ unit: UnitRecord) -> Bool {
+        unit.isClean || unit.claim != nil && unit.distrustedToken != unit.grantedToken
+            || isThere(Self.cleaner(of: unit.definition.kind))
+    }
+
+    /// The requests in the queue that too many unclean, drained or benched units keep waiting until an operator acts.
+    var blockedRequests: Set<UnitRequest> {
+        let requests: Set<UnitRequest> = Set(line.map(\.request))
+        guard !requests.isEmpty else { return [] }
+        var matcher: UnitMatcher = UnitMatcher(free: definitions { $0.isInService && willBeClean($0) })
+        return requests.filter { !matcher.canSatisfy($0) }
     }
 
     /// Prefers reserved units, and then the least recently used.
@@ -78,7 +89,7 @@ extension PoolBook {
 
     /// The units that a claim would get if it came now; none if it had to wait.
     func likelyUnits(for request: UnitRequest) -> [String] {
-        guard claims.all.allSatisfy({ $0.state != .waiting }) else { return [] }
+        guard !isPartial, claims.all.allSatisfy({ $0.state != .waiting }) else { return [] }
         var matcher = matcher()
         return matcher.take(request)?.map(\.name) ?? []
     }
@@ -147,9 +158,9 @@ extension PoolBook {
 
     /// - Throws: ``PoolError`` if the pool does not have enough, even when all of its units are free and in service.
     func requirePossible(_ request: UnitRequest) throws(PoolError) {
-        let all = definitions { !$0.isRemoved }
-        var matcher = UnitMatcher(free: all)
+        var matcher = UnitMatcher(free: units.all.filter { !$0.isRemoved }.map(\.definition))
         guard matcher.take(request) == nil else { return }
+        let all: [UnitDefinition] = definitions { !$0.isRemoved }
         throw PoolError(.neverSatisfiable, "\(request) can never be satisfied: \(shortage(of: request, in: all))")
     }
 

@@ -10,6 +10,8 @@ import Redlock
 /// ``begin(_:_:under:)`` and ``end(_:_:under:trouble:rest:)``, both of which compare the token of the lock.
 struct PoolBook: Sendable {
     var units = TrackedRecords<UnitRecord>()
+    /// Whether it has only some units of a large pool; it always has all claims.
+    var isPartial: Bool = false
     var claims = TrackedRecords<ClaimRecord>()
     /// When each process was heard of last that has claims in the line.
     var clients = TrackedRecords<UnixTime>()
@@ -45,7 +47,9 @@ struct PoolBook: Sendable {
     mutating func forgetSilentClients() {
         let silent = clients.byName.filter { now - $0.value > Self.lifeOfSilentClaims }.keys
         for client in silent {
-            for claim in claims.all where claim.client == client && claim.token == nil { remove(claim.name) }
+            for claim in claims.all where claim.client == client && claim.token == nil && !isPartial {
+                remove(claim.name)
+            }
             if !claims.all.contains(where: { $0.client == client }) { clients[client] = nil }
         }
     }

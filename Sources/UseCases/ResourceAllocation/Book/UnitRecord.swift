@@ -52,6 +52,8 @@ struct UnitRecord: Hashable, Sendable, Codable {
 
     mutating func restore() { (isDrained, benchedBecause, failedCleanings) = (false, nil, 0) }
 
+    mutating func markClean() { (cleanToken, trouble, restsUntil, distrustedToken) = (grantedToken, nil, nil, nil) }
+
     private static let noToken: Int64 = -1
 
     /// Whether it was made unclean since its last holder left it.

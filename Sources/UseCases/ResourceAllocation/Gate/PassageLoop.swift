@@ -9,8 +9,7 @@ final class PassageLoop {
     private struct Arrival {
         let socket: RelaySocket
         let time: ContinuousClock.Instant = .now
-        /// Whether it sent its data and ended its stream at once.
-        var isOneWay: Bool = false
+
         var refusal: String?
 
         var isNew: Bool { .now - time < .milliseconds(250) }
@@ -25,13 +24,13 @@ final class PassageLoop {
     private let notify: (GateNotice) -> Void
     private var arrivals: [Arrival] = []
     private var relays: [Relay] = []
-    private var newest: Relay?
-    private var lastConnection: ContinuousClock.Instant = .now
+
     /// The device is connected for one arrival at a time, which keeps their order.
     private var connectStart: ContinuousClock.Instant?
     /// False while the listener is readable to no avail, as when descriptors have run out.
     private var pollsListener: Bool = true
-    private var losses: RetryableLosses = RetryableLosses()
+    /// The messages for an unreachable device, with the reason; only the delivery of the same bytes makes up for one.
+    private var undelivered: [[UInt8]: String] = [:]
     private var lastPending: ContinuousClock.Instant?
     private var nextTick: ContinuousClock.Instant = .now
     private var progress: (count: Int, time: ContinuousClock.Instant) = (0, .now)
@@ -54,7 +53,7 @@ final class PassageLoop {
             if inbox.validUntil <= .now {
                 resetAll(because: "the lease ended at the gate")
             } else {
-                for relay in ready + (new.map { [$0] } ?? []) { relay.step(isDraining: isDraining) }
+                for relay in ready + (new.map { [$0] } ?? []) { relay.step() }
                 removeEndedRelays()
                 serveArrivals(isDraining: isDraining)
             }
@@ -101,10 +100,9 @@ final class PassageLoop {
                 device.end(normally: false)
                 return nil
             }
-            losses.connected()
+
             relays.append(Relay(holder: arrivals.remove(at: index).socket, device: device, isUnix: passage.port == nil))
-            (newest, lastConnection) = (relays.last, .now)
-            return newest
+            return relays.last
         case .failure(let error):
             for index in arrivals.indices where arrivals[index].time <= start {
                 arrivals[index].refusal = "the device could not be reached (\(error))"
@@ -116,8 +114,7 @@ final class PassageLoop {
     /// The connect call of the holder has succeeded, so a refusal becomes a reset, which a sender may never see.
     private func serveArrivals(isDraining: Bool) {
         arrivals = arrivals.compactMap { arrival in
-            var arrival: Arrival = arrival
-            if arrival.isNew, !arrival.isOneWay { arrival.isOneWay = arrival.socket.hasPeerClosed }
+
             // A probe need not wait for the connect timeout.
             if isDraining, .now - arrival.time > .seconds(1), arrival.socket.hasPeerClosed,
                 arrival.socket.receivedCount == 0
@@ -125,12 +122,13 @@ final class PassageLoop {
                 arrival.socket.end(normally: false)
                 return nil
             }
-            guard let refusal = arrival.refusal, arrival.isOneWay || !arrival.isNew else { return arrival }
-            let count: Int = arrival.socket.receivedCount
-            if count > UploadState.chatterLimit {
-                notify(.lost(refusal))
-            } else if count > 0 {
-                losses.add(refusal, message: arrival.isOneWay ? try? arrival.socket.receive() : nil)
+            guard let refusal = arrival.refusal, !arrival.isNew || arrival.socket.hasPeerClosed else { return arrival }
+            if let message = try? arrival.socket.receive(), !message.isEmpty, !Relay.isTLSControlRecord(message) {
+                if message.count > Relay.longestMessage || undelivered.count >= 1_000 {
+                    notify(.lost(refusal))
+                } else {
+                    undelivered[message] = refusal
+                }
             }
             arrival.socket.end(normally: false)
             return nil
@@ -144,20 +142,16 @@ final class PassageLoop {
 
     /// Whether a crash of the gate could lose bytes unnoticed; a Unix socket has no reset.
     private var isPending: Bool {
-        !arrivals.isEmpty || !pollsListener || losses.reason != nil
+        !arrivals.isEmpty || !pollsListener || !undelivered.isEmpty
             || relays.contains { $0.backlog > 0 || passage.port == nil }
     }
 
     private func removeEndedRelays() {
         for relay in relays where relay.isOver {
-            guard let loss = relay.loss else {
-                losses.delivered(relay.upload.opening)
-                continue
-            }
-            if !relay.isRetryable {
+            if let loss = relay.loss {
                 notify(.lost(loss))
-            } else if relay.uploadStart.map({ lastConnection <= $0 }) ?? (relay === newest) {
-                losses.add(loss)
+            } else {
+                undelivered[relay.opening] = nil
             }
         }
         relays.removeAll(where: \.isOver)
@@ -187,7 +181,7 @@ final class PassageLoop {
 
     private func resetAll(because reason: String) {
         for relay in relays { relay.measure() }
-        if isPending { notify(.lost(exchange(&losses, with: RetryableLosses()).reason ?? reason)) }
+        if isPending { notify(.lost(exchange(&undelivered, with: [:]).values.first ?? reason)) }
         if lastPending.take() != nil { notify(.settled) }
         for relay in exchange(&relays, with: []) { relay.close() }
         for arrival in exchange(&arrivals, with: []) { arrival.socket.end(normally: false) }

@@ -65,6 +65,17 @@ final class Relay {
 
     /// How long the bytes before a reset may take, and how long a connection is quiet before it counts as idle.
     private static let grace: Duration = .seconds(1)
+    /// The length up to which a message is recognised when it is repeated.
+    static let longestMessage: Int = 4_096
+
+    /// Whether the bytes are exactly one TLS handshake record or alert, which carry no data of the job.
+    static func isTLSControlRecord(_ bytes: [UInt8]) -> Bool {
+        guard bytes.count > 5, bytes[1] == 3, Int(bytes[3]) << 8 | Int(bytes[4]) == bytes.count - 5 else {
+            return false
+        }
+        // TLS 1.3 disguises its two-byte alerts as application data.
+        return [21, 22].contains(bytes[0]) || bytes[0] == 23 && bytes.count == 24
+    }
 
     private let holder: Side
     private let device: Side
@@ -72,14 +83,14 @@ final class Relay {
     /// The bytes of the holder that have reached this host, and not the device.
     private(set) var backlog: Int = 0
     private(set) var deliveredCount: Int = 0
-    /// When the holder had first sent more than a greeting.
-    private(set) var uploadStart: ContinuousClock.Instant?
-    private(set) var upload: UploadState = UploadState()
+    /// The bytes of the holder up to the first reply, by which a repeat is recognised.
+    private(set) var opening: [UInt8] = []
+    private var lastSent: ArraySlice<UInt8> = []
+    /// The bytes of the holder since the last reply that it was given.
+    private var unansweredCount: Int = 0
     private(set) var isOver: Bool = false
-    /// Why bytes were lost after the holder could last have noticed.
+    /// Why the device lacks bytes of the holder.
     private(set) var loss: String?
-    /// Whether the holder may know of the loss, so that a later connection counts as its retry.
-    private(set) var isRetryable: Bool = false
 
     /// A Unix socket that is closed with unread input reports a reset, but has delivered all its output.
     init(holder: RelaySocket, device: RelaySocket, isUnix: Bool) {
@@ -98,31 +109,30 @@ final class Relay {
         backlog == 0 && .now - activity.time >= Self.grace && (holder.input != .open || .now - start >= Self.grace / 4)
     }
 
-    func step(isDraining: Bool) {
+    func step() {
         // A device that echoes would stop reading otherwise.
         if holder.failure != nil { device.buffer = [] }
-        upload.holderSent(holder.fill())
+        let sent: ArraySlice<UInt8> = holder.fill()
+        if unansweredCount == opening.count, opening.count <= Self.longestMessage { opening += sent }
+        if !sent.isEmpty { lastSent = sent }
+        unansweredCount += sent.count
         _ = holder.forward(to: device)
         _ = device.fill()
-        upload.deviceReplied(device.forward(to: holder))
-        if uploadStart == nil, upload.hasStarted { uploadStart = .now }
+        if !device.forward(to: holder).isEmpty { unansweredCount = 0 }
         for side in [holder, device] where !side.wantsInput { side.socket.takeFailure().map(side.fail) }
         measure()
         if let (cause, time) = device.failure {
             let isFlushed: Bool = holder.failure != nil || device.isExhausted && holder.socket.unacknowledgedCount == 0
-            let isTransfer: Bool = backlog > ([EPIPE, ECONNRESET].contains(cause.code) ? UploadState.chatterLimit : 0)
-            guard isFlushed || (device.isAborted || isTransfer) && .now - time > Self.grace else { return }
-            isRetryable = !isDraining && !holder.socket.hasPeerClosed
-            // A holder that closes without reading the rejection causes a reset.
-            let knowsRejection: Bool = upload.isRejected && (isRetryable || isFlushed && holder.failure == nil)
-            if isTransfer, !knowsRejection {
-                loss = "the device ended a connection early (\(cause))"
-            }
+            let isLost: Bool = backlog > 0 && !(backlog == lastSent.count && Self.isTLSControlRecord(Array(lastSent)))
+            guard isFlushed || (device.isAborted || isLost) && .now - time > Self.grace else { return }
+            if isLost { loss = "the device ended a connection early (\(cause))" }
         } else if let time = holder.failure?.time {
             guard holder.isExhausted && backlog == 0 || holder.isAborted && .now - time > Self.grace else { return }
-            isRetryable = true
+
             // A reset also discards what the holder's kernel had not sent.
-            if backlog > 0 || holder.isAborted && upload.isInProgress && time - activity.time < Self.grace / 2 {
+            if backlog > 0
+                || holder.isAborted && unansweredCount > Self.longestMessage && time - activity.time < Self.grace / 2
+            {
                 loss = "a connection was reset early, as by a close with unread output of the device"
             }
         } else {

@@ -22,11 +22,16 @@ struct PoolCache: Sendable {
     private static let longestLife = Duration.seconds(300)
     private static let removalLife = longestLife * 2
 
+    /// A claim reads only the units that it needs from a pool that has more than this.
+    static let largestSmallPool: Int = 200
+
     private enum Kind: String { case unit, claim, client }
 
     /// Whether it knows more than another one.
     func isNewer(than other: PoolCache) -> Bool {
-        (restoreCount, version, readTime) > (other.restoreCount, other.version, other.readTime)
+        (restoreCount, book.isPartial ? 0 : 1, version, readTime) > (
+            other.restoreCount, other.book.isPartial ? 0 : 1, other.version, other.readTime
+        )
     }
 
     // MARK: Reading
@@ -34,7 +39,7 @@ struct PoolCache: Sendable {
     /// Reads what others have changed.
     ///
     /// After a restore it reloads; the next decision marks the units unclean.
-    mutating func refresh(_ pool: String, in transaction: any SQLTransaction) throws {
+    private mutating func refresh(_ pool: String, isWhole: Bool, in transaction: any SQLTransaction) throws {
         let clock = transaction.dialect.clock
         let row = try transaction.row(
             """
@@ -45,8 +50,14 @@ struct PoolCache: Sendable {
         )
         try resetIfRestored(row, lowestVersion: version)
         guard let row else { return }
-        try load(pool, upTo: row, in: transaction)
+        try load(pool, upTo: row, isWhole: isWhole, in: transaction)
         commit = try row.get("latest")
+    }
+
+    func refreshed(_ pool: String, isWhole: Bool, in transaction: any SQLTransaction) throws -> PoolCache {
+        var cache: PoolCache = self
+        try cache.refresh(pool, isWhole: isWhole, in: transaction)
+        return cache
     }
 
     /// Commit IDs are records under a name that no pool can have, so older versions ignore them.
@@ -70,10 +81,11 @@ struct PoolCache: Sendable {
     /// Has the pool for this transaction alone until it ends, and reads what others have changed.
     ///
     /// - Returns: whether the database was put back to an older state since this process has read it.
-    mutating func lock(_ pool: String, newIdentity: String, in transaction: any SQLTransaction) throws -> Bool {
+    mutating func lock(_ pool: String, isWhole: Bool, newIdentity: String, in transaction: any SQLTransaction) throws
+        -> Bool
+    {
         let clock = transaction.dialect.clock
-        // The first load of a process is its slowest, and every other decision would wait for it.
-        if identity.isEmpty, transaction.dialect != .sqlite { try refresh(pool, in: transaction) }
+
         // What it returns is as it is after the wait for the row, also the time.
         let statement: SQL = """
             UPDATE pools SET version = version + 1 WHERE name = \(pool) RETURNING identity, version, \(sql: clock) AS now,
@@ -88,23 +100,53 @@ struct PoolCache: Sendable {
         }
         guard let row else { throw StorageError(.rowMissing, "the table pools has lost its row of \(pool)") }
         try resetIfRestored(row, lowestVersion: version + 1)
-        try load(pool, upTo: row, in: transaction)
+        try load(pool, upTo: row, isWhole: isWhole, in: transaction)
         commit = "\(version) \(newIdentity)"
         return exchange(&needsDistrust, with: false)
     }
 
     /// - Parameter row: that of the pool.
-    private mutating func load(_ pool: String, upTo row: SQLRow, in transaction: any SQLTransaction) throws {
+    private mutating func load(_ pool: String, upTo row: SQLRow, isWhole: Bool, in transaction: any SQLTransaction)
+        throws
+    {
         let (newest, now): (Int64, UnixTime) = (try row.get("version"), try row.get("now"))
-        if now - readTime > Self.longestLife { (book, version, oldRemovalCount) = (PoolBook(), 0, 0) }
+        let isWhole: Bool = isWhole || needsDistrust
+        if now - readTime > Self.longestLife || isWhole && book.isPartial {
+            (book, version, oldRemovalCount) = (PoolBook(), 0, 0)
+        }
+        if version == 0, !isWhole {
+            book.isPartial =
+                try transaction.row(
+                    "SELECT 1 FROM pool_records WHERE pool = \(pool) AND kind = 'unit' LIMIT 1 OFFSET \(Self.largestSmallPool)"
+                ) != nil
+        }
         if newest > version {
+            let isNew: SQL = version == 0 && book.isPartial ? "kind IN ('claim', 'client')" : "version > \(version)"
             let records = try transaction.rows(
-                "SELECT kind, name, value, changed_ms FROM pool_records WHERE pool = \(pool) AND version > \(version)"
+                "SELECT kind, name, value, changed_ms FROM pool_records WHERE pool = \(pool) AND \(sql: isNew)"
             )
             for record in records { try load(record, at: now) }
         }
         (identity, version, readTime, book.now) = (try row.get("identity"), newest, now, now)
     }
+
+    /// Adds the least recently used free units to a partial book; the spare ones allow for conditions, rests and reservations.
+    mutating func loadFreeUnits(for needs: [UnitNeed], of pool: String, in transaction: any SQLTransaction) throws {
+        guard book.isPartial else { return }
+        for (kind, needs) in Dictionary(grouping: needs, by: \.kind).sorted(by: { $0.key < $1.key }) {
+            let limit: Int = needs.reduce(0) { $0 + $1.count + ($1.conditions.isEmpty ? 2 : 50) }
+            let records: [SQLRow] = try transaction.rows(
+                """
+                SELECT kind, name, value, changed_ms FROM pool_records WHERE pool = \(pool) AND free_kind = \(kind)
+                ORDER BY last_use_ms, name LIMIT \(limit)
+                """
+            )
+            for record in records { try load(record, at: book.now) }
+        }
+    }
+
+    /// Whether the next transaction would have to read the pool from the start.
+    func needsLoad(isWhole: Bool) -> Bool { identity.isEmpty || isWhole && book.isPartial }
 
     private mutating func load(_ record: SQLRow, at now: UnixTime) throws {
         let name: String = try record.get("name")
@@ -132,27 +174,40 @@ struct PoolCache: Sendable {
     }
 
     private func writeRecords(to pool: String, in transaction: any SQLTransaction) throws {
-        let rows =
-            try Self.rows(book.units, .unit) + Self.rows(book.claims, .claim) + Self.rows(book.clients, .client) + [
-                [.text("commit"), commit.sqlValue, .null]
+        let units: [[SQLValue]] = try Self.rows(book.units, .unit) { unit in
+            let isFree: Bool = unit?.claim == nil && unit?.isClean == true && unit?.isInService == true
+            return [(isFree ? unit?.definition.kind : nil).sqlValue, .integer(unit?.lastUse?.milliseconds ?? 0)]
+        }
+        let rows: [[SQLValue]] =
+            try units + Self.rows(book.claims, .claim) + Self.rows(book.clients, .client) + [
+                [.text("commit"), commit.sqlValue, .null, .null, .null]
             ]
-        let columns: KeyValuePairs<String, String> = ["kind": "text", "name": "text", "value": "text"]
+        let columns: KeyValuePairs<String, String> = [
+            "kind": "text", "name": "text", "value": "text", "free_kind": "text", "last_use_ms": "bigint",
+        ]
         let input: JSONTable = JSONTable(rows: rows, as: "input", columns, for: transaction.dialect)
         try transaction.run(
             """
-            INSERT INTO pool_records (pool, kind, name, version, value, changed_ms)
+            INSERT INTO pool_records (pool, kind, name, version, value, changed_ms, free_kind, last_use_ms)
             SELECT CASE \(sql: input["kind"]) WHEN 'commit' THEN \(Self.history(of: pool)) ELSE \(pool) END,
-                \(sql: input["kind"]), \(sql: input["name"]), \(version), \(sql: input["value"]), \(book.now)
+                \(sql: input["kind"]), \(sql: input["name"]), \(version), \(sql: input["value"]), \(book.now),
+                \(sql: input["free_kind"]), \(sql: input["last_use_ms"])
             FROM \(sql: input.source) WHERE true
             ON CONFLICT (pool, kind, name) DO UPDATE
-            SET version = excluded.version, value = excluded.value, changed_ms = excluded.changed_ms
+            SET version = excluded.version, value = excluded.value, changed_ms = excluded.changed_ms,
+                free_kind = excluded.free_kind, last_use_ms = excluded.last_use_ms
             """
         )
     }
 
-    private static func rows<Value>(_ records: TrackedRecords<Value>, _ kind: Kind) throws -> [[SQLValue]] {
+    private static func rows<Value>(
+        _ records: TrackedRecords<Value>,
+        _ kind: Kind,
+        indexed: (Value?) -> [SQLValue] = { _ in [.null, .null] }
+    ) throws -> [[SQLValue]] {
         try records.changedNames.sorted().map { name in
             [.text(kind.rawValue), .text(name), try records[name].map { .text(try StoredJSON.text(of: $0)) } ?? .null]
+                + indexed(records[name])
         }
     }
 

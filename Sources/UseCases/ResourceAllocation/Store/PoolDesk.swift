@@ -10,6 +10,11 @@ import Synchronization
 ///
 /// Those that come while a transaction is open share the next one, each with its own answer.
 final class PoolDesk: Sendable {
+    private typealias Request = (scope: PoolScope, decision: any StateChange<PoolBook>)
+
+    /// Rolls a transaction back, so that it is repeated with the whole pool.
+    private struct PartialBook: Error {}
+
     /// What this process knows of the pool.
     private final class SharedCache: Sendable {
         let state: Mutex<PoolCache> = Mutex(PoolCache())
@@ -25,7 +30,7 @@ final class PoolDesk: Sendable {
     /// Is given the book whenever this process has read it.
     private let notify: @Sendable (PoolBook) -> Void
     private let cached: SharedCache = SharedCache()
-    private let commits: GroupCommit<Never, any StateChange<PoolBook>, Void>
+    private let commits: GroupCommit<Never, Request, Void>
 
     /// What is announced when others have something to do.
     let topic: String
@@ -63,23 +68,43 @@ final class PoolDesk: Sendable {
         self.logger = logger
         topic = "pool/\(pool)"
         commits = GroupCommit(runtime) { [cached, topic] decisions in
-            let former: PoolCache = cached.state.withLock { $0 }
-            let newIdentity = String(runtime.randomBits(), radix: 36)
-            let (cache, isRestored, sleepers): (PoolCache, Bool, Set<String>) = try await database.write {
-                transaction in
-                var cache: PoolCache = former
-                let isRestored: Bool = try cache.lock(pool, newIdentity: newIdentity, in: transaction)
-                let before: PoolBook = cache.book
-                if isRestored {
-                    cache.book.distrustAll(because: "the database was put back to an older state")
-                } else {
-                    for decision in decisions { decision.apply(to: &cache.book) }
+            func commit(isWhole: Bool) async throws -> (PoolCache, isRestored: Bool, sleepers: Set<String>) {
+                // A load from the start is slow, and every other decision would wait for it under the write lock.
+                var former: PoolCache = cached.state.withLock { $0 }
+                if former.needsLoad(isWhole: isWhole) {
+                    former = try await database.read { [former] in try former.refreshed(pool, isWhole: isWhole, in: $0)
+                    }
                 }
-                let hasNews = cache.book.hasNews(forOthersThan: client)
-                let sleepers: Set<String> = cache.book.clientsToWake(since: before)
-                try cache.write(to: pool, in: transaction)
-                if hasNews { try transaction.announceChange(of: topic) }
-                return (cache, isRestored, sleepers)
+                if former.book.isPartial, !former.book.line.isEmpty { throw PartialBook() }
+                let newIdentity = String(runtime.randomBits(), radix: 36)
+                return try await database.write { [former] transaction in
+                    var cache: PoolCache = former
+                    let isRestored: Bool = try cache.lock(
+                        pool,
+                        isWhole: isWhole,
+                        newIdentity: newIdentity,
+                        in: transaction
+                    )
+                    try cache.loadFreeUnits(for: decisions.flatMap { $0.scope.needs ?? [] }, of: pool, in: transaction)
+                    let before: PoolBook = cache.book
+                    if isRestored {
+                        cache.book.distrustAll(because: "the database was put back to an older state")
+                    } else {
+                        for request in decisions { request.decision.apply(to: &cache.book) }
+                    }
+                    guard cache.book.isSufficient(since: before) else { throw PartialBook() }
+                    let hasNews = cache.book.hasNews(forOthersThan: client)
+                    let sleepers: Set<String> = cache.book.clientsToWake(since: before)
+                    try cache.write(to: pool, in: transaction)
+                    if hasNews { try transaction.announceChange(of: topic) }
+                    return (cache, isRestored, sleepers)
+                }
+            }
+            let (cache, isRestored, sleepers): (PoolCache, Bool, Set<String>)
+            do {
+                (cache, isRestored, sleepers) = try await commit(isWhole: decisions.contains { $0.scope.needs == nil })
+            } catch is PartialBook {
+                (cache, isRestored, sleepers) = try await commit(isWhole: true)
             }
             cached.state.withLock { $0 = cache }
             for sleeper in sleepers.sorted() where sleeper != client { wake(sleeper) }
@@ -91,17 +116,19 @@ final class PoolDesk: Sendable {
     /// Decides in a transaction that has the pool for itself.
     ///
     /// - Parameters:
+    ///   - scope: what the decision reads.
     ///   - deadline: when to give up; by default, retries end with the configured patience.
     ///   - decision: may run several times, also after it was kept; what it changes counts if it does not throw.
     /// - Throws: ``PoolError``; `CancellationError` if nothing was committed.
     func decide<Answer: Sendable>(
+        _ scope: PoolScope = .whole,
         by deadline: ContinuousClock.Instant? = nil,
         _ decision: @escaping @Sendable (inout PoolBook) throws(PoolError) -> Answer
     ) async throws -> Answer {
         try await PoolError.translating {
             try await Retry(runtime, until: deadline ?? runtime.now() + patience).run {
                 let pending: PendingDecision<PoolBook, Answer> = PendingDecision(decision)
-                try await commits.submit(pending, by: deadline)
+                try await commits.submit((scope, pending), by: deadline)
                 return try pending.answer()
             }
         }
@@ -125,13 +152,9 @@ final class PoolDesk: Sendable {
     ///
     /// - Throws: `StorageError`.
     @discardableResult
-    func refresh() async throws -> PoolBook {
+    func refresh(isWhole: Bool = true) async throws -> PoolBook {
         let former = cached.state.withLock { $0 }
-        let cache = try await database.read { [pool] transaction in
-            var cache = former
-            try cache.refresh(pool, in: transaction)
-            return cache
-        }
+        let cache = try await database.read { [pool] in try former.refreshed(pool, isWhole: isWhole, in: $0) }
         if cache.restoreCount > former.restoreCount {
             logger.warning("the database of the pool has lost commits, by a restore or a failover")
         }

@@ -49,6 +49,25 @@ enum PoolSchema {
                 """
             )
             try transaction.run("CREATE INDEX pool_uses_by_end ON pool_uses (ended_ms)")
-        }
+        },
+        // An index of the free units, from which a claim reads only the first.
+        Migration { transaction in
+            let (text, integer): (SQL, SQL) = (transaction.dialect.textType, transaction.dialect.integerType)
+            func field(_ path: String...) -> SQL {
+                transaction.dialect == .sqlite
+                    ? "json_extract(value, \("$." + path.joined(separator: ".")))"
+                    : "(CAST(value AS json) #>> CAST(\("{" + path.joined(separator: ",") + "}") AS text[]))"
+            }
+            let statements: [SQL] = [
+                "ALTER TABLE pool_records ADD COLUMN free_kind \(sql: text)",
+                "ALTER TABLE pool_records ADD COLUMN last_use_ms \(sql: integer)",
+                """
+                UPDATE pool_records SET free_kind = \(sql: field("definition", "kind")), last_use_ms = coalesce(CAST(\(sql: field("lastUse")) AS bigint), 0)
+                WHERE kind = 'unit' AND \(sql: field("claim")) IS NULL AND \(sql: field("cleanToken")) = \(sql: field("grantedToken"))
+                """,
+                "CREATE INDEX pool_records_free ON pool_records (pool, free_kind, last_use_ms, name) WHERE free_kind IS NOT NULL",
+            ]
+            for statement in statements { try transaction.run(statement) }
+        },
     ]
 }

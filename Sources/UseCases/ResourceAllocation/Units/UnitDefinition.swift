@@ -10,6 +10,13 @@ public struct UnitDefinition: Hashable, Sendable, Codable {
     public let attributes: [String: String]
     /// What keeps a former holder away from it.
     public let protection: UnitProtection
+    /// Whether a failed or crashed holder leaves it unclean.
+    public var needsCleaning: Bool { skipsCleaning != true }
+    /// Nil instead of false, as in the units that were stored without it.
+    private let skipsCleaning: Bool?
+
+    /// After how long a unit is clean by itself; nil if it needs a cleaner.
+    package var restTime: Duration? { protection.restTime ?? (needsCleaning ? nil : .zero) }
 
     /// The limit of a pool, all of whose units each process keeps in memory.
     static let maximumCount: Int = 100_000
@@ -21,12 +28,15 @@ public struct UnitDefinition: Hashable, Sendable, Codable {
     ///   - kind: what claims ask for.
     ///   - attributes: what claims can choose by, such as `["ram": "4", "rack": "a"]`.
     ///   - protection: what keeps a holder whose lease is over away from it.
+    ///   - needsCleaning: false if the next claim can have it, however its holder has ended.
     public init(
         _ name: String,
         kind: String,
         attributes: [String: String] = [:],
-        protectedBy protection: UnitProtection
+        protectedBy protection: UnitProtection,
+        needsCleaning: Bool = true
     ) {
+        skipsCleaning = needsCleaning ? nil : true
         (self.name, self.kind, self.attributes, self.protection) = (name, kind, attributes, protection)
     }
 
@@ -51,6 +61,12 @@ public struct UnitDefinition: Hashable, Sendable, Codable {
         }
         guard !attributes.values.contains(where: { $0.utf8.contains(0) }) else {
             throw PoolError(.invalidArgument, "\(name): a value cannot contain a NUL byte")
+        }
+        guard needsCleaning || protection != .isolation else {
+            throw PoolError(
+                .invalidArgument,
+                "\(name): isolation is the work of its cleaner, so it cannot have no-cleaning"
+            )
         }
         try protection.validate(of: name)
     }

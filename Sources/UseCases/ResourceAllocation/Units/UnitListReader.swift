@@ -16,7 +16,7 @@ extension UnitDefinition {
     /// ```
     ///
     /// A unit has its name, its attributes as `name=value`, and what keeps former holders away from it: `gate=ADDRESS`, `file=PATH`,
-    /// `port=NUMBER`, `process-group`, `isolation`, or `rest=TIME`. Quote a value that has spaces.
+    /// `port=NUMBER`, `process-group`, `isolation`, or `rest=TIME`. `no-cleaning` says that a failed holder leaves it clean. Quote a value that has spaces.
     /// `{}` in a value stands for the number of a unit.
     ///
     /// - Parameters:
@@ -47,6 +47,7 @@ private struct UnitListReader {
     private struct Properties {
         var attributes: [String: String] = [:]
         var protection: UnitProtection?
+        var needsCleaning: Bool = true
     }
 
     init(file: String) { self.file = file }
@@ -125,7 +126,13 @@ private struct UnitListReader {
             if let former = lines.updateValue(lineNumber, forKey: name) {
                 throw refusal("\(name) is already defined in line \(former)")
             }
-            let unit = UnitDefinition(name, kind: kind, attributes: properties.attributes, protectedBy: protection)
+            let unit = UnitDefinition(
+                name,
+                kind: kind,
+                attributes: properties.attributes,
+                protectedBy: protection,
+                needsCleaning: properties.needsCleaning
+            )
             do { try unit.validate() } catch { throw refusal(error.message) }
             units.append(unit)
         }
@@ -181,12 +188,14 @@ private struct UnitListReader {
                         )
                     }
                     properties.protection = protection
+                } else if word == "no-cleaning" {
+                    properties.needsCleaning = false
                 } else if let value, PoolName.isValid(parts[0]), !value.isEmpty {
                     properties.attributes[parts[0]] = value
                 } else {
                     throw PoolError(
                         .invalidArgument,
-                        "\"\(word)\" is neither an attribute, as ram=4 or model=\"Pixel 8\", nor one of process-group, isolation, rest=TIME, "
+                        "\"\(word)\" is neither an attribute, as ram=4 or model=\"Pixel 8\", nor one of no-cleaning, process-group, isolation, rest=TIME, "
                             + "gate=ADDRESS, file=PATH and port=NUMBER"
                     )
                 }

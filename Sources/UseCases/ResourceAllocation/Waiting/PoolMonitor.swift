@@ -89,13 +89,13 @@ struct PoolMonitor: Sendable {
     }
 
     private func makeRound() async throws {
-        let book = try await desk.refresh()
+        let book = try await desk.refresh(isWhole: register.dependsOnOthers)
         outage.succeeded()
         // Any decision marks all units unclean then.
         if desk.needsDistrust { try await desk.decide { _ in } }
         await purgeIfDue()
         try await withdrawAbandonedClaims(book)
-        guard register.dependsOnOthers else { return }
+        guard register.dependsOnOthers, !book.isPartial else { return }
         for claim in book.claims.all.filter({ $0.revocation != nil }).sorted(by: { $0.name < $1.name }) {
             if let end = claim.revocation?.until, book.now - end > claim.lockTTL { try await takeAway(claim) }
         }

@@ -141,6 +141,7 @@ struct ClaimCommand: ParsableCommand {
             reporter
         )
         plan.lossText = "its units are not its own any more"
+        plan.withdrawalTime = .seconds(12)
         let session = ClaimSession(
             client: try settings.makeStandardClient(for: "claim", reporter),
             settings: settings,

@@ -108,6 +108,11 @@ struct ClaimSession: Sendable {
         guard let trouble = end.flatMap({ trouble($0, wasStopped: wasStopped) }) else { return }
         claim.limitDrain(to: .zero)
         for unit in claim.units { claim.markUnclean(unit.name, because: trouble) }
+        let unclean: [String] = claim.units.filter { $0.definition.restTime == nil }.map(\.name)
+        guard !unclean.isEmpty else { return }
+        let advice: String =
+            "no claim gets \(unclean.count == 1 ? "it" : "them") before `redlock pool cleaner` or `redlock pool clean` has run"
+        mailbox.post(.warning("this leaves \(unclean.joined(separator: ", ")) unclean: \(advice)"))
     }
 
     /// Why the units are not clean; nil if they are.

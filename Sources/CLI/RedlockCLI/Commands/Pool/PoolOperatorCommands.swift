@@ -135,16 +135,28 @@ struct PoolRestoreCommand: ParsableCommand {
 struct PoolCleanCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "clean",
-        abstract: "Mark a unit clean.",
-        discussion: "The exit code is 1 while a command uses it.\n\n" + jsonHelp
+        abstract: "Mark a unit, a kind or all units clean.",
+        discussion: "For a unit, the exit code is 1 while a command uses it. A kind, or --all, skips such units.\n\n"
+            + jsonHelp
     )
 
     @OptionGroup var common: PoolCommandOptions
-    @OptionGroup var unit: PoolUnitArgument
+    @OptionGroup var units: PoolUnitsArgument
 
     func run() throws {
-        let unit = unit.unit
-        try common.change(unit) { try await $0.markClean(unit) }
+        try common.run { [name = units.unit] pool in
+            if let name, try await pool.use({ try await $0.units() }).contains(where: { $0.definition.name == name }) {
+                try await pool.use { try await $0.markClean(name) }
+                return PoolUnitText(unit: try await pool.unit(name))
+            }
+            try await pool.use { try await $0.markAllClean(kind: name) }
+            let units: [PoolUnit] = try await pool.use { try await $0.units() }
+            return PoolOverviewText(
+                pool: pool.name,
+                units: units.filter { $0.definition.kind == name ?? $0.definition.kind },
+                claims: []
+            )
+        }
     }
 }
 
