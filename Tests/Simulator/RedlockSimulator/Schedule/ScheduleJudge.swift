@@ -86,12 +86,10 @@ final class ScheduleJudge: @unchecked Sendable {
                 judge.violated(.attemptOrder, "\(text), and attempt \(other.attempt) had \(other.token)")
             }
         }
-        let wasClaimed =
-            books[task.name]?.claims.contains { claim in
-                claim.process === process && claim.run.attempt == run.attempt && claim.run.occurrence == run.occurrence
-                    && claim.run.fencingToken == run.fencingToken
-            } ?? false
-        if !wasClaimed { judge.violated(.unclaimedStart, text) }
+        let claims: [(run: RunRecord, process: SimulatedProcess)] = books[task.name]?.claims ?? []
+        if !claims.contains(where: { $0.process === process && $0.run.isAttempt(run) }) {
+            judge.violated(.unclaimedStart, text)
+        }
         let atWork = others.count(where: \.hasLock)
         let isChecked: Bool = judge.checksGrant(
             of: task.locks(of: Simulation.scheduler),
@@ -222,5 +220,14 @@ extension ScheduleJudge.Book {
         let nominal = UnixTime(occurrence.scheduledFor).milliseconds + offset
         nominals[occurrence.identifier] = nominal
         return nominal
+    }
+}
+
+extension RunRecord {
+    // The optimiser of Swift 6.3.1 fails its ownership check when it inlines this comparison.
+    @inline(never)
+    fileprivate func isAttempt(_ run: Run) -> Bool {
+        let token: FencingToken? = fencingToken
+        return token == run.fencingToken && attempt == run.attempt && occurrence == run.occurrence
     }
 }
