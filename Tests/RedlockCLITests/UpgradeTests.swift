@@ -353,9 +353,9 @@
             _ body: (_ url: String, _ folder: URL) async throws -> Void
         ) async throws {
             try await withFolder { folder in
-                // The upgrade step for ledgers, and for the other stores of releases before 0.3.0.
+                // The upgrade step for ledgers and pools, and for the other stores of releases before 0.3.0.
                 func migrated(_ url: String) async throws -> String {
-                    if name.contains(/^(\.|0\.2\.0)\/|\/(ledger|rename|rollout)$/) {
+                    if name.contains(/^(\.|0\.2\.0)\/|\/(ledger|rename|rollout|pools)$/) {
                         #expect(try await run("store migrate --store \(url)").exitCode == 0)
                     }
                     return url
