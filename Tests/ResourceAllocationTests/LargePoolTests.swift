@@ -14,6 +14,48 @@
     struct LargePoolTests {
         private struct RedTest: Error {}
 
+        /// Loses the write lock a number of times, each time to `rival`.
+        private struct ContendedDatabase: SQLDatabase {
+            let base: SQLiteDatabase
+            let losses: Shared<Int>
+            let rival: @Sendable (Int) async throws -> Void
+
+            var dialect: SQLDialect { base.dialect }
+            var tokenTable: FencedTokenTable { base.tokenTable }
+
+            func transaction<Value: Sendable>(
+                _ access: SQLAccess,
+                by deadline: TransactionDeadline?,
+                _ body: @escaping @Sendable (any SQLTransaction) throws -> Value
+            ) async throws -> Value {
+                guard case .writing = access, losses.value > 0 else {
+                    return try await base.transaction(access, by: deadline, body)
+                }
+                losses.change { $0 -= 1 }
+                try await rival(losses.value)
+                throw StorageError(.conflict, "database is locked")
+            }
+
+            func run(_ statement: SQL) async throws -> [SQLRow] { try await base.run(statement) }
+            func changes(of topic: String) -> AsyncStream<Void> { base.changes(of: topic) }
+        }
+
+        @Test(arguments: [true, false])
+        func aDecisionOutlastsItsPatienceOnlyWhileOthersCommit(othersCommit: Bool) async throws {
+            let base = try await SQLiteDatabase.inMemory()
+            try await base.migrate("pool", PoolSchema.migrations)
+            let other = PoolDesk("lab", client: "other", base, .system, patience: .zero) { _ in }
+            let database = ContendedDatabase(base: base, losses: Shared(8)) { round in
+                guard othersCommit else { return }
+                try await other.decide { book throws(PoolError) in
+                    _ = try book.define([UnitDefinition("b\(round)", kind: "board", protectedBy: .isolation)])
+                }
+            }
+            let desk = PoolDesk("lab", client: "a", database, .system, patience: .milliseconds(300)) { _ in }
+            let answer = try? await desk.decide { _ in "decided" }
+            #expect(answer == (othersCommit ? "decided" : nil))
+        }
+
         @Test(arguments: [false, true])
         func aClaimReadsOnlyTheUnitsThatItNeeds(usesPostgreSQL: Bool) async throws {
             guard usesPostgreSQL else { return try await withPool(boards: 300, exercise) }

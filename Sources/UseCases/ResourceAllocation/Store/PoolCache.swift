@@ -8,7 +8,7 @@ struct PoolCache: Sendable {
     var book = PoolBook()
     /// Tells the database of this pool from others that have a pool of the same name.
     private(set) var identity = ""
-    private var version: Int64 = 0
+    private(set) var version: Int64 = 0
     /// The random ID of the last commit up to that version; a restored database can reach the version again, but not the ID.
     private var commit: String?
     private(set) var restoreCount: Int = 0

@@ -117,7 +117,7 @@ final class PoolDesk: Sendable {
     ///
     /// - Parameters:
     ///   - scope: what the decision reads.
-    ///   - deadline: when to give up; by default, retries end with the configured patience.
+    ///   - deadline: when to give up; by default, once the pool has made no progress for the configured patience.
     ///   - decision: may run several times, also after it was kept; what it changes counts if it does not throw.
     /// - Throws: ``PoolError``; `CancellationError` if nothing was committed.
     func decide<Answer: Sendable>(
@@ -126,9 +126,19 @@ final class PoolDesk: Sendable {
         _ decision: @escaping @Sendable (inout PoolBook) throws(PoolError) -> Answer
     ) async throws -> Answer {
         try await PoolError.translating {
-            try await Retry(runtime, until: deadline ?? runtime.now() + patience).run {
+            var limit: ContinuousClock.Instant = deadline ?? runtime.now() + patience
+            var version: Int64 = cached.state.withLock { $0.version }
+            return try await Retry(runtime, until: deadline).run(if: { $0.isPassing && runtime.now() < limit }) {
                 let pending: PendingDecision<PoolBook, Answer> = PendingDecision(decision)
-                try await commits.submit((scope, pending), by: deadline)
+                do {
+                    try await commits.submit((scope, pending), by: deadline)
+                } catch let error as StorageError where error.code == .conflict && deadline == nil {
+                    // The write lock is not fair. A database in which others commit is busy, and has not failed.
+                    _ = try? await refresh(isWhole: false)
+                    let latest: Int64 = cached.state.withLock { $0.version }
+                    if exchange(&version, with: latest) != latest { limit = runtime.now() + patience }
+                    throw error
+                }
                 return try pending.answer()
             }
         }
