@@ -211,6 +211,23 @@ struct SessionStorageTests {
         }
     }
 
+    @Test
+    func redisListsSessionsInBatchesWithTheirRevocations() async throws {
+        try await withLocalRedis(nodes: 1, options: LocalRedisOptions(persistence: .appendOnlyAlways)) { servers in
+            let storage = try await RedisSessionStorage("redis://127.0.0.1:\(servers[0].port)")
+            for user in (0..<150).map({ ["Ann", "Bob", nil][$0 % 3] }) { _ = try await Self.add(of: user, to: storage) }
+            try #require(try await storage.revoke("Ann", as: "r", except: nil, after: nil))
+            _ = try await servers[0].send("CONFIG", "RESETSTAT")
+            let sessions = try await storage.sessions(withPrefix: "")
+            // Every script that reads sessions reads the clock once: twice for each of two batches.
+            #expect(try await servers[0].send("INFO", "commandstats")?.contains("cmdstat_time:calls=4,") == true)
+            #expect(sessions.count == 150)
+            #expect(
+                sessions.filter { $0.revocation != nil }.map { $0.record?.user } == Array(repeating: "Ann", count: 50)
+            )
+        }
+    }
+
     /// The rights that the user of a store needs, and no others.
     @Test
     func fewRightsSufficeInRedis() async throws {

@@ -49,7 +49,7 @@ extension LockEngine {
         var keys: Set<[UInt8]> = []
         var cursor = "0"
         repeat {
-            let reply = try await ask(node, [.plain(["SCAN", cursor, "MATCH", pattern, "COUNT", "500"])]).get()[0]
+            let reply = try await ask(node, [.plain(["SCAN", cursor, "MATCH", pattern, "COUNT", "1000"])]).get()[0]
             guard case .array(let parts) = reply, parts.count == 2, let next = parts[0].string,
                 let found = parts[1].array
             else {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import LockCore
+import PlatformLibc
 import RedisTransport
 
 extension RedlockClient {
@@ -74,14 +75,22 @@ extension RedlockClient {
         var names: Set<LockKind> = []
         let nodes = await engine.onLoop(\.nodes.nodesWithLocks)
         var problems = await engine.onLoop { $0.nodes.problems(ofNodesOutside: nodes) }
-        for node in nodes {
-            do throws(NodeFailure) {
-                for pattern in profile.holdingPatterns(matching: pattern) {
-                    let keys = try await engine.keys(matching: pattern, on: node)
-                    names.formUnion(keys.compactMap(profile.lock(heldBy:)))
+        await withTaskGroup(of: (Int, Result<Set<[UInt8]>, NodeFailure>).self) { group in
+            for node in nodes {
+                group.addTask {
+                    do throws(NodeFailure) {
+                        let keys = try await engine.keys(matching: profile.holdingPattern(matching: pattern), on: node)
+                        return (node, .success(keys))
+                    } catch {
+                        return (node, .failure(error))
+                    }
                 }
-            } catch {
-                problems[node] = error.message
+            }
+            for await (node, result) in group {
+                switch result {
+                case .success(let keys): names.formUnion(keys.lazy.compactMap(profile.lock(heldBy:)))
+                case .failure(let failure): problems[node] = failure.message
+                }
             }
         }
         guard await !engine.quorum.settled.isBlocked(by: NodeSet(problems.keys)) else {
@@ -90,6 +99,7 @@ extension RedlockClient {
                 ? "the server did not list its locks" : "too few nodes listed their locks"
             throw RedlockError(.quorumUnavailable, message, nodes: engine.context.report(problems, otherwise: "listed"))
         }
-        return names
+        // The server's pattern also matches a name whose end, behind a colon, matches.
+        return names.filter { fnmatch(pattern, $0.firstName.text, 0) == 0 }
     }
 }

@@ -282,16 +282,10 @@ struct SetEnrolment {
 
     /// Looks for locks of the standard profile below the prefix.
     private func problemOfHeldLocks(on node: Int) async throws -> String? {
-        for (start, _) in engine.context.profile.holdingPrefixes {
-            let pattern = start.escapedForPatterns + "*"
-            if let problem = try await problemOfKeys(pattern, on: node) { return problem }
-        }
-        return nil
-    }
-
-    private func problemOfKeys(_ pattern: String, on node: Int) async throws -> String? {
+        let profile: LockProfile = engine.context.profile
         do throws(NodeFailure) {
-            guard let key = try await engine.keys(matching: pattern, on: node).first else { return nil }
+            let keys = try await engine.keys(matching: profile.holdingPattern(matching: "*"), on: node)
+            guard let key = keys.first(where: { profile.lock(heldBy: $0) != nil }) else { return nil }
             return "it holds locks, for example \(String(decoding: key, as: UTF8.self).printable())"
         } catch {
             guard error.kind == .permission else { throw error }

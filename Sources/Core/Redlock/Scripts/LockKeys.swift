@@ -104,16 +104,15 @@ extension LockKeys.Role {
 
 extension LockProfile {
     /// What the keys begin with that are there while a lock is held; its name follows, behind the number if it is a slot.
-    var holdingPrefixes: [(start: String, isSlot: Bool)] {
+    private var holdingPrefixes: [(start: String, isSlot: Bool)] {
         guard case .standard(let prefix) = self else { return [("", false)] }
         let (lock, readers) = (LockKeys.Role.lock, LockKeys.Role.readers)
         return [(prefix + lock.infix, false), (prefix + readers.infix, false), (prefix + lock.slotInfix, true)]
     }
 
-    /// The patterns of these keys, for the locks whose names match a pattern.
-    func holdingPatterns(matching pattern: String) -> [String] {
-        let anySlot = String(repeating: "?", count: LockKeys.slotDigitCount) + ":"
-        return holdingPrefixes.map { $0.start.escapedForPatterns + ($0.isSlot ? anySlot : "") + pattern }
+    /// One pattern for all of these keys, for the locks whose names match a pattern; it matches other keys too.
+    func holdingPattern(matching pattern: String) -> String {
+        isStandard ? keyPrefix.escapedForPatterns + "*:" + pattern : pattern
     }
 
     /// The lock that is held while a key is there; nil for a key of something else.

@@ -16,6 +16,14 @@ package struct RedisSessionScripts: Sendable {
             return {now, kept, redis.call('GET', ARGV[1] .. user)}
             """
 
+    /// Returns the time, and the value of each key.
+    let values: String =
+        RedisDataServer.clock + """
+            local reply = {now}
+            for place, key in ipairs(KEYS) do reply[place + 1] = redis.call('GET', key) end
+            return reply
+            """
+
     /// Answers the time, and the last revocation of a user's sessions.
     ///
     /// KEYS: revocation.

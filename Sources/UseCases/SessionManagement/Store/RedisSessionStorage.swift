@@ -18,6 +18,8 @@ package struct RedisSessionStorage: SessionStorage {
     static let kept = "sessions/kept/"
     private static let users = "sessions/users/"
     private static let revocations = "sessions/revocations/"
+    /// The number of sessions in one reply; sessions of the greatest size fill half of its limit.
+    private static let batchSize: Int = 128
 
     private let server: any RedisScriptRunner
     private let scripts: RedisSessionScripts
@@ -55,17 +57,7 @@ package struct RedisSessionStorage: SessionStorage {
             reply = try await server.run(scripts.read, keys: keys, [keyTag + Self.revocations], isRead: true)
         } while reply.string != nil
         let parts = try reply.parts(count: 3)
-        // Byte by byte: a name can end with a character that would swallow the space behind it.
-        let record = try parts[1].text.map { kept throws(StorageError) in
-            let text = kept.utf8.split(separator: UInt8(ascii: " "), maxSplits: 2).last ?? "".utf8[...]
-            return try SessionRecord(text: String(decoding: text, as: UTF8.self))
-        }
-        return SessionSnapshot(
-            digest: digest,
-            now: try parts[0].time,
-            record: record,
-            revocation: try parts[2].text.map { text throws(StorageError) in try SessionRevocation(text: text) }
-        )
+        return try SessionSnapshot(digest, now: parts[0], kept: parts[1], revocation: parts[2])
     }
 
     package func readRevocation(of user: String) async throws -> (now: UnixTime, revocation: SessionRevocation?) {
@@ -95,8 +87,33 @@ package struct RedisSessionStorage: SessionStorage {
 
     private func sessions(_ digests: [String]) async throws -> [SessionSnapshot] {
         var sessions: [SessionSnapshot] = []
-        for digest in digests { sessions.append(try await read(SessionDigest(text: digest))) }
+        for start in stride(from: 0, to: digests.count, by: Self.batchSize) {
+            let batch: ArraySlice<String> = digests[start...].prefix(Self.batchSize)
+            let kept: [RESPValue] = try await values(of: batch.map { Self.kept + $0 }).values
+            // Revocations are read last, so that none is older than its session.
+            let users: [String] = try kept.map {
+                try $0.text.map { Self.fields(of: $0).user } ?? Self.text(ofUser: nil)
+            }
+            let (now, revocations) = try await values(of: users.map { Self.revocations + $0 })
+            for (digest, (kept, revocation)) in zip(batch, zip(kept, revocations)) {
+                sessions.append(
+                    try SessionSnapshot(SessionDigest(text: digest), now: now, kept: kept, revocation: revocation)
+                )
+            }
+        }
         return sessions
+    }
+
+    private func values(of keys: [String]) async throws -> (now: RESPValue, values: [RESPValue]) {
+        let parts = try await server.run(scripts.values, keys: keys, [], isRead: true).parts(count: keys.count + 1)
+        return (parts[0], Array(parts.dropFirst()))
+    }
+
+    /// Splits a stored value by bytes, because a name can end with a character that combines with the space behind it.
+    fileprivate static func fields(of kept: String) -> (user: String, record: String) {
+        let fields: [String] = kept.utf8.split(separator: UInt8(ascii: " "), maxSplits: 2)
+            .map { String(decoding: $0, as: UTF8.self) }
+        return (fields.dropFirst().first ?? "", fields.last ?? "")
     }
 
     // MARK: Writing
@@ -154,6 +171,17 @@ package struct RedisSessionStorage: SessionStorage {
             }
         }
         return text
+    }
+}
+
+extension SessionSnapshot {
+    fileprivate init(_ digest: SessionDigest, now: RESPValue, kept: RESPValue, revocation: RESPValue) throws {
+        self.init(
+            digest: digest,
+            now: try now.time,
+            record: try kept.text.map { try SessionRecord(text: RedisSessionStorage.fields(of: $0).record) },
+            revocation: try revocation.text.map { try SessionRevocation(text: $0) }
+        )
     }
 }
 

@@ -45,6 +45,9 @@ final class NIOSurroundings: Surroundings {
             connectionName: "redlock",
             handshakeCommands: profile.handshakeCommands
         )
+        // One step of a scan returns about a thousand keys, each with a name of the greatest length.
+        linkConfiguration.replyLimits.maximumReplyBytes = 1 << 20
+        linkConfiguration.replyLimits.maximumArrayElements = 4_096
         linkConfiguration.adaptsToLatency = configuration.awaitsNeededReplies
         linkConfiguration.hashSlot = HashSlot.of(profile.recordKey)
         linkConfiguration.replyTimeoutHint = " (\(configuration.optionNames.nodeTimeout))"
