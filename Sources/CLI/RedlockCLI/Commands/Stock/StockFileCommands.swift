@@ -149,7 +149,8 @@ struct StockImportCommand: ParsableCommand {
                 progress.show("\($0) of \(table.quantities.count) rows")
             }
             if isValid { return summary }
-        } catch let error as StockError where !isValid || error.code == .invalidArgument || error.message.contains("\n")
+        } catch let error as StockError
+            where !isValid || error.code == .invalidArgument || error.message.contains(where: \.isNewline)
         {
             throw refusal(
                 table.refusal + [error.message],
