@@ -72,7 +72,7 @@ struct WorkerOutageTests {
                 #expect(book.count == count)
                 ahead.change { $0 = .zero }
                 try await eventually("runs") { book.count >= count + 5 }
-                #expect(workers.contains(where: Self.isReady))
+                try await eventually("a worker is ready") { workers.contains(where: Self.isReady) }
             }
             let now = clock()
             #expect(book.runs.allSatisfy { $0.occurrence.time.milliseconds <= now.milliseconds })
