@@ -58,12 +58,14 @@ enum PoolSchema {
                     ? "json_extract(value, \("$." + path.joined(separator: ".")))"
                     : "(CAST(value AS json) #>> CAST(\("{" + path.joined(separator: ",") + "}") AS text[]))"
             }
+            func flag(_ name: String) -> SQL { "CAST(\(sql: field(name)) AS boolean)" }
             let statements: [SQL] = [
                 "ALTER TABLE pool_records ADD COLUMN free_kind \(sql: text)",
                 "ALTER TABLE pool_records ADD COLUMN last_use_ms \(sql: integer)",
                 """
                 UPDATE pool_records SET free_kind = \(sql: field("definition", "kind")), last_use_ms = coalesce(CAST(\(sql: field("lastUse")) AS bigint), 0)
                 WHERE kind = 'unit' AND \(sql: field("claim")) IS NULL AND \(sql: field("cleanToken")) = \(sql: field("grantedToken"))
+                    AND \(sql: field("benchedBecause")) IS NULL AND NOT (\(sql: flag("isDrained")) OR \(sql: flag("isRemoved")))
                 """,
                 "CREATE INDEX pool_records_free ON pool_records (pool, free_kind, last_use_ms, name) WHERE free_kind IS NOT NULL",
             ]
