@@ -55,9 +55,16 @@ public struct StockError: CodedError, Hashable {
     public let message: String
     /// What there is too little of, by article; empty for other errors.
     public let shortfalls: [Shortfall]
+    /// Why an import was refused before its first write; empty for other errors.
+    package private(set) var reasons: [String] = []
 
     init(_ code: Code, _ message: String, shortfalls: [Shortfall] = []) {
         (self.code, self.message, self.shortfalls) = (code, message, shortfalls)
+    }
+
+    init(_ code: Code, reasons: [String], shortfalls: [Shortfall] = []) {
+        self.init(code, reasons.joined(separator: "\n"), shortfalls: shortfalls)
+        self.reasons = reasons
     }
 }
 

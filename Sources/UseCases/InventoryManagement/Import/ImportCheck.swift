@@ -68,7 +68,7 @@ struct ImportCheck {
         }
         guard !problems.isEmpty || !conflicts.isEmpty else { return summary }
         let code: StockError.Code = shortfalls.isEmpty ? .countOutdated : .insufficient
-        let message = (conflicts.listed + problems).joined(separator: "\n")
-        throw StockError(problems.isEmpty ? code : .invalidArgument, message, shortfalls: shortfalls)
+        let reasons = conflicts.listed + problems
+        throw StockError(problems.isEmpty ? code : .invalidArgument, reasons: reasons, shortfalls: shortfalls)
     }
 }

@@ -61,7 +61,7 @@ enum StockCell {
 }
 
 extension StockError {
-    static func invalid(_ message: String) -> StockError { StockError(.invalidArgument, message) }
+    static func invalid(_ message: String) -> StockError { StockError(.invalidArgument, reasons: [message]) }
 }
 
 extension [String] {

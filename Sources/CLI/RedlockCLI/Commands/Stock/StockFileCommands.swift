@@ -113,19 +113,24 @@ struct StockImportCommand: ParsableCommand {
                 options: options
             )
         } catch {
-            throw refusal(["\(error)"], exitCode: ExitStatus.usage)
+            throw refusal(["\(error)"])
         }
     }
 
     /// Prints each reason on its own line, and the last one with the failure.
-    private func refusal(_ reasons: [String], exitCode: Int32) -> CommandFailure {
+    private func refusal(_ reasons: [String], conflict: StockError.Code? = nil) -> CommandFailure {
+        let exitCode: Int32 = conflict.map(ExitStatus.code(for:)) ?? ExitStatus.usage
         var lines: [String] = reasons.flatMap { $0.split(separator: "\n").map(String.init) }
         if !common.command.output.json {
             let reporter: Reporter = common.command.output.reporter(resource: nil)
             for line in lines.dropLast() { reporter.report(.error(CommandFailure(exitCode: exitCode, line))) }
             lines = lines.suffix(1)
         }
-        return CommandFailure(exitCode: exitCode, "\(file) was not imported: \(lines.joined(separator: "; "))")
+        return CommandFailure(
+            exitCode: exitCode,
+            code: conflict?.description,
+            "\(file) was not imported: \(lines.joined(separator: "; "))"
+        )
     }
 
     /// A file with invalid rows is still checked against the store, so that one error names all that it needs.
@@ -133,7 +138,7 @@ struct StockImportCommand: ParsableCommand {
         if table.usesDefaultLocation, let other = try await inventory.location(otherThan: StockCSV.defaultLocation) {
             let problem: String =
                 "it names no location, and the store has \(other): pass --at LOCATION or --location-column NAME"
-            throw refusal(table.refusal + [problem], exitCode: ExitStatus.usage)
+            throw refusal(table.refusal + [problem])
         }
         let (progress, isValid): (ProgressLine, Bool) = (ProgressLine(common.command.output), table.refusal.isEmpty)
         defer { progress.show(nil) }
@@ -149,15 +154,11 @@ struct StockImportCommand: ParsableCommand {
                 progress.show("\($0) of \(table.quantities.count) rows")
             }
             if isValid { return summary }
-        } catch let error as StockError
-            where !isValid || error.code == .invalidArgument || error.message.contains(where: \.isNewline)
-        {
-            throw refusal(
-                table.refusal + [error.message],
-                exitCode: !isValid || error.code == .invalidArgument ? ExitStatus.usage : 1
-            )
+        } catch let error as StockError where !isValid || !error.reasons.isEmpty {
+            let isConflict: Bool = isValid && error.code != .invalidArgument
+            throw refusal(table.refusal + [error.message], conflict: isConflict ? error.code : nil)
         }
-        throw refusal(table.refusal, exitCode: ExitStatus.usage)
+        throw refusal(table.refusal)
     }
 
     func run() throws {
