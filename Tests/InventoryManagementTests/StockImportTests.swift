@@ -60,6 +60,16 @@
             #expect(try await [onHand("mug"), onHand("plate")] == [4, 9])
         }
 
+        @Test
+        func aRowThatWasAddedToAnExportCreatesItsLevelOnce() async throws {
+            let added = try StockCSV(Array((StockCSV.header + "\ncap,berlin,5,").utf8)).quantities
+            for created in [1, 0] { #expect(try await stock.importQuantities(added).createdCount == created) }
+            try await sell("cap")
+            let error = await #expect(throws: StockError.self) { try await stock.importQuantities(added) }
+            #expect(error?.code == .countOutdated)
+            #expect(try await onHand("cap") == 4)
+        }
+
         @Test(arguments: [false, true])
         func anInterruptedImportResumesUnlessAnotherHasFinished(isOvertaken: Bool) async throws {
             let entries = (0..<2_001).map { StockQuantity("sku-\($0)", at: "berlin", 5) }

@@ -242,7 +242,7 @@ struct PoolCommandTests {
             (["claim", "board:0", "--", "true"], "ask for 1 at least"),
             (["claim", "board:9", "--", "true"], "board:9 can never be satisfied: the pool has 2 of them"),
             (["pool", "define", "/missing"], "/missing: the pool file cannot be read"),
-            (["pool", "distrust"], "name a unit, or give --all"),
+            (["pool", "distrust"], "give either a name or --all"),
             (["pool", "gate", "--unit", "u", "--to", "x", "--listen", "y"], "is not an address"),
         ]
     )

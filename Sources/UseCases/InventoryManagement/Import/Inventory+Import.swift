@@ -36,10 +36,10 @@ extension Inventory {
         let starts = Array(stride(from: 0, to: quantities.count, by: Self.importBatchSize))
         let (names, request) = (starts.map { Name("\(base.name)/\($0)") }, "import \(digest)")
         let appliedCount = try await desk.decide(StockNeeds(requests: Set(names))) { book throws(StockError) in
-            // The copy checks the key as a commit would.
-            var copy = book
-            if let name = names.first {
-                try copy.once(IdempotencyKey(name.text, created: base.created), request) { _ in }
+            if let former = names.first.flatMap({ book.formerRequests[$0] }) {
+                guard former.text == request else { throw .keyReused(base.name) }
+            } else {
+                try book.requireRemembered(base)
             }
             return zip(starts, names).first { book.formerRequests[$1] == nil }?.0 ?? quantities.count
         }

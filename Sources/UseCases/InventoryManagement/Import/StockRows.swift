@@ -105,8 +105,8 @@ struct StockRows {
             remark("oversold; a level that would be negative is imported as 0")
         }
         try entry.validate()
-        if let column = columns.version, !cells[column].isEmpty {
-            entry.origin = try StockVersion(cells[column], of: entry.place)
+        if let text = columns.version.map({ cells[$0] }) {
+            entry.origin = text.isEmpty ? .absent : try StockVersion(text, of: entry.place)
         }
         try add(entry)
     }

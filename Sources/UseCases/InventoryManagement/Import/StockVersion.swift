@@ -7,9 +7,13 @@ struct StockVersion: Hashable, Sendable {
     let number: Int64
     let onHand: Int
 
+    /// The version of a row that was added to an export: its level did not exist.
+    static let absent: StockVersion = StockVersion(number: -1, onHand: -1)
+
     func conflict(with level: StockLevel) -> String? {
         guard self != StockVersion(level) else { return nil }
-        return "\(level.sku) at \(level.location) has moved since the export, to \(level.onHand): export it again"
+        let change = self == .absent ? "has no version, but exists with" : "has moved since the export, to"
+        return "\(level.sku) at \(level.location) \(change) \(level.onHand): export it again"
     }
 
     /// It starts with a letter, so that spreadsheets keep it as text, and its checksum binds it to its row.
@@ -27,7 +31,9 @@ extension StockVersion {
         let numbers = text.dropFirst().split(separator: "_").prefix(2).compactMap { Int($0) }
         self.init(number: Int64(numbers.first ?? 0), onHand: numbers.last ?? 0)
         guard self.text(for: place) == text else {
-            throw .invalid("its version is that of another SKU or location; clear it if the row is new")
+            throw .invalid(
+                "its version is not that of \(place.sku) at \(place.location): restore the name if a spreadsheet changed it, or clear the version of a new row"
+            )
         }
     }
 }

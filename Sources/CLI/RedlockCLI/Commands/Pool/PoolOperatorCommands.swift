@@ -234,7 +234,7 @@ struct PoolUnitsArgument: ParsableArguments {
     var unit: String?
 
     func validate() throws {
-        guard all != (unit != nil) else { throw ValidationError("name a unit, or give --all") }
+        guard all != (unit != nil) else { throw ValidationError("give either a name or --all") }
     }
 
     func change(
