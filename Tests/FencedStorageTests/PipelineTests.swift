@@ -49,7 +49,7 @@
                 let sizes = [9_000, 3_000, 3_001, 3_002, 1, 9_001, 2]
                 let statements: [SQL] = sizes.map { "SELECT length(\(String(repeating: "x", count: $0)))::bigint" }
                 let rendered = statements.map { $0.rendered(for: .postgreSQL) }
-                #expect(PostgreSQLRequest.pipelines(of: rendered).map(\.count) == [1, 2, 2, 1, 1])
+                #expect(PostgreSQLRequest.pipelines(of: rendered, arePrepared: true).map(\.count) == [1, 2, 2, 1, 1])
                 let rows = try await database.pipeline(statements)
                 #expect(rows.map { $0.map(\.values) } == sizes.map { [[.integer(Int64($0))]] })
             }

@@ -119,7 +119,15 @@ extension FaultProxy {
         /// Bytes from clients to the server.
         public internal(set) var toServer = Bytes()
         /// Bytes from the server to clients.
-        public internal(set) var toClient = Bytes()
+        public internal(set) var toClient = Bytes() {
+            didSet {
+                guard toClient.received > oldValue.received, toServer.received > answered else { return }
+                (answered, roundTrips) = (toServer.received, roundTrips + 1)
+            }
+        }
+        /// How often the server has responded to new bytes; exact while one connection is in use at a time.
+        package private(set) var roundTrips: Int = 0
+        private var answered: Int = 0
 
         /// All of it, on one line.
         public var description: String {

@@ -77,15 +77,12 @@
 
         /// Runs statements as one transaction, in one round trip if possible.
         func run(_ statements: [SQL], _ access: SQLAccess) async throws -> [[SQLRow]] {
+            let rendered: [SQL.Rendered] = statements.map { $0.rendered(for: .postgreSQL) }
             // Behind a pooler, only a transaction can have its own settings.
-            guard !isPooled else { return try await transaction(access, by: nil) { try $0.rows(ofEach: statements) } }
-            let pipelines: [[(text: String, values: [SQLValue])]] = PostgreSQLRequest.pipelines(
-                of: statements.map { $0.rendered(for: .postgreSQL) }
-            )
-            if pipelines.count == 1 { return try await cancellable { try $0.runAlone(pipelines[0], access) } }
-            return try await transaction(access, by: nil) { [session] _ in
-                try pipelines.flatMap { try session.run($0, isPrepared: true).map(\.rows) }
+            guard !isPooled, PostgreSQLRequest.pipelines(of: rendered, arePrepared: true).count == 1 else {
+                return try await transaction(access, by: nil) { try $0.rows(ofEach: statements) }
             }
+            return try await cancellable { try $0.runAlone(rendered, access) }
         }
 
         /// Begins a transaction and compares the token, in one hop.
@@ -108,7 +105,7 @@
                 guard !turn.isOver else {
                     throw StorageError(.refused, "the transaction was used after its write had ended")
                 }
-                return try session.runInTransaction(statement, parameters)
+                return try session.runInTransaction([(statement, parameters)])[0]
             }
         }
 

@@ -31,30 +31,37 @@
             }
         }
 
-        /// Whether libpq sends the unprepared statement and its parameters in one write.
-        var fitsOneWrite: Bool {
-            Self.byteCount(of: texts) + statement.utf8.count + 4 * types.count < Self.flushThreshold
+        /// Whether libpq sends the request in one write.
+        var fitsOneWrite: Bool { byteCount < Self.flushThreshold }
+
+        private var byteCount: Int {
+            Self.byteCount(of: texts) + (preparedName == nil ? statement.utf8.count + 4 * types.count : 0)
         }
 
-        /// Splits prepared statements, in order, into pipelines that each fit one write or have a single statement.
-        static func pipelines(
-            of statements: [(text: String, values: [SQLValue])]
-        ) -> [[(text: String, values: [SQLValue])]] {
-            guard statements.count > 1 else { return [statements] }
-            let limit: Int = PQlibVersion() >= 140_000 ? flushThreshold : 0
-            var pipelines: [[(text: String, values: [SQLValue])]] = []
+        /// Splits statements, in order, into pipelines that each fit one write or have a single statement.
+        static func pipelines(of statements: [SQL.Rendered], arePrepared: Bool) -> [[SQL.Rendered]] {
+            guard statements.count > 1 else { return statements.map { [$0] } }
+            var pipelines: [[SQL.Rendered]] = []
             var room: Int = 0
-            for statement in statements {
-                let size: Int = byteCount(of: statement.values.map(\.postgreSQLText))
+            for (text, values) in statements {
+                let size: Int =
+                    byteCount(of: values.map(\.postgreSQLText)) + (arePrepared ? 0 : text.utf8.count + 4 * values.count)
                 if size >= room {
                     pipelines.append([])
-                    room = limit
+                    room = pipelineLimit
                 }
-                pipelines[pipelines.count - 1].append(statement)
+                pipelines[pipelines.count - 1].append((text, values))
                 room -= size
             }
             return pipelines
         }
+
+        /// Whether libpq sends all requests as a pipeline in one write.
+        static func fitOnePipeline(_ requests: [PostgreSQLRequest]) -> Bool {
+            requests.reduce(0) { $0 + $1.byteCount } < pipelineLimit
+        }
+
+        private static var pipelineLimit: Int { PQlibVersion() >= 140_000 ? flushThreshold : 0 }
 
         /// The buffer size at which libpq writes without waiting for the end of a request.
         ///

@@ -29,6 +29,8 @@
         private var access: SQLAccess = .writing
         /// By when the transaction must be committed.
         private var deadline: TransactionDeadline?
+        /// The statements that begin the transaction, until they are sent with its first request.
+        private var opening: [String] = []
         /// Set when it is not known what the server is doing.
         private var isLost = false
         /// Set when the server has committed and then waited in vain for a standby to confirm it.
@@ -136,53 +138,68 @@
             self.access = access
             hasChangedRows = false
             // An explicit READ WRITE would override default_transaction_read_only.
+            opening = [
+                "BEGIN ISOLATION LEVEL READ COMMITTED \(access == .reading ? "READ ONLY" : "")",
+                "SET LOCAL statement_timeout = \(statementTimeout)",
+                "SET LOCAL idle_in_transaction_session_timeout = \(idleTransactionTimeout)",
+            ]
+            if isPooled { try sendOpening() }
+        }
+
+        /// Begins the transaction on the server in a round trip of its own, unless it has begun.
+        private func sendOpening() throws(StorageError) {
+            guard !opening.isEmpty else { return }
             try execute(
-                """
-                BEGIN ISOLATION LEVEL READ COMMITTED \(access == .reading ? "READ ONLY" : "");
-                SET LOCAL statement_timeout = \(statementTimeout);
-                SET LOCAL idle_in_transaction_session_timeout = \(idleTransactionTimeout)\(isPooled ? settings(isLocal: true) : "")
-                """
+                exchange(&opening, with: []).joined(separator: "; ") + (isPooled ? settings(isLocal: true) : "")
             )
         }
 
         /// Runs a statement of the body of a transaction, which the server keeps prepared.
         func answer(to statement: String, _ values: [SQLValue]) throws(StorageError) -> SQLAnswer {
-            let answer = try runInTransaction(statement, values, isPrepared: true)
-            return SQLAnswer(rows: answer.rows, affectedRowCount: answer.affectedRowCount)
+            try answers(to: [(statement, values)])[0]
         }
 
-        /// Runs a statement that must not end the transaction.
-        func runInTransaction(
-            _ statement: String,
-            _ parameters: [SQLValue],
-            isPrepared: Bool = false
-        ) throws(StorageError) -> PostgreSQLAnswer {
+        func answers(to statements: [SQL.Rendered]) throws(StorageError) -> [SQLAnswer] {
+            var answers: [PostgreSQLAnswer] = []
+            for pipeline in PostgreSQLRequest.pipelines(of: statements, arePrepared: !isPooled) {
+                answers += try runInTransaction(pipeline, isPrepared: true)
+            }
+            return answers.map { SQLAnswer(rows: $0.rows, affectedRowCount: $0.affectedRowCount) }
+        }
+
+        /// Runs statements that must not end the transaction.
+        func runInTransaction(_ statements: [SQL.Rendered], isPrepared: Bool = false) throws(StorageError)
+            -> [PostgreSQLAnswer]
+        {
             // Some errors end the transaction altogether: what followed would be written without the guard.
-            guard PQtransactionStatus(connection) != PQTRANS_IDLE else {
+            guard !opening.isEmpty || PQtransactionStatus(connection) != PQTRANS_IDLE else {
                 throw StorageError(.refused, "an earlier statement aborted the transaction")
             }
             try requireTime(before: deadline)
-            let answer = try run(statement, parameters, isPrepared: isPrepared)
-            let tag = answer.tag
-            if answer.affectedRowCount > 0, !tag.hasPrefix("SELECT") { hasChangedRows = true }
-            // A return to a savepoint has the same tag as the end of everything.
-            let isEnd =
-                ["COMMIT", "BEGIN", "START TRANSACTION", "PREPARE TRANSACTION"].contains(tag)
-                || tag == "ROLLBACK" && (!isInTransaction || statement.lowercased().contains("chain"))
-            guard !isEnd else {
-                isLost = true
-                throw StorageError(
-                    .outcomeUnknown,
-                    "a statement ended the transaction (\(tag)): earlier statements may be committed"
-                )
+            let answers: [PostgreSQLAnswer] = try run(statements, isPrepared: isPrepared)
+            for (statement, answer) in zip(statements, answers) {
+                let tag = answer.tag
+                if answer.affectedRowCount > 0, !tag.hasPrefix("SELECT") { hasChangedRows = true }
+                // A return to a savepoint has the same tag as the end of everything.
+                let isEnd =
+                    ["COMMIT", "BEGIN", "START TRANSACTION", "PREPARE TRANSACTION"].contains(tag)
+                    || tag == "ROLLBACK" && (!isInTransaction || statement.text.lowercased().contains("chain"))
+                guard !isEnd else {
+                    isLost = true
+                    throw StorageError(
+                        .outcomeUnknown,
+                        "a statement ended the transaction (\(tag)): earlier statements may be committed"
+                    )
+                }
             }
-            return answer
+            return answers
         }
 
         /// Commits; what fails for certain is told apart from what may have happened.
         func commit() throws(StorageError) {
             // It retains the grant, which can retain the database.
             defer { deadline = nil }
+            try sendOpening()
             guard !isLost else {
                 throw StorageError(
                     .outcomeUnknown,
@@ -229,13 +246,14 @@
         /// Undoes the transaction; what cannot be undone by a statement is undone by the end of the session.
         func rollBack() {
             deadline = nil
+            guard exchange(&opening, with: []).isEmpty else { return }
             do { _ = try run("ROLLBACK", []) } catch { isLost = true }
         }
 
         // MARK: Statements that are alone
 
         /// Runs statements as one implicit transaction.
-        func runAlone(_ statements: [(text: String, values: [SQLValue])], _ access: SQLAccess = .writing)
+        func runAlone(_ statements: [SQL.Rendered], _ access: SQLAccess = .writing)
             throws(StorageError) -> [[SQLRow]]
         {
             self.access = access
@@ -286,10 +304,10 @@
         }
 
         /// Several statements are pipelined; outside a transaction, they commit together.
-        func run(_ statements: [(text: String, values: [SQLValue])], isPrepared: Bool) throws(StorageError)
+        func run(_ statements: [SQL.Rendered], isPrepared: Bool) throws(StorageError)
             -> [PostgreSQLAnswer]
         {
-            let requests: [PostgreSQLRequest] = try statements.map { statement throws(StorageError) in
+            var requests: [PostgreSQLRequest] = try statements.map { statement throws(StorageError) in
                 var request: PostgreSQLRequest = try PostgreSQLRequest(statement.text, statement.values)
                 if isPrepared, !isPooled {
                     request.preparedName = try prepare(statement.text, request.types)
@@ -300,13 +318,18 @@
                 }
                 return request
             }
+            if !opening.isEmpty {
+                let all: [PostgreSQLRequest] =
+                    try opening.map { text throws(StorageError) in try PostgreSQLRequest(text, []) } + requests
+                if PostgreSQLRequest.fitOnePipeline(all) { (requests, opening) = (all, []) } else { try sendOpening() }
+            }
             let isPipeline: Bool = requests.count > 1
             if isPipeline { try send { PQenterPipelineMode($0) } }
             defer { if isPipeline, PQexitPipelineMode(connection) != 1 { isLost = true } }
             for request in requests { try send(request.send) }
             if isPipeline { try send { PQpipelineSync($0) } }
             do throws(StorageError) {
-                return try answers(untilSync: isPipeline)
+                return try answers(untilSync: isPipeline).suffix(statements.count)
             } catch {
                 // The tables have changed under a plan, or the server has none of that name (any more).
                 if isPrepared, !isPooled, ["0A000", "26000"].contains(error.sqlState) {
@@ -340,6 +363,8 @@
 
         /// The empty name selects the unnamed statement, which also works behind a pooler.
         private func prepare(_ statement: String, _ types: [Oid], as name: String) throws(StorageError) {
+            // Preparing locks the tables, so the timeouts of the transaction must apply.
+            try sendOpening()
             try send { PQsendPrepare($0, name, statement, Int32(types.count), types) }
             _ = try answer()
         }

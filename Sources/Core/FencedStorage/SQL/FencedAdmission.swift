@@ -25,7 +25,7 @@ struct FencedAdmission: Sendable {
     /// - Throws: `StaleGrantError`; ``StorageError``.
     func admit(in transaction: any SQLTransaction) throws {
         switch placement.place {
-        case .table: for resource in resources { try table.admit(resource, token, in: transaction) }
+        case .table: try table.admit(resources, token, in: transaction)
         case .row(let table, let key, let column): try admitByRow(table, key, column, in: transaction)
         }
     }

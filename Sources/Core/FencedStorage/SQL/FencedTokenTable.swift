@@ -28,54 +28,51 @@ public struct FencedTokenTable: Hashable, Sendable {
         )
     }
 
-    /// Compares the token of a resource, and keeps it if it is the highest.
+    /// Compares the token of each resource, and keeps it if it is the highest.
     ///
     /// - Throws: `StaleGrantError`; ``StorageError``.
-    func admit(_ resource: FencedResource, _ token: FencingToken, in transaction: any SQLTransaction) throws {
-        if transaction.dialect.locksRows {
-            if try admitByShare(resource, token, in: transaction) { return }
-            _ = try transaction.rows("SELECT pg_advisory_xact_lock(\(sql: Self.line(for: resource)))")
-        }
-        // Waits for the transaction that has the row, and then looks at what that left.
-        guard try raise(resource.storageKey, to: token, in: transaction) else {
-            let highest = try highestToken(of: resource, in: transaction)
-            throw StaleGrantError(resource: resource, token: token, highestToken: highest ?? token)
-        }
-        // Asked behind the write, which may have waited for the end of a purge.
-        if let purged = try self.token(for: Self.purgedKey, in: transaction), purged >= token {
-            throw StaleGrantError(resource: resource, token: token, highestToken: purged)
+    func admit(_ resources: [FencedResource], _ token: FencingToken, in transaction: any SQLTransaction) throws {
+        let steps: [[SQL]] = resources.map { admission(of: $0, token, transaction.dialect) }
+        var answers: ArraySlice<[SQLRow]> = try transaction.rows(ofEach: Array(steps.joined()))[...]
+        for (resource, statements) in zip(resources, steps) {
+            let own: [[SQLRow]] = answers.prefix(statements.count).suffix(2)
+            answers.removeFirst(statements.count)
+            guard let kept = own[1].first else {
+                throw StorageError(.conflict, "the fencing token of \(resource) was purged concurrently")
+            }
+            let highest: FencingToken = try kept.get("token")
+            guard highest == token else {
+                throw StaleGrantError(resource: resource, token: token, highestToken: highest)
+            }
+            if !own[0].isEmpty, let purged: FencingToken = try kept.get("purged"), purged >= token {
+                throw StaleGrantError(resource: resource, token: token, highestToken: purged)
+            }
         }
     }
 
-    /// Shares the row with other writers under the same grant, if its token is in it already: they need not wait for one
-    /// another, while a newer holder still waits for all of them.
+    /// The statements of an admission; none depends on the result of another, so they can be pipelined.
     ///
-    /// A share is never raised to more: two transactions that share the row would wait for each other. Nor would a newer holder
-    /// that waits for the row keep others from sharing it: so all stand in one line first, in which none overtakes another.
-    ///
-    /// - Returns: false if the token must be written first.
-    /// - Throws: `StaleGrantError` if a higher one is there; ``StorageError``.
-    private func admitByShare(
-        _ resource: FencedResource,
-        _ token: FencingToken,
-        in transaction: any SQLTransaction
-    ) throws -> Bool {
-        // Without a lock of the row, and with a place in the line only where it is to be shared.
-        let found = try transaction.row(
+    /// Writers whose token is stored already share the row, while a newer holder waits for all of them. A row lock would let new
+    /// sharers overtake that holder, so all queue on an advisory lock first.
+    private func admission(of resource: FencedResource, _ token: FencingToken, _ dialect: SQLDialect) -> [SQL] {
+        let (key, line): (String, SQL) = (resource.storageKey, Self.line(for: resource))
+        let stored: SQL = "FROM \(sql: name) WHERE resource = \(key)"
+        let queue: SQL = """
+            SELECT CASE WHEN (SELECT token \(sql: stored)) = \(token) THEN CAST(pg_advisory_xact_lock_shared(\(sql: line)) AS text)
+            ELSE CAST(pg_advisory_xact_lock(\(sql: line)) AS text) END AS place
             """
-            SELECT token, CASE WHEN token = \(token)
-                THEN CAST(pg_advisory_xact_lock_shared(\(sql: Self.line(for: resource))) AS text) END AS place
-            FROM \(sql: name) WHERE resource = \(resource.storageKey)
+        // A sharer must not write the row, or two of them would wait for each other.
+        let raise: SQL = """
+            INSERT INTO \(sql: name) AS kept (resource, token) SELECT \(key), \(token)
+            WHERE NOT EXISTS (SELECT 1 \(sql: stored) AND token >= \(token))
+            ON CONFLICT (resource) DO UPDATE SET token = excluded.token WHERE kept.token <= excluded.token RETURNING token
             """
-        )
-        guard try found?.get("token") == token else { return false }
-        let kept = try self.token(for: resource.storageKey, in: transaction, locking: transaction.dialect.forShare)
-        guard let kept else {
-            throw StorageError(.conflict, "the fencing token of \(resource) was purged concurrently")
-        }
-        // Meanwhile it can only have become higher.
-        guard kept == token else { throw StaleGrantError(resource: resource, token: token, highestToken: kept) }
-        return true
+        // It follows the write, which may have waited for a purge.
+        let check: SQL = """
+            SELECT token, (SELECT token FROM \(sql: name) WHERE resource = \(Self.purgedKey)) AS purged
+            \(sql: stored) \(sql: dialect.forShare)
+            """
+        return dialect.locksRows ? [queue, raise, check] : [raise, check]
     }
 
     /// The line in which writers under one resource stand: a lock of PostgreSQL that is no row's.
@@ -89,32 +86,7 @@ public struct FencedTokenTable: Hashable, Sendable {
         of resource: FencedResource,
         in transaction: any SQLTransaction
     ) throws(StorageError) -> FencingToken? {
-        try token(for: resource.storageKey, in: transaction)
-    }
-
-    private func token(
-        for key: String,
-        in transaction: any SQLTransaction,
-        locking lock: SQL = ""
-    ) throws(StorageError) -> FencingToken? {
-        try transaction.row("SELECT token FROM \(sql: name) WHERE resource = \(key) \(sql: lock)")?.get("token")
-    }
-
-    /// Keeps a token unless a higher one is there.
-    ///
-    /// - Returns: whether it is kept.
-    private func raise(
-        _ key: String,
-        to token: FencingToken,
-        in transaction: any SQLTransaction
-    ) throws(StorageError) -> Bool {
-        let count = try transaction.run(
-            """
-            INSERT INTO \(sql: name) AS kept (resource, token) VALUES (\(key), \(token))
-            ON CONFLICT (resource) DO UPDATE SET token = excluded.token WHERE kept.token <= excluded.token
-            """
-        )
-        return count > 0
+        try transaction.row("SELECT token FROM \(sql: name) WHERE resource = \(resource.storageKey)")?.get("token")
     }
 
     // MARK: Purging
@@ -128,7 +100,12 @@ public struct FencedTokenTable: Hashable, Sendable {
     ///
     /// - Returns: how many there were.
     func purge(upTo token: FencingToken, in transaction: any SQLTransaction) throws(StorageError) -> Int {
-        _ = try raise(Self.purgedKey, to: token, in: transaction)
+        try transaction.run(
+            """
+            INSERT INTO \(sql: name) AS kept (resource, token) VALUES (\(Self.purgedKey), \(token))
+            ON CONFLICT (resource) DO UPDATE SET token = excluded.token WHERE kept.token <= excluded.token
+            """
+        )
         return try transaction.run(
             """
             DELETE FROM \(sql: name) WHERE resource IN (

@@ -41,8 +41,21 @@ package struct JSONTable {
     package init(rows: [[SQLValue]], as name: String, _ columns: KeyValuePairs<String, String>, for dialect: SQLDialect)
     {
         let names: [String] = columns.map { $0.key }
-        guard dialect == .postgreSQL, rows.count == 1, !rows[0].contains(where: Self.needsConversion) else {
+        guard dialect == .postgreSQL else {
             self.init("\(StoredJSON.text(ofRows: rows, named: names))", as: name, columns, for: dialect)
+            return
+        }
+        guard rows.count == 1, !rows[0].contains(where: Self.needsConversion) else {
+            // PostgreSQL reads an array for each column several times as fast as JSON.
+            var arrays: SQL = ""
+            for (index, column) in columns.enumerated() {
+                let type: SQL = SQL(stringLiteral: column.value + "[]")
+                arrays =
+                    arrays
+                    + "\(sql: index == 0 ? "" : ", ")CAST(\(Self.arrayLiteral(of: rows.map { $0[index] })) AS \(sql: type))"
+            }
+            let alias: SQL = SQL(stringLiteral: "\(name)(\(names.map { "\"\($0)\"" }.joined(separator: ", ")))")
+            self.init(source: "unnest(\(sql: arrays)) AS \(sql: alias)", name: name, columns: names, dialect: dialect)
             return
         }
         // PostgreSQL inlines a single row of parameters, which saves the parsing and the join.
@@ -63,6 +76,29 @@ package struct JSONTable {
         (self.source, self.name, self.columns, self.dialect) = (source, name, columns, dialect)
     }
 
+    private static func arrayLiteral(of values: [SQLValue]) -> String {
+        var bytes: [UInt8] = [UInt8(ascii: "{")]
+        func append(quoting text: some Sequence<UInt8>) {
+            bytes.append(UInt8(ascii: "\""))
+            for byte in text {
+                if byte == UInt8(ascii: "\"") || byte == UInt8(ascii: "\\") { bytes.append(UInt8(ascii: "\\")) }
+                if byte == 0 { bytes += "\u{FFFD}".utf8 } else { bytes.append(byte) }
+            }
+            bytes.append(UInt8(ascii: "\""))
+        }
+        for value in values {
+            if bytes.count > 1 { bytes.append(UInt8(ascii: ",")) }
+            switch value {
+            case .null: bytes += "NULL".utf8
+            case .integer(let number): bytes += String(number).utf8
+            case .real(let number): bytes += String(number).utf8
+            case .text(let text): append(quoting: text.utf8)
+            case .blob(let blob): append(quoting: blob)
+            }
+        }
+        return String(decoding: bytes + [UInt8(ascii: "}")], as: UTF8.self)
+    }
+
     private static func needsConversion(_ value: SQLValue) -> Bool {
         switch value {
         case .text(let text): text.containsNUL
@@ -73,16 +109,19 @@ package struct JSONTable {
 }
 
 extension SQLDialect {
-    /// Whether the value of a column is one of some texts: one parameter, however many they are.
-    package func isOne(_ column: SQL, of texts: some Sequence<String>) throws -> SQL {
-        let sorted: [String] = Array(texts).sorted()
+    /// Whether the value of a column is one of some texts, or of the results of some queries.
+    ///
+    /// The texts are one parameter, however many they are. Unlike a condition with OR, this always uses the index of the column.
+    package func isOne(_ column: SQL, of texts: some Sequence<String>, or queries: [SQL] = []) throws -> SQL {
+        let all: [String] = Array(texts)
         // Nearly all lists need no escapes, and the encoder is slow.
-        let isPlain: Bool = !sorted.isEmpty && sorted.allSatisfy(StoredJSON.isPlain)
-        if isPlain, sorted.count == 1 { return "\(sql: column) = \(sorted[0])" }
-        let list: String = isPlain ? "[\"\(sorted.joined(separator: "\",\""))\"]" : try StoredJSON.text(of: sorted)
+        let isPlain: Bool = !all.isEmpty && all.allSatisfy(StoredJSON.isPlain)
+        if isPlain, all.count == 1, queries.isEmpty { return "\(sql: column) = \(all[0])" }
+        let list: String = isPlain ? "[\"\(all.joined(separator: "\",\""))\"]" : try StoredJSON.text(of: all)
+        let others: SQL = queries.reduce("") { "\(sql: $0) UNION ALL \(sql: $1)" }
         // PostgreSQL looks up the members of an array in an index, also beside other conditions.
         return self == .sqlite
-            ? "\(sql: column) IN (SELECT value FROM json_each(\(list)))"
-            : "\(sql: column) = ANY (ARRAY(SELECT json_array_elements_text(CAST(\(list) AS json))))"
+            ? "\(sql: column) IN (SELECT value FROM json_each(\(list))\(sql: others))"
+            : "\(sql: column) = ANY (ARRAY(SELECT json_array_elements_text(CAST(\(list) AS json))\(sql: others)))"
     }
 }

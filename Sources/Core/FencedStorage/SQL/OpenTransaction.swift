@@ -4,6 +4,15 @@
 protocol SQLRunner {
     /// Runs one statement, with the placeholders of its database.
     func answer(to statement: String, _ values: [SQLValue]) throws(StorageError) -> SQLAnswer
+
+    /// Runs statements in order, in as few round trips as the database allows.
+    func answers(to statements: [SQL.Rendered]) throws(StorageError) -> [SQLAnswer]
+}
+
+extension SQLRunner {
+    func answers(to statements: [SQL.Rendered]) throws(StorageError) -> [SQLAnswer] {
+        try statements.map { statement throws(StorageError) in try answer(to: statement.text, statement.values) }
+    }
 }
 
 /// What a statement led to.
@@ -30,21 +39,24 @@ final class OpenTransaction: SQLTransaction {
     }
 
     func run(_ statement: SQL) throws(StorageError) -> Int {
-        try answer(to: statement).affectedRowCount
+        try answers(to: [statement])[0].affectedRowCount
     }
 
     func rows(_ query: SQL) throws(StorageError) -> [SQLRow] {
-        try answer(to: query).rows
+        try answers(to: [query])[0].rows
     }
 
-    private func answer(to statement: SQL) throws(StorageError) -> SQLAnswer {
+    func answers(to statements: [SQL]) throws(StorageError) -> [SQLAnswer] {
+        try answers(to: statements.map { $0.rendered(for: dialect) })
+    }
+
+    func answers(to statements: [SQL.Rendered]) throws(StorageError) -> [SQLAnswer] {
         if let failure { throw failure }
         guard let runner else {
             throw StorageError(.refused, "the transaction was used after it had ended")
         }
-        let (text, values) = statement.rendered(for: dialect)
         do throws(StorageError) {
-            return try runner.answer(to: text, values)
+            return try runner.answers(to: statements)
         } catch {
             if dialect == .sqlite { failure = error }
             throw error

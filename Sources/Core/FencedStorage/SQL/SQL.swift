@@ -93,7 +93,9 @@ public struct SQL: Hashable, Sendable, ExpressibleByStringInterpolation {
 
 extension SQL {
     /// The text with the placeholders of a dialect, and the values in their order.
-    func rendered(for dialect: SQLDialect) -> (text: String, values: [SQLValue]) {
+    typealias Rendered = (text: String, values: [SQLValue])
+
+    func rendered(for dialect: SQLDialect) -> Rendered {
         var text = ""
         var values: [SQLValue] = []
         for part in parts {

@@ -142,7 +142,6 @@ extension SQLDatabase {
         let admission = FencedAdmission(grant, tokens: tokens, table: tokenTable)
         let deadline = grant.deadline
         return try await transaction(.writing, by: deadline) { transaction in
-            // Looked at inside of the transaction, which a server ends when its process stands still.
             try requireTime(before: deadline, otherwise: "the lease of \(admission.names) has expired")
             try admission.admit(in: transaction)
             return try body(transaction)

@@ -20,6 +20,8 @@
         private var isClosed: Bool = false
         /// The prepared statements, by their texts.
         private var statements: [StatementText: SQLiteStatement] = [:]
+        /// The statement that ran last, which a bulk write repeats.
+        private var latest: (text: StatementText, statement: SQLiteStatement)?
         /// What the transaction is for.
         private var access = SQLAccess.writing
         /// Set once the transaction is to end without a commit; nil where nothing may end it.
@@ -52,7 +54,7 @@
             guard !isClosed else { return }
             isClosed = true
             // Those that are left would keep it open.
-            statements = [:]
+            (statements, latest) = ([:], nil)
             sqlite3_close(database)
         }
 
@@ -128,10 +130,10 @@
 
         private func prepared(_ text: String) throws(StorageError) -> SQLiteStatement {
             let key = StatementText(text: text)
-            if let statement = statements[key] { return statement }
+            if let latest, latest.text == key { return latest.statement }
             if statements.count >= Self.mostStatements { statements = [:] }
-            let statement = try SQLiteStatement(text, in: database)
-            statements[key] = statement
+            let statement = if let known = statements[key] { known } else { try SQLiteStatement(text, in: database) }
+            (statements[key], latest) = (statement, (key, statement))
             return statement
         }
 
