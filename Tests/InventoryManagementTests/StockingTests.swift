@@ -13,6 +13,17 @@
     /// What comes and goes besides sales.
     @Suite(.timeLimit(.minutes(3)))
     struct StockingTests {
+        @Test(arguments: DatabaseKind.allCases)
+        func theHistoryMergesTheNewestOfEachLocation(_ kind: DatabaseKind) async throws {
+            try await kind.withShop { stocks, database in
+                for (quantity, location) in zip(1..., ["b", "a", "c", "a", "b", "a"]) {
+                    try await stocks[0].add(quantity, of: "mug", at: location)
+                }
+                try await database.run("UPDATE stock_movements SET moved_ms = quantity")
+                #expect(try await stocks[0].history(of: "mug", limit: 4).map(\.quantity) == [6, 5, 4, 3])
+            }
+        }
+
         @Test("A delivery of one article gives no units of another to an order that came later")
         func laterOrdersWaitOn() async throws {
             try await DatabaseKind.memory.withShop { stocks, _ in

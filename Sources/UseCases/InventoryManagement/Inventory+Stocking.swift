@@ -213,12 +213,21 @@ extension Inventory {
         try await StockError.translating { [database] in
             try StorageError.requireValid(limit: limit)
             return try await database.read { transaction in
-                try transaction.rows(
-                    """
-                    SELECT * FROM stock_movements WHERE sku = \(sku)
-                    ORDER BY moved_ms DESC, location, version DESC LIMIT \(limit)
-                    """
-                ).map(StockMovement.init)
+                // The primary key yields the newest movements of one location without a sort.
+                var movements: [StockMovement] = []
+                var previous: String? = ""
+                while let location = previous {
+                    let newest: [StockMovement] = try transaction.rows(
+                        """
+                        SELECT * FROM stock_movements WHERE sku = \(sku)
+                        AND location = (SELECT min(location) FROM stock_movements WHERE sku = \(sku) AND location > \(location))
+                        ORDER BY version DESC LIMIT \(limit)
+                        """
+                    ).map(StockMovement.init)
+                    movements += newest
+                    previous = newest.first?.location
+                }
+                return Array(movements.sorted { $0.time > $1.time }.prefix(limit))
             }
         }
     }

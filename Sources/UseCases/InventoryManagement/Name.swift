@@ -15,7 +15,8 @@ struct Name: Hashable, Comparable, Sendable, ExpressibleByStringLiteral, CustomS
 
     /// - Throws: ``StockError`` if a database could not keep it.
     func validate(_ what: String) throws(StockError) {
-        let hasSpaceAtEnd = text.first?.isWhitespace == true || text.last?.isWhitespace == true
+        let hasPlainEnds: Bool = 33..<127 ~= text.utf8.first ?? 0 && 33..<127 ~= text.utf8.last ?? 0
+        let hasSpaceAtEnd = !hasPlainEnds && (text.first?.isWhitespace == true || text.last?.isWhitespace == true)
         guard (1...200).contains(text.utf8.count), !text.containsControlCharacters, !hasSpaceAtEnd else {
             throw StockError(
                 .invalidArgument,
@@ -26,7 +27,7 @@ struct Name: Hashable, Comparable, Sendable, ExpressibleByStringLiteral, CustomS
 
     static func == (one: Name, other: Name) -> Bool { one.text.hasSameBytes(as: other.text) }
 
-    static func < (one: Name, other: Name) -> Bool { one.text.utf8.lexicographicallyPrecedes(other.text.utf8) }
+    static func < (one: Name, other: Name) -> Bool { one.text.precedesByBytes(other.text) }
 
     func hash(into hasher: inout Hasher) { text.hashBytes(into: &hasher) }
 }

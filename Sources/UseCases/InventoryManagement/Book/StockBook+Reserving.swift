@@ -283,6 +283,6 @@ extension [Hold.Line] {
                 line.quantity
             sums[line.place]?.backordered += line.backordered
         }
-        return sums.values.sorted { ($0.place.article, $0.place.site) < ($1.place.article, $1.place.site) }
+        return sums.values.sorted { $0.place < $1.place }
     }
 }

@@ -102,6 +102,7 @@ extension StockBook {
 
     /// Sets the units on hand, creates missing levels, and fills backorders.
     mutating func setQuantities(_ quantities: [StockQuantity], cause: String) throws(StockError) {
+        levels.reserveCapacity(levels.count + quantities.count)
         for entry in quantities {
             let place: StockPlace = entry.place
             if let level = levels[place], let conflict = entry.origin?.conflict(with: level) {

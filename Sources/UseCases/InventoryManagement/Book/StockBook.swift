@@ -68,9 +68,7 @@ struct StockBook: Sendable {
     // MARK: Levels
 
     func levels(of articles: Set<Name>) -> [StockLevel] {
-        levels.values.filter { articles.contains($0.article) }.sorted {
-            ($0.article, $0.place.site) < ($1.article, $1.place.site)
-        }
+        levels.values.filter { articles.contains($0.article) }.sorted { $0.place < $1.place }
     }
 
     /// What holds in one state have together at a place.

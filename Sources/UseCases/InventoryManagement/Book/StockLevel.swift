@@ -38,7 +38,7 @@ public struct StockLevel: Hashable, Sendable, Codable {
 }
 
 /// Where units are taken from: an article at a location.
-struct StockPlace: Hashable, Sendable {
+struct StockPlace: Hashable, Comparable, Sendable {
     let article: Name
     let site: Name
 
@@ -47,6 +47,10 @@ struct StockPlace: Hashable, Sendable {
 
     init(sku: String, location: String) {
         (article, site) = (Name(sku), Name(location))
+    }
+
+    static func < (one: StockPlace, other: StockPlace) -> Bool {
+        one.article == other.article ? one.site < other.site : one.article < other.article
     }
 }
 

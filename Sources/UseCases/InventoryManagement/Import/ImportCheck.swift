@@ -19,6 +19,9 @@ struct ImportCheck {
         (self.quantities, isChange) = (quantities, Array(repeating: true, count: quantities.count))
         (summary.unchangedCount, summary.createdCount) = (appliedCount, quantities.count - appliedCount)
         if appliedCount > 0 { summary.warnings = ["\(appliedCount) rows were imported by an earlier run"] }
+        indices.reserveCapacity(quantities.count)
+        newSKUs.reserveCapacity(quantities.count)
+        spellings.reserveCapacity(quantities.count)
         for (index, entry) in quantities.enumerated().dropFirst(appliedCount) {
             try entry.validate()
             guard indices.updateValue(index, forKey: entry.place) == nil else {
@@ -30,7 +33,9 @@ struct ImportCheck {
     }
 
     /// Strings compare by canonical equivalence, so this also ignores normalisation.
-    private static func folded(_ sku: Name) -> String { sku.text.drop { $0 == "0" || $0 == "'" }.lowercased() }
+    private static func folded(_ sku: Name) -> String {
+        Substring(sku.text.unicodeScalars.drop { $0 == "0" || $0 == "'" }).lowercased()
+    }
 
     mutating func compare(with level: StockLevel) {
         let sku = level.article
@@ -53,7 +58,8 @@ struct ImportCheck {
     /// Returns the summary, or throws everything that the caller has to declare or correct.
     func result(newLocations: [String], allowsSimilarSKUs: Bool) throws(StockError) -> StockImport {
         var problems: [String] = []
-        let unknown = Set(quantities.map(\.place.site)).subtracting(locations).sorted().map(\.text)
+        let unknown = quantities.reduce(into: Set<Name>()) { $0.insert($1.place.site) }.subtracting(locations).sorted()
+            .map(\.text)
         let undeclared = unknown.filter { !newLocations.contains($0) }
         let options = undeclared.map { "--new-location '\($0.replacing("'", with: #"'\''"#))'" }
         if !options.isEmpty, !locations.isEmpty || unknown.count > 1 {

@@ -34,15 +34,17 @@ extension Inventory {
         let base = try key?.validated() ?? IdempotencyKey("(import) \(String(digest, radix: 36))", created: now.date)
         try await forgetInterruptedImports(before: now - .seconds(86_400))
         let starts = Array(stride(from: 0, to: quantities.count, by: Self.importBatchSize))
-        let (names, request) = (starts.map { Name("\(base.name)/\($0)") }, "import \(digest)")
-        let appliedCount = try await desk.decide(StockNeeds(requests: Set(names))) { book throws(StockError) in
-            if let former = names.first.flatMap({ book.formerRequests[$0] }) {
-                guard former.text == request else { throw .keyReused(base.name) }
-            } else {
-                try book.requireRemembered(base)
-            }
-            return zip(starts, names).first { book.formerRequests[$1] == nil }?.0 ?? quantities.count
+        let (names, fileOrder) = (starts.map { Name("\(base.name)/\($0)") }, "import \(digest)")
+        let (request, appliedCount) = try await desk.decide(StockNeeds(requests: Set(names))) {
+            book throws(StockError) in
+            let former = names.first.flatMap { book.formerRequests[$0]?.text }
+            if former == nil { try book.requireRemembered(base) }
+            let request = former ?? fileOrder + " sorted"
+            guard [fileOrder, fileOrder + " sorted"].contains(request) else { throw .keyReused(base.name) }
+            return (request, zip(starts, names).first { book.formerRequests[$1] == nil }?.0 ?? quantities.count)
         }
+        // Batches in the order of the index write each of its pages once. A stored import resumes in the order that it began with.
+        let quantities = request == fileOrder ? quantities : quantities.sorted { $0.place < $1.place }
         var check = try ImportCheck(quantities, appliedCount: appliedCount)
         try await forEachPageOfLevels { for level in $0 { check.compare(with: level) } }
         let summary = try check.result(newLocations: newLocations, allowsSimilarSKUs: allowsSimilarSKUs)

@@ -15,49 +15,49 @@ extension StockBook {
     /// - Throws: `StorageError`, with `conflict` if another process has made a hold meanwhile that is needed.
     init(locking needs: StockNeeds, in transaction: any SQLTransaction) throws {
         let dialect = transaction.dialect
-        let isNeeded = try dialect.isOne("name", of: needs.holds.map(\.text)) + Self.orHoldsOfOthers(needs, dialect)
-        let needed = try transaction.rows(
-            "SELECT * FROM stock_holds WHERE \(sql: isNeeded) ORDER BY name \(sql: dialect.forUpdate)"
-        ).map(Hold.init)
-        // The clock in a query of its own is read once, so that an index can be used.
-        let expired = try transaction.rows(
+        let isNeeded: SQL = try dialect.isOne(
+            "name",
+            of: needs.holds.map(\.text),
+            or: Self.holdsOfOthers(needs, dialect)
+        )
+        let line: JSONTable = Self.linesOfHolds(dialect)
+        let articlesOfHolds: SQL =
+            "SELECT \(sql: line["sku"]) FROM stock_holds, \(sql: line.source) WHERE \(sql: isNeeded)"
+        let isWanted: SQL = try dialect.isOne("sku", of: needs.skus.map(\.text), or: [articlesOfHolds])
+        let isAsked: SQL = try dialect.isOne("name", of: needs.requests.map(\.text))
+        let queries: [SQL] = [
+            "SELECT * FROM stock_holds WHERE \(sql: isNeeded) ORDER BY name \(sql: dialect.forUpdate)",
+            // The clock in a query of its own is read once, so that an index can be used.
             """
             SELECT * FROM stock_holds
             WHERE state = 'active' AND expires_ms < (SELECT \(sql: dialect.clock))
             ORDER BY expires_ms LIMIT \(Self.mostExpiredHolds) \(sql: dialect.forUpdateSkippingLocked)
+            """,
+            "SELECT * FROM stock_levels WHERE \(sql: isWanted) ORDER BY sku, location \(sql: dialect.forUpdate)",
+            // Read after the locks: while they were awaited, holds may have been made, and keys forgotten.
             """
-        ).map(Hold.init)
-
-        let skus = needs.skus.union(needed.flatMap(\.lines).map(\.article))
-        var levels = try Self.levels(of: skus, dialect.forUpdate, in: transaction)
-        let others = Set(expired.flatMap(\.lines).map(\.article)).subtracting(skus)
-        if !others.isEmpty { levels += try Self.levels(of: others, dialect.forUpdateSkippingLocked, in: transaction) }
-        var added =
-            needs.hasHoldsOfOthers ? try Self.holdsAddedMeanwhile(isNeeded, needed, &levels, in: transaction) : []
-        var requests: [SQLRow] = []
-        if !needs.requests.isEmpty {
-            let isAsked = try dialect.isOne("name", of: needs.requests.map(\.text))
-            requests = try transaction.rows("SELECT * FROM stock_requests WHERE \(sql: isAsked)")
-        }
-        // Read last: waiting for the locks takes time, and keys may have been forgotten meanwhile.
-        let absent: [String] = needs.holds.subtracting((needed + added).map { Name($0.key) }).map(\.text)
-        let memory = try transaction.row(
-            """
-            SELECT \(sql: dialect.clock) AS now, oldest_key_ms,
-                (SELECT count(*) FROM stock_holds WHERE \(sql: dialect.isOne("name", of: absent))) AS duplicates
-            FROM stock_memory
-            """
-        )
-        guard let memory else {
+            SELECT \(sql: dialect.clock) AS now, oldest_key_ms, name FROM stock_memory LEFT JOIN stock_holds ON \(sql: isNeeded)
+            """,
+        ]
+        let earlierRequests: [SQL] =
+            needs.requests.isEmpty ? [] : ["SELECT * FROM stock_requests WHERE \(sql: isAsked)"]
+        let rows: [[SQLRow]] = try transaction.rows(ofEach: queries + earlierRequests)
+        guard let memory = rows[3].first else {
             throw StorageError(
                 .unexpectedValue,
                 "the table stock_memory has no row: restore the whole database from a backup"
             )
         }
-        // A request with the same key was committed while this one waited for its locks.
-        if try memory.get("duplicates") as Int > 0 {
-            added += try Self.holdsAddedMeanwhile(isNeeded, needed + added, &levels, in: transaction)
-        }
+        let (needed, expired): ([Hold], [Hold]) = (try rows[0].map(Hold.init), try rows[1].map(Hold.init))
+        var levels: [StockLevel] = try rows[2].map(StockLevel.init)
+        let present: Set<Name> = Set(try rows[3].compactMap { try $0.get("name", as: String?.self).map { Name($0) } })
+        let added: [Hold] = try Self.holdsAddedMeanwhile(
+            present.subtracting(needed.map { Name($0.key) }),
+            &levels,
+            in: transaction
+        )
+        try Self.addUnlockedLevels(of: expired, to: &levels, in: transaction)
+        let requests: [SQLRow] = rows.count > 4 ? rows[4] : []
         self.init(now: try memory.get("now"), oldestKey: try memory.get("oldest_key_ms"))
         for level in levels { self.levels[level.place] = level }
         for hold in expired + needed + added { self.holds[Name(hold.key)] = hold }
@@ -75,55 +75,53 @@ extension StockBook {
     ///
     /// They and their levels come out of order, so that they are not waited for.
     private static func holdsAddedMeanwhile(
-        _ isNeeded: SQL,
-        _ needed: [Hold],
+        _ names: Set<Name>,
         _ levels: inout [StockLevel],
         in transaction: any SQLTransaction
     ) throws -> [Hold] {
-        let dialect = transaction.dialect
-        let isNew = try "(\(sql: isNeeded)) AND NOT \(sql: dialect.isOne("name", of: needed.map(\.key)))" as SQL
-        let count: Int? = try transaction.row("SELECT count(*) AS count FROM stock_holds WHERE \(sql: isNew)")?.get(
-            "count"
-        )
-        guard let count, count > 0 else { return [] }
+        guard !names.isEmpty else { return [] }
+        let isNew: SQL = try transaction.dialect.isOne("name", of: names.map(\.text))
         let added = try transaction.rows(
-            "SELECT * FROM stock_holds WHERE \(sql: isNew) \(sql: dialect.forUpdateSkippingLocked)"
+            "SELECT * FROM stock_holds WHERE \(sql: isNew) \(sql: transaction.dialect.forUpdateSkippingLocked)"
         ).map(Hold.init)
-        let others = Set(added.flatMap(\.lines).map(\.article)).subtracting(levels.map(\.article))
-        if !others.isEmpty { levels += try Self.levels(of: others, dialect.forUpdateSkippingLocked, in: transaction) }
+        try addUnlockedLevels(of: added, to: &levels, in: transaction)
         let places = Set(levels.map(\.place))
-        guard added.count == count, added.allSatisfy({ $0.lines.allSatisfy { places.contains($0.place) } }) else {
+        guard added.count == names.count, added.allSatisfy({ $0.lines.allSatisfy { places.contains($0.place) } }) else {
             throw StorageError(.conflict, "another process created a hold concurrently")
         }
         return added
     }
 
-    private static func levels(
-        of skus: Set<Name>,
-        _ lock: SQL,
+    /// Locks and reads the other articles of some holds, except those that another transaction has locked.
+    private static func addUnlockedLevels(
+        of holds: [Hold],
+        to levels: inout [StockLevel],
         in transaction: any SQLTransaction
-    ) throws -> [StockLevel] {
-        let isWanted = try transaction.dialect.isOne("sku", of: skus.map(\.text))
-        return try transaction.rows(
-            "SELECT * FROM stock_levels WHERE \(sql: isWanted) ORDER BY sku, location \(sql: lock)"
+    ) throws {
+        let others: Set<Name> = Set(holds.flatMap(\.lines).map(\.article)).subtracting(levels.lazy.map(\.article))
+        guard !others.isEmpty else { return }
+        let isWanted: SQL = try transaction.dialect.isOne("sku", of: others.map(\.text))
+        levels += try transaction.rows(
+            "SELECT * FROM stock_levels WHERE \(sql: isWanted) ORDER BY sku, location \(sql: transaction.dialect.forUpdateSkippingLocked)"
         ).map(StockLevel.init)
     }
 
-    /// More holds that the requests need, which they do not name: the end of a condition.
-    private static func orHoldsOfOthers(_ needs: StockNeeds, _ dialect: SQLDialect) throws -> SQL {
-        func hasLine(of skus: Set<Name>) throws -> SQL {
-            let line = JSONTable("stock_holds.lines", as: "line", ["sku": "text"], for: dialect)
-            return
-                "EXISTS (SELECT 1 FROM \(sql: line.source) WHERE \(sql: try dialect.isOne(line["sku"], of: skus.map(\.text))))"
+    private static func linesOfHolds(_ dialect: SQLDialect) -> JSONTable {
+        JSONTable("stock_holds.lines", as: "line", ["sku": "text"], for: dialect)
+    }
+
+    /// The queries for the keys of the holds that the requests need and do not name; each has a partial index.
+    private static func holdsOfOthers(_ needs: StockNeeds, _ dialect: SQLDialect) throws -> [SQL] {
+        let line: JSONTable = linesOfHolds(dialect)
+        let kinds: [(SQL, Set<Name>)] = [
+            ("state = 'active'", needs.activeHoldsOf), ("backordered > 0", needs.backordersOf),
+        ]
+        return try kinds.filter { !$1.isEmpty }.map { condition, skus in
+            """
+            SELECT name FROM stock_holds WHERE \(sql: condition)
+            AND EXISTS (SELECT 1 FROM \(sql: line.source) WHERE \(sql: try dialect.isOne(line["sku"], of: skus.map(\.text))))
+            """
         }
-        var condition: SQL = ""
-        if !needs.activeHoldsOf.isEmpty {
-            condition = " OR state = 'active' AND \(sql: try hasLine(of: needs.activeHoldsOf))"
-        }
-        if !needs.backordersOf.isEmpty {
-            condition = condition + " OR backordered > 0 AND \(sql: try hasLine(of: needs.backordersOf))"
-        }
-        return condition
     }
 }
 

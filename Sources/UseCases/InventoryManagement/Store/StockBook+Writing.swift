@@ -8,14 +8,20 @@ extension StockBook {
     ///
     /// - Throws: `StorageError`, with `conflict` if another process has used a key, or made a level, since the book was read.
     func write(changesSince original: StockBook, in transaction: any SQLTransaction) throws {
-        try StockTable.holds.write(holds, changedSince: original.holds, in: transaction) { try $0.row() }
-        try StockTable.levels.write(levels, changedSince: original.levels, in: transaction, row: \.row)
-        let requests = formerRequests.filter { original.formerRequests[$0.key] == nil }
-        try StockTable.requests.insert(
-            requests.map { [.text($0.key.text), .text($0.value.text), $0.value.keyTime.sqlValue] },
-            in: transaction
-        )
-        try StockTable.movements.insert(movements.map(\.row), in: transaction)
+        let requests: [[SQLValue]] = formerRequests.filter { original.formerRequests[$0.key] == nil }
+            .map { [.text($0.key.text), .text($0.value.text), $0.value.keyTime.sqlValue] }
+        var writes: [StockWrite] = try StockTable.holds.writes(holds, changedSince: original.holds) { try $0.row() }
+        writes += StockTable.levels.writes(levels, changedSince: original.levels, row: \.row)
+        writes.append(StockWrite(table: .requests, rows: requests))
+        writes.append(StockWrite(table: .movements, rows: movements.map(\.row)))
+        writes.removeAll(where: \.rows.isEmpty)
+        let counts: [Int] =
+            transaction.dialect == .sqlite
+            ? try writes.map { try transaction.run(forEach: $0.rows, $0.statement(forRow:)) }
+            : try transaction.run(each: writes.map { $0.statement(for: transaction.dialect) })
+        for (write, count) in zip(writes, counts) where count != write.rows.count {
+            throw StorageError(.conflict, "another process wrote to \(write.table.name) concurrently")
+        }
     }
 }
 
@@ -23,6 +29,7 @@ extension StockBook {
 
 /// A table of the stock, whose rows are written all at once.
 private struct StockTable {
+
     let name: String
     let columns: KeyValuePairs<String, String>
     /// The columns of the primary key.
@@ -63,46 +70,56 @@ private struct StockTable {
         key: ["sku", "location", "version"]
     )
 
-    private func list(_ text: (String) -> SQL) -> SQL { columns.map(\.key).list(text) }
-
     /// Inserts the values that are new, and updates those that differ from what they were.
-    func write<Key, Value: Equatable>(
+    func writes<Key, Value: Equatable>(
         _ values: [Key: Value],
         changedSince former: [Key: Value],
-        in transaction: any SQLTransaction,
         row: (Value) throws -> [SQLValue]
-    ) throws {
-        let changed = values.filter { $0.value != former[$0.key] }
-        try insert(changed.filter { former[$0.key] == nil }.map { try row($0.value) }, in: transaction)
-        try update(changed.filter { former[$0.key] != nil }.map { try row($0.value) }, in: transaction)
-    }
-
-    func insert(_ rows: [[SQLValue]], in transaction: any SQLTransaction) throws {
-        guard !rows.isEmpty else { return }
-        let input: JSONTable = JSONTable(rows: rows, as: "input", columns, for: transaction.dialect)
-        // In the order of their names, so that no two transactions wait for each other.
-        let count = try transaction.run(
-            """
-            INSERT INTO \(identifier: name) (\(sql: list { "\(identifier: $0)" }))
-            SELECT \(sql: list { input[$0] }) FROM \(sql: input.source) WHERE true ORDER BY \(sql: key.list { input[$0] })
-            ON CONFLICT DO NOTHING
-            """
-        )
-        guard count == rows.count else {
-            throw StorageError(.conflict, "another process wrote to \(name) concurrently")
+    ) rethrows -> [StockWrite] {
+        var (new, changed): ([[SQLValue]], [[SQLValue]]) = ([], [])
+        for (key, value) in values {
+            switch former[key] {
+            case nil: new.append(try row(value))
+            case let before?: if before != value { changed.append(try row(value)) }
+            }
         }
+        return [StockWrite(table: self, rows: new), StockWrite(table: self, rows: changed, isUpdate: true)]
+    }
+}
+
+/// The insertion or update of some rows of a table.
+private struct StockWrite {
+    let table: StockTable
+    let rows: [[SQLValue]]
+    var isUpdate: Bool = false
+
+    private var columns: [String] { table.columns.map(\.key) }
+
+    /// One statement for all rows.
+    func statement(for dialect: SQLDialect) -> SQL {
+        let input: JSONTable = JSONTable(rows: rows, as: "input", table.columns, for: dialect)
+        // In the order of their names, so that no two transactions wait for each other.
+        let order: SQL = isUpdate ? "" : "WHERE true ORDER BY \(sql: table.key.list { input[$0] })"
+        return statement(from: "FROM \(sql: input.source) \(sql: order)") { input[$0] }
     }
 
-    func update(_ rows: [[SQLValue]], in transaction: any SQLTransaction) throws {
-        guard !rows.isEmpty else { return }
-        let input: JSONTable = JSONTable(rows: rows, as: "input", columns, for: transaction.dialect)
-        try transaction.run(
-            """
-            UPDATE \(identifier: name) SET \(sql: list { "\(identifier: $0) = \(sql: input[$0])" })
-            FROM \(sql: input.source)
-            WHERE \(sql: key.list(separator: " AND ") { "\(identifier: name + "." + $0) = \(sql: input[$0])" })
-            """
-        )
+    func statement(forRow values: [SQL]) -> SQL {
+        let byColumn: [String: SQL] = Dictionary(uniqueKeysWithValues: zip(columns, values))
+        return statement(from: isUpdate ? "" : "WHERE true") { byColumn[$0] ?? "NULL" }
+    }
+
+    private func statement(from source: SQL, _ value: (String) -> SQL) -> SQL {
+        guard isUpdate else {
+            return """
+                INSERT INTO \(identifier: table.name) (\(sql: columns.list { "\(identifier: $0)" }))
+                SELECT \(sql: columns.list(value)) \(sql: source) ON CONFLICT DO NOTHING
+                """
+        }
+        let changes: SQL = columns.filter { !table.key.contains($0) }.list { "\(identifier: $0) = \(sql: value($0))" }
+        let isRow: SQL = table.key.list(separator: " AND ") {
+            "\(identifier: table.name + "." + $0) = \(sql: value($0))"
+        }
+        return "UPDATE \(identifier: table.name) SET \(sql: changes) \(sql: source) WHERE \(sql: isRow)"
     }
 }
 
@@ -118,9 +135,10 @@ extension [String] {
 
 extension StockLevel {
     fileprivate var row: [SQLValue] {
-        [.text(sku), .text(location)]
-            + [onHand, held, backordered, incoming, backorderLimit, safetyStock].map(\.sqlValue)
-            + [.integer(version), .integer(countToken)]
+        [
+            .text(sku), .text(location), onHand.sqlValue, held.sqlValue, backordered.sqlValue, incoming.sqlValue,
+            backorderLimit.sqlValue, safetyStock.sqlValue, .integer(version), .integer(countToken),
+        ]
     }
 }
 
@@ -145,7 +163,7 @@ extension StockMovement {
     fileprivate var row: [SQLValue] {
         [
             .text(sku), .text(location), .integer(version), .text(kind.rawValue), quantity.sqlValue, .text(key),
-            note.sqlValue, time.sqlValue,
+            (note?.replacing("\0", with: "\u{FFFD}")).sqlValue, time.sqlValue,
         ]
     }
 }
