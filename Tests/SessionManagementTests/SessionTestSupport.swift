@@ -165,8 +165,16 @@ extension SessionStorageWrapper {
     }
 
     func sessions(of user: String) async throws -> [SessionSnapshot] { try await sessions.sessions(of: user) }
-    func sessions(withPrefix prefix: String) async throws -> [SessionSnapshot] {
-        try await sessions.sessions(withPrefix: prefix)
+    func sessions(withPrefix prefix: String, after cursor: String?) async throws -> SessionPage {
+        try await sessions.sessions(withPrefix: prefix, after: cursor)
     }
     func purge() async throws { try await sessions.purge() }
+}
+
+extension SessionStorage {
+    func sessions(withPrefix prefix: String) async throws -> [SessionSnapshot] {
+        var sessions: [SessionSnapshot] = []
+        try await forEachSession(withPrefix: prefix) { sessions.append($0) }
+        return sessions
+    }
 }

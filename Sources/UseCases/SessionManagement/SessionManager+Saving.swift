@@ -101,6 +101,8 @@ extension SessionManager {
         var (start, current) = (found, found)
         /// What was sent and not answered, and how many changes the session had then.
         var unanswered: (decision: SessionDecision, count: Int)?
+        var (hasTurn, hasStoreFailed): (Bool, Bool) = (false, false)
+        defer { if hasTurn { retries.leave(found.snapshot.digest, releasingAll: hasStoreFailed) } }
         do {
             for _ in 0..<Self.mostAttempts {
                 var revocation: SessionRevocation?
@@ -124,7 +126,9 @@ extension SessionManager {
                 }
                 do {
                     if try await store.writeIfUnchanged(decision.writes) { return decision }
+                    if !hasTurn, unanswered == nil { hasTurn = await retries.enter(found.snapshot.digest) }
                 } catch let error as SessionError where error.code == .outcomeUnknown {
+                    hasStoreFailed = true
                     // After some of these, the store is too slow to be waited for.
                     guard unanswered == nil else { throw error }
                     unanswered = (decision, current.snapshot.record?.changeCount ?? 0)
@@ -154,6 +158,7 @@ extension SessionManager {
             }
             throw SessionError(.conflict, "too many concurrent changes to the session")
         } catch {
+            if (error as? SessionError)?.code == .storeUnavailable { hasStoreFailed = true }
             // Whatever else went wrong: the first attempt may have been kept, or still will be.
             throw unanswered == nil ? error : SessionError.unconfirmedSave
         }

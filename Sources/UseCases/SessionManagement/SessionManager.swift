@@ -26,6 +26,7 @@ public final class SessionManager: Sendable {
     let logger: Logger
     let cleanup: PeriodicCleanup
     let waiters = WaiterCounter()
+    let retries: RetryQueue = RetryQueue()
     let eventHub = EventHub<SessionEvent>()
 
     /// Sessions of one service.

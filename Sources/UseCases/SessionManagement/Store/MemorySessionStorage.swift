@@ -69,8 +69,8 @@ package final class MemorySessionStorage: SessionStorage {
         sessions { $1.user == user }
     }
 
-    package func sessions(withPrefix prefix: String) async throws -> [SessionSnapshot] {
-        sessions { digest, _ in digest.text.hasPrefix(prefix) }
+    package func sessions(withPrefix prefix: String, after cursor: String?) async throws -> SessionPage {
+        (sessions { digest, _ in digest.text.hasPrefix(prefix) }, nil)
     }
 
     private func sessions(where isWanted: (SessionDigest, SessionRecord) -> Bool) -> [SessionSnapshot] {

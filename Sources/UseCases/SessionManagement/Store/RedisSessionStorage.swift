@@ -72,17 +72,11 @@ package struct RedisSessionStorage: SessionStorage {
         return try await sessions(try await server.run(scripts.list, keys: [key], [], isRead: true).texts)
     }
 
-    package func sessions(withPrefix prefix: String) async throws -> [SessionSnapshot] {
-        var (cursor, digests) = ("0", Set<String>())
-        repeat {
-            let pattern = "\(keyTag)\(Self.kept)\(prefix)*"
-            let parts = try await server.run(scripts.scan, keys: [Self.kept], [cursor, pattern], isRead: true).parts(
-                count: 2
-            )
-            cursor = try parts[0].text ?? "0"
-            digests.formUnion(try parts[1].texts.map { String($0.dropFirst(keyTag.count + Self.kept.count)) })
-        } while cursor != "0"
-        return try await sessions(digests.sorted())
+    package func sessions(withPrefix prefix: String, after cursor: String?) async throws -> SessionPage {
+        let arguments: [String] = [cursor ?? "0", "\(keyTag)\(Self.kept)\(prefix)*"]
+        let parts = try await server.run(scripts.scan, keys: [Self.kept], arguments, isRead: true).parts(count: 2)
+        let digests: [String] = try parts[1].texts.map { String($0.dropFirst(keyTag.count + Self.kept.count)) }
+        return (try await sessions(digests), try parts[0].text.flatMap { $0 == "0" ? nil : $0 })
     }
 
     private func sessions(_ digests: [String]) async throws -> [SessionSnapshot] {

@@ -56,9 +56,14 @@ struct SQLSessionStorage: SessionStorage {
         try await sessions(where: "sessions.user_name = \(user)")
     }
 
-    func sessions(withPrefix prefix: String) async throws -> [SessionSnapshot] {
+    func sessions(withPrefix prefix: String, after cursor: String?) async throws -> SessionPage {
+        let (start, limit): (SQL, Int) = (cursor.map { "> \($0)" } ?? ">= \(prefix)", 1_000)
         // Digests have hexadecimal digits, all of which stand before g.
-        try await sessions(where: "sessions.digest >= \(prefix) AND sessions.digest < \(prefix + "g")")
+        let page: [SessionSnapshot] = try await sessions(
+            where:
+                "sessions.digest \(sql: start) AND sessions.digest < \(prefix + "g") ORDER BY sessions.digest LIMIT \(limit)"
+        )
+        return (page, page.count < limit ? nil : page.last?.digest.text)
     }
 
     private func sessions(where condition: SQL) async throws -> [SessionSnapshot] {

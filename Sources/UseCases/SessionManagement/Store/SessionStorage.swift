@@ -46,10 +46,11 @@ package protocol SessionStorage: Sendable {
     /// - Throws: `StorageError`.
     func sessions(of user: String) async throws -> [SessionSnapshot]
 
-    /// All sessions whose digests begin so.
+    /// Some of the sessions whose digests begin so; a session may be on several pages.
     ///
+    /// - Parameter cursor: nil for the first page, then that of the previous page.
     /// - Throws: `StorageError`.
-    func sessions(withPrefix prefix: String) async throws -> [SessionSnapshot]
+    func sessions(withPrefix prefix: String, after cursor: String?) async throws -> SessionPage
 
     /// Deletes what has ended, if the store does not do so by itself; where that is much, the rest is left to the next call.
     ///
@@ -60,6 +61,22 @@ package protocol SessionStorage: Sendable {
     func awaitStandbys() async throws
 }
 
+/// Sessions, and the cursor of the next page; nil after the last.
+package typealias SessionPage = (sessions: [SessionSnapshot], cursor: String?)
+
 extension SessionStorage {
+    /// Passes each session whose digest begins so to the body, with one page in memory at a time.
+    package func forEachSession(withPrefix prefix: String, _ body: (SessionSnapshot) async throws -> Void) async throws
+    {
+        var (cursor, seen): (String?, Set<Int>) = (nil, [])
+        repeat {
+            let page: SessionPage = try await sessions(withPrefix: prefix, after: cursor)
+            for session in page.sessions where seen.insert(session.digest.hashValue).inserted {
+                try await body(session)
+            }
+            cursor = page.cursor
+        } while cursor != nil
+    }
+
     package func awaitStandbys() async throws {}
 }

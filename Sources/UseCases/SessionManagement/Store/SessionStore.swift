@@ -79,12 +79,23 @@ extension SessionStore {
             throw SessionError(.invalidArgument, "the id of a session has up to 32 digits 0-9 and a-f")
         }
         var found: [String: SessionStatus] = [:]
-        for snapshot in try await SessionError.translating({ try await storage.sessions(withPrefix: prefix) }) {
-            // An operator may have an identifier from before a renewal. All sessions have their successors among them.
-            let snapshot = prefix.isEmpty ? snapshot : try await newest(of: snapshot)
-            if let status = SessionStatus(snapshot) { found[status.id] = status }
+        try await SessionError.translating {
+            try await storage.forEachSession(withPrefix: prefix) { snapshot in
+                // An operator may have an identifier from before a renewal. All sessions have their successors among them.
+                let snapshot = prefix.isEmpty ? snapshot : try await newest(of: snapshot)
+                if let status = SessionStatus(snapshot) { found[status.id] = status }
+            }
         }
         return found.values.sorted { $0.id < $1.id }
+    }
+
+    /// Passes each live session to the body, in no order.
+    package func forEachLiveSession(_ body: (SessionStatus) -> Void) async throws {
+        try await SessionError.translating {
+            try await storage.forEachSession(withPrefix: "") { snapshot in
+                if snapshot.endReason == nil, let status = SessionStatus(snapshot) { body(status) }
+            }
+        }
     }
 }
 
