@@ -44,8 +44,9 @@ package struct CrontabFile: Sendable {
             rejection = access.refusal.map { Rejection(kind: .untrusted, reason: $0) }
             guard rejection == nil || !contents.isEmpty else { return }
             let bytes: [UInt8] = TextDecoder.utf8(contents)
-            text = String(decoding: bytes, as: UTF8.self)
+            try SettingsFile.requireLines(in: bytes)
             try Self.validateEncoding(of: bytes)
+            text = String(decoding: bytes, as: UTF8.self)
             let crontab: Crontab = try Crontab(
                 text,
                 surroundings,

@@ -34,7 +34,7 @@ struct ScheduleProblemText {
     var summary: String {
         problems.count == 1
             ? "\(file) has an error, so none of its tasks runs"
-            : "\(file) has \(problems.count) errors, so none of its tasks runs"
+            : "\(file) has \(problems.count)\(problems.count < Crontab.Problems.limit ? "" : " or more") errors, so none of its tasks runs"
     }
 
     /// All of it in one line, for `--json`.

@@ -47,6 +47,16 @@ package enum SettingsFile {
         return contents
     }
 
+    /// Refuses contents that no reader of lines should try to parse.
+    package static func requireLines(in contents: [UInt8]) throws(Failure) {
+        var (count, length): (Int, Int) = (1, 0)
+        for byte in contents {
+            guard count <= 200_000 else { throw Failure(description: "it has more than 200,000 lines") }
+            guard length <= 1 << 20 else { throw Failure(description: "line \(count) is longer than 1 MiB") }
+            (count, length) = byte == UInt8(ascii: "\n") ? (count + 1, 0) : (count, length + 1)
+        }
+    }
+
     /// Whether the file can be read again, unlike a pipe.
     package static func isRegular(_ path: String) -> Bool {
         var status = stat()

@@ -14,10 +14,10 @@ package enum TextDecoder {
         var text: ArraySlice<UInt8> = bytes[...]
         if let decoded, 2 + 2 * decoded.utf16.count == bytes.count { text = ArraySlice(decoded.utf8) }
         while text.starts(with: "\u{FEFF}".utf8) { text = text.dropFirst(3) }
-        return Array(text)
+        return text.count == bytes.count && decoded == nil ? bytes : Array(text)
     }
 
     package static func removingMark(from text: String) -> String {
-        String(text.unicodeScalars.drop { $0 == "\u{FEFF}" })
+        String(Substring(text.unicodeScalars.drop { $0 == "\u{FEFF}" }))
     }
 }

@@ -25,10 +25,12 @@ extension UnitDefinition {
     /// - Throws: ``PoolError`` with `invalidArgument`, which names the line and the unit.
     public static func read(_ text: String, from file: String) throws(PoolError) -> [UnitDefinition] {
         var reader = UnitListReader(file: file)
-        for line in TextDecoder.removingMark(from: text).split(
-            omittingEmptySubsequences: false,
-            whereSeparator: \.isNewline
-        ) { try reader.take(line) }
+        var rest: Substring = TextDecoder.removingMark(from: text)[...]
+        while !rest.isEmpty {
+            let line: Substring = rest.prefix { !$0.isNewline }
+            try reader.take(line)
+            rest = rest[line.endIndex...].dropFirst()
+        }
         return reader.units
     }
 }

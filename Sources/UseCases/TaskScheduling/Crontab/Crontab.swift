@@ -43,8 +43,11 @@ package struct Crontab: Sendable {
         package let message: String
     }
 
-    /// All mistakes of a file.
+    /// The mistakes of a file.
     package struct Problems: Error {
+        /// Reading stops after so many.
+        package static let limit: Int = 100
+
         package let problems: [Problem]
         /// The lines without an error.
         package let entries: [Entry]
@@ -74,7 +77,7 @@ package struct Crontab: Sendable {
     package init(_ text: String, _ surroundings: Surroundings, format: Format = Format()) throws(Problems) {
         let reader = CrontabReader(Self.lines(of: text), surroundings, format)
         guard reader.problems.isEmpty else {
-            throw Problems(problems: reader.problems.sorted { $0.line < $1.line }, entries: reader.entries)
+            throw Problems(problems: reader.problems, entries: reader.entries)
         }
         entries = reader.entries
         warnings = reader.warnings

@@ -9,7 +9,7 @@ struct CrontabReader {
     private let format: Crontab.Format
     private var environment: CrontabEnvironment = CrontabEnvironment()
     /// Read after all variables are known.
-    private var taskLines: [(line: Line, options: CrontabOptions, ansibleName: String?)] = []
+    private var taskLines: [TaskLine] = []
     private var ansibleName: String?
     /// The options of the task in the next line.
     private var pending: PendingOptions?
@@ -26,6 +26,17 @@ struct CrontabReader {
         var isBeforeComment: Bool = false
     }
 
+    /// A line with a valid schedule.
+    private struct TaskLine {
+        let line: Line
+        let options: CrontabOptions
+        let ansibleName: String?
+        let zone: Substring?
+        let timing: CrontabTiming
+        /// What follows the schedule.
+        let rest: Substring
+    }
+
     /// A line of the file.
     private struct Line {
         let text: Substring
@@ -34,16 +45,21 @@ struct CrontabReader {
 
     init(_ lines: [Substring], _ surroundings: Crontab.Surroundings, _ format: Crontab.Format) {
         (self.surroundings, self.format) = (surroundings, format)
-        for (index, text) in lines.enumerated() { read(Line(text: text, number: index + 1)) }
+        for (index, text) in lines.enumerated() where !hasGivenUp { read(Line(text: text, number: index + 1)) }
         refusePendingOptions()
-        for task in taskLines {
+        // The lines before the last of these errors may have errors of another kind.
+        let earlier: [Crontab.Problem] = exchange(&problems, with: [])
+        defer { problems = Array((earlier + problems).sorted { $0.line < $1.line }.prefix(Crontab.Problems.limit)) }
+        for task in taskLines where !hasGivenUp {
             do {
-                try readEntry(task.line, task.options, ansibleName: task.ansibleName)
+                try readEntry(task)
             } catch {
                 report(error.message, at: error.place, in: task.line)
             }
         }
     }
+
+    private var hasGivenUp: Bool { problems.count >= Crontab.Problems.limit }
 
     private mutating func read(_ line: Line) {
         let content = line.text.drop(while: \.isBlank)
@@ -79,7 +95,7 @@ struct CrontabReader {
                         + "move them below the comment, or add an empty line"
                 )
             }
-            taskLines.append((line, pending.take()?.options ?? CrontabOptions(), name))
+            try readSchedule(content, in: line, pending.take()?.options ?? CrontabOptions(), ansibleName: name)
         } catch {
             report(error.message, at: error.place, in: line)
         }
@@ -101,6 +117,7 @@ struct CrontabReader {
     }
 
     private mutating func report(_ message: String, at place: Substring, in line: Line) {
+        guard !hasGivenUp else { return }
         let column = line.text.distance(from: line.text.startIndex, to: place.startIndex) + 1
         problems.append(Crontab.Problem(line: line.number, column: column, message: message))
     }
@@ -184,10 +201,14 @@ struct CrontabReader {
 
     // MARK: Tasks
 
-    private mutating func readEntry(_ line: Line, _ options: CrontabOptions, ansibleName: String?)
+    private mutating func readSchedule(
+        _ content: Substring,
+        in line: Line,
+        _ options: CrontabOptions,
+        ansibleName: String?
+    )
         throws(CrontabVariable.Mistake)
     {
-        let content: Substring = line.text.drop(while: \.isBlank)
         if let name = options.name, let other = linesOfNames.updateValue(line.number, forKey: name) {
             report("the task in line \(other) is called \(name) as well: rename one", at: content, in: line)
         }
@@ -196,6 +217,15 @@ struct CrontabReader {
         // In cronie, a leading dash only suppresses syslog.
         _ = rest.take("-")
         let timing: CrontabTiming = try CrontabTiming(takingFrom: &rest, dialect: format.dialect)
+        taskLines.append(
+            TaskLine(line: line, options: options, ansibleName: ansibleName, zone: zone, timing: timing, rest: rest)
+        )
+    }
+
+    private mutating func readEntry(_ task: TaskLine) throws(CrontabVariable.Mistake) {
+        let (line, options, zone): (Line, CrontabOptions, Substring?) = (task.line, task.options, task.zone)
+        let content: Substring = line.text.drop(while: \.isBlank)
+        var rest: Substring = task.rest
         let user: String? = try takeUser(from: &rest, in: line)
         let mailsOnlyFailures: Bool = rest.firstWord == "-n"
         if mailsOnlyFailures { rest = rest.dropFirst(2).drop(while: \.isBlank) }
@@ -209,11 +239,11 @@ struct CrontabReader {
         let command: CrontabCommand = format.dialect == .vixie ? CrontabCommand(rest) : CrontabCommand(verbatim: rest)
         guard let timeZone = zone.map(String.init) ?? timeZone(options, content, in: line) else { return }
         let entry = Crontab.Entry(
-            name: options.name ?? ansibleName
+            name: options.name ?? task.ansibleName
                 ?? Crontab.derivedName(command.proposedName, from: command.identity(as: user)),
             line: line.number,
             options: options,
-            timing: timing,
+            timing: task.timing,
             dialect: format.dialect,
             timeZone: timeZone,
             hasLocalZone: zone == nil && options.timeZone == nil && value(of: "CRON_TZ", at: line.number) == nil,
