@@ -50,13 +50,16 @@ struct WorkerProblem: Sendable {
 extension ScheduleLedger {
     /// The retained incidents of a scheduler, oldest first.
     package func incidents(of scheduler: String) async throws -> [(incident: ScheduleIncident, isOpen: Bool)] {
-        let tasks: LedgerTasks = try await tasks(of: scheduler)
-        let shared: [(incident: ScheduleIncident, isOpen: Bool)] = tasks.state.incidents.map { incident in
-            (incident, incident.end.map { $0 > tasks.now } ?? true)
+        try await tasks(of: scheduler).incidents
+    }
+}
+
+extension LedgerTasks {
+    var incidents: [(incident: ScheduleIncident, isOpen: Bool)] {
+        let shared: [(incident: ScheduleIncident, isOpen: Bool)] = state.incidents.map { incident in
+            (incident, incident.end.map { $0 > now } ?? true)
         }
-        return
-            (shared
-            + tasks.records.values.flatMap { record in record.incidents.map { ($0, record.isOpen($0, at: tasks.now)) } })
+        return (shared + records.values.flatMap { record in record.incidents.map { ($0, record.isOpen($0, at: now)) } })
             .sorted { ($0.incident.time, $0.incident.subject) < ($1.incident.time, $1.incident.subject) }
     }
 }

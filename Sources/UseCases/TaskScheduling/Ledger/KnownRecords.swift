@@ -62,7 +62,7 @@ final class KnownRecords: Sendable {
     /// - Throws: ``ScheduleError`` with `newerSchema`.
     func record(_ text: String, of task: TaskKey, _ version: Version? = nil) throws(ScheduleError) -> TaskRecord {
         let known = entries.withLock { entries in
-            guard let known = entries[task], known.text == text else { return nil as TaskRecord? }
+            guard let known = entries[task], known.text.hasSameBytes(as: text) else { return nil as TaskRecord? }
             entries[task]?.version = version
             return known.record
         }
@@ -97,6 +97,7 @@ final class KnownRecords: Sendable {
         at now: UnixTime
     ) -> LedgerTasks {
         var tasks: LedgerTasks = LedgerTasks(now: now)
+        tasks.records.reserveCapacity(texts.count)
         for (task, text, version) in texts {
             do throws(ScheduleError) {
                 tasks.records[task] = try record(text, of: TaskKey(scheduler: scheduler, task: task), version)

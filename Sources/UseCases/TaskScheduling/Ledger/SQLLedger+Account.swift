@@ -7,34 +7,38 @@ extension SQLLedger {
     func account(of task: TaskKey, since start: UnixTime?, through end: UnixTime?, limit: Int) async throws
         -> [AccountEntry]
     {
-        let (start, end) = (start ?? UnixTime(milliseconds: .min), end ?? UnixTime(milliseconds: .max))
-        return try await database.read { transaction in
-            if transaction.dialect == .postgreSQL {
-                // All queries see one moment: what ends meanwhile is told as what runs, and not as both or neither.
-                try transaction.run("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ")
-            }
-            let record = try transaction.row("SELECT record FROM schedule_tasks WHERE \(sql: task.condition)").map {
-                try TaskRecord(ledgerText: $0.get("record"), task: task.task)
-            }
-            let runs = try transaction.rows(
+        try await accounts([(task, start)], through: end, limit: limit)[0]
+    }
+
+    /// Reads the accounts of several tasks in one transaction.
+    func accounts(_ wanted: [(task: TaskKey, start: UnixTime?)], through end: UnixTime?, limit: Int) async throws
+        -> [[AccountEntry]]
+    {
+        let queries: [SQL] = wanted.flatMap { task, start -> [SQL] in
+            let range: SQL = "BETWEEN \(start?.milliseconds ?? .min) AND \(end?.milliseconds ?? .max)"
+            return [
+                "SELECT record FROM schedule_tasks WHERE \(sql: task.condition)",
                 """
-                SELECT \(sql: Self.runColumns) FROM schedule_runs
-                WHERE \(sql: task.condition) AND scheduled_ms BETWEEN \(start) AND \(end)
+                SELECT \(sql: Self.runColumns) FROM schedule_runs WHERE \(sql: task.condition) AND scheduled_ms \(sql: range)
                 ORDER BY scheduled_ms DESC, occurrence DESC, attempt DESC LIMIT \(limit)
+                """,
                 """
-            )
-            let omissions = try transaction.rows(
-                """
-                SELECT \(sql: Self.omissionColumns) FROM schedule_omissions
-                WHERE \(sql: task.condition) AND last_ms BETWEEN \(start) AND \(end)
+                SELECT \(sql: Self.omissionColumns) FROM schedule_omissions WHERE \(sql: task.condition) AND last_ms \(sql: range)
                 ORDER BY last_ms DESC, last_occurrence DESC LIMIT \(limit)
-                """
-            )
-            let entries: [AccountEntry] =
-                (record?.open ?? []).map { .run($0) }
-                + (try runs.map { .run(try RunRecord($0)) })
-                + (try omissions.map { .omission(try Omission($0)) })
-            return entries.newest(limit, since: start, through: end)
+                """,
+            ]
+        }
+        let rows: [[SQLRow]] = try await database.pipeline(queries, .reading)
+        return try wanted.enumerated().map { index, request in
+            let open: [RunRecord] =
+                try rows[3 * index].first.map { try TaskRecord(ledgerText: $0.get("record"), task: request.task.task) }?
+                .open ?? []
+            // The record was read first, so a run that has ended since is in both results; it is reported as open.
+            let ended: [RunRecord] = try rows[3 * index + 1].map(RunRecord.init).filter { run in
+                !open.contains { ($0.occurrence.identifier, $0.attempt) == (run.occurrence.identifier, run.attempt) }
+            }
+            let omissions: [AccountEntry] = try rows[3 * index + 2].map { .omission(try Omission($0)) }
+            return ((open + ended).map { .run($0) } + omissions).newest(limit, since: request.start, through: end)
         }
     }
 
@@ -45,7 +49,8 @@ extension SQLLedger {
             try transaction.rows(
                 """
                 SELECT task, \(sql: Self.runColumns) FROM schedule_runs
-                WHERE scheduler = \(scheduler) AND ended_ms >= \(start) AND (state IN ('failed', 'lost') OR state = 'cancelled'
+                WHERE scheduler = \(scheduler) AND ended_ms >= \(start) AND state <> 'succeeded'
+                AND (state IN ('failed', 'lost') OR state = 'cancelled'
                     AND (detail LIKE \(RunRecord.shutdownReason + "%") OR detail LIKE \(RunRecord.lockLossReason + "%")))
                 ORDER BY ended_ms DESC, task LIMIT \(limit)
                 """

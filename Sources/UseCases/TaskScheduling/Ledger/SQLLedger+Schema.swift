@@ -89,6 +89,9 @@ extension SQLLedger {
         )
         try transaction.run("ALTER TABLE schedule_tasks ADD COLUMN next_ms \(sql: integer)")
         try transaction.run("CREATE INDEX schedule_tasks_by_time ON schedule_tasks (scheduler, next_ms)")
+        try transaction.run(
+            "CREATE INDEX schedule_runs_unsuccessful ON schedule_runs (scheduler, ended_ms) WHERE state <> 'succeeded'"
+        )
         try transaction.run("ALTER TABLE schedule_workers ADD COLUMN offer_id text")
         try transaction.run("DELETE FROM schedule_workers WHERE scheduler = '/forgotten'")
     }

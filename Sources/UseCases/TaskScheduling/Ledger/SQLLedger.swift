@@ -43,7 +43,7 @@ struct SQLLedger: LedgerStorage {
 
     func schedulers() async throws -> Set<String> {
         try await database.read { transaction in
-            let query: SQL = "SELECT scheduler FROM schedule_tasks UNION SELECT scheduler FROM schedule_state"
+            let query: SQL = "SELECT DISTINCT scheduler FROM schedule_tasks UNION SELECT scheduler FROM schedule_state"
             return Set(try transaction.rows(query).map { try $0.get("scheduler") })
         }
     }

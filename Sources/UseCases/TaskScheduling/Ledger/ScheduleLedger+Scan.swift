@@ -3,14 +3,34 @@
 import Redlock
 
 extension ScheduleLedger {
-    /// The newest entry in the account of a task.
-    package func newestEntry(of task: TaskStatus, in scheduler: String) async throws -> AccountEntry? {
-        try await storage.account(
-            of: TaskKey(scheduler: scheduler, task: task.identifier),
-            since: nil,
-            through: nil,
-            limit: 1
-        ).first
+    /// Passes the newest entries of many tasks to the body, in few round trips.
+    ///
+    /// - Parameters:
+    ///   - requests: each task, and the earliest time of interest.
+    ///   - limit: the number of entries for each task.
+    package func forEachAccount(
+        of requests: [(task: TaskStatus, start: UnixTime?)],
+        in scheduler: String,
+        limit: Int,
+        _ body: (_ request: (task: TaskStatus, start: UnixTime?), [AccountEntry]) async throws -> Void
+    ) async throws {
+        for first in stride(from: 0, to: requests.count, by: 100) {
+            let batch: ArraySlice<(task: TaskStatus, start: UnixTime?)> = requests[first...].prefix(100)
+            let keys: [(TaskKey, UnixTime?)] = batch.map { (TaskKey(scheduler: scheduler, task: $0.identifier), $1) }
+            for (request, entries) in zip(batch, try await accounts(keys, limit: limit)) {
+                try await body(request, entries)
+            }
+        }
+    }
+
+    private func accounts(_ wanted: [(task: TaskKey, start: UnixTime?)], limit: Int) async throws -> [[AccountEntry]] {
+        if let sql = storage as? SQLLedger { return try await sql.accounts(wanted, through: nil, limit: limit) }
+        return try await withThrowingTaskGroup(of: (Int, [AccountEntry]).self) { group in
+            for (index, (task, start)) in wanted.enumerated() {
+                group.addTask { (index, try await storage.account(of: task, since: start, through: nil, limit: limit)) }
+            }
+            return try await group.reduce(into: wanted.map { _ in [] }) { $0[$1.0] = $1.1 }
+        }
     }
 
     /// Visits each entry in the account of the task with an ID once, newest first, with one page in memory at a time.

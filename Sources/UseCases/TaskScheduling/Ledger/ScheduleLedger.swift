@@ -81,9 +81,19 @@ extension ScheduleLedger {
     ///
     /// - Throws: `StorageError`.
     public func status(of scheduler: String) async throws -> [TaskStatus] {
-        let tasks: LedgerTasks = try await tasks(of: scheduler)
-        return tasks.records.filter { !$1.isRetired || $1.isRunning }.map { status($0, $1, at: tasks.now) }
-            .sorted { ($0.name, $0.identifier) < ($1.name, $1.identifier) }
+        statuses(of: try await tasks(of: scheduler))
+    }
+
+    func statuses(of tasks: LedgerTasks) -> [TaskStatus] {
+        // Records and statuses are large, so only their indices are sorted.
+        let order: [(name: String, id: String, index: Dictionary<String, TaskRecord>.Index)] = tasks.records.indices
+            .compactMap { index in
+                let (id, record): (String, TaskRecord) = tasks.records[index]
+                return record.isRetired && !record.isRunning ? nil : (record.name, id, index)
+            }
+        return order.sorted { ($0.name, $0.id) < ($1.name, $1.id) }.map {
+            status($0.id, tasks.records.values[$0.index], at: tasks.now)
+        }
     }
 
     /// The task that has or had a name, even if it is retired.
