@@ -17,10 +17,12 @@ struct LockListTests {
                 try await client.acquire("lab:gpu", renewal: .automatic),
                 try await client.acquireSlot(of: "gpu", limit: 2, renewal: .automatic),
             ]
-            try await redis.resetStatistics()
-            #expect(try await client.locks(matching: "gpu").map(\.title) == ["gpu", "gpu slot 0"])
-            let scans = try await redis.servers.asyncMap { try await $0.commandCalls()["scan"] ?? 0 }
-            #expect(scans.max() == 1)
+            for (pattern, scanCount) in [("gpu", 0), ("gp?", 1)] {
+                try await redis.resetStatistics()
+                #expect(try await client.locks(matching: pattern).map(\.title) == ["gpu", "gpu slot 0"])
+                let scans = try await redis.servers.asyncMap { try await $0.commandCalls()["scan"] ?? 0 }
+                #expect(scans.max() == scanCount)
+            }
             #expect(try await client.locks(matching: "*[b]:?pu").map(\.title) == ["lab:gpu"])
             for lease in leases { await lease.release() }
         }

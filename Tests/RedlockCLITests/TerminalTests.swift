@@ -56,6 +56,14 @@ struct TerminalTests {
         }
     }
 
+    @Test
+    func slowWorkShowsItsProgress() async throws {
+        try await Self.play([
+            ["\(Executable.path) init --if-needed --prefix new:\n", "redlock: waiting for the quarantine, 3s"],
+            ["\u{03}", "ready> "],
+        ])
+    }
+
     private static func run(_ rest: String) -> String { "\(Executable.path) run -v a \(rest)" }
 
     @Test

@@ -273,7 +273,8 @@ package struct Reporter: Sendable {
 
     /// Names and labels come from other people: no line break and no terminal escape of theirs may reach a terminal.
     package static func inOneLine(_ text: String) -> String {
-        String(
+        guard text.containsControlCharacters else { return text }
+        return String(
             String.UnicodeScalarView(
                 text.unicodeScalars.map { $0.properties.generalCategory == .control ? " " : $0 }
             )

@@ -53,8 +53,8 @@ package enum StandardOutput {
     }
 
     /// Writes the line that a command was run for.
-    package static func writeResult(_ line: String) throws(CommandFailure) {
-        guard write(line) else {
+    package static func writeResult(_ line: String, terminator: String = "\n") throws(CommandFailure) {
+        guard write(line + terminator, to: STDOUT_FILENO) else {
             throw CommandFailure(exitCode: ExitStatus.systemError, "the result could not be written to standard output")
         }
     }

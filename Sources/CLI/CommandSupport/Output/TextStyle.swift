@@ -42,13 +42,8 @@ package struct TextStyle {
 extension [[String]] {
     /// A line for each row, its texts in columns; a column without any text takes no place.
     package var linesInColumns: [String] {
-        let widths = (first ?? []).indices.map(width)
-        return map { row in
-            let columns = zip(row, widths).filter { $0.1 > 0 }.map { text, width in text.padded(to: width) }
-            var line = columns.joined(separator: "  ")
-            while line.last == " " { line.removeLast() }
-            return line
-        }
+        var columns: Columns = Columns()
+        return columns.lines(of: self)
     }
 
     /// How wide a column is.

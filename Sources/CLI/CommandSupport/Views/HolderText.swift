@@ -49,12 +49,11 @@ package struct HolderText {
 
     /// Whether the label names the word: one number within another is not named.
     private func isInLabel(_ word: String) -> Bool {
-        guard let label = holder.label else { return false }
-        let isPartOfWord = { (character: Character) in character.isLetter || character.isNumber }
-        return label.ranges(of: word).contains { range in
-            let before = label[..<range.lowerBound].last
-            let behind = label[range.upperBound...].first
-            return !(before.map(isPartOfWord) ?? false) && !(behind.map(isPartOfWord) ?? false)
+        guard let label = holder.label?.utf8 else { return false }
+        func isPartOfWord(_ byte: UInt8?) -> Bool { byte.map { $0 > 127 || isalnum(Int32($0)) != 0 } ?? false }
+        return label.indices.contains { start in
+            label[start...].starts(with: word.utf8) && !isPartOfWord(label[..<start].last)
+                && !isPartOfWord(label[start...].dropFirst(word.utf8.count).first)
         }
     }
 

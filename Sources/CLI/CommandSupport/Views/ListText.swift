@@ -4,7 +4,7 @@ import Foundation
 import Redlock
 
 /// Locks that are held, for people and as JSON.
-package struct ListText: View {
+package struct ListText {
     private let locks: [LockStatus]
     /// When they were looked at.
     private let time: Date
@@ -14,8 +14,7 @@ package struct ListText: View {
         self.time = time
     }
 
-    /// One line for each, in columns.
-    package var lines: [String] { locks.map(row).linesInColumns }
+    package var rows: [[String]] { locks.map(row) }
 
     private func row(_ lock: LockStatus) -> [String] {
         guard lock.isQuorumReachable else {
@@ -45,18 +44,16 @@ package struct ListText: View {
     }
 
     /// The fields that the help of `redlock list` names.
-    package var json: JSONObject {
-        [
-            "locks": locks.map { lock in
-                ["name": lock.resource, "slot": lock.slot]
-                    + HolderText.fields(of: lock.holder) + [
-                        "sharers": lock.sharers.map { HolderText.fields(of: $0) },
-                        "lastFencingToken": lock.lastFencingToken,
-                        "waitingClients": lock.waitingClients,
-                        "notALock": lock.isNotALock,
-                        "quorumReachable": lock.isQuorumReachable,
-                    ]
-            }
-        ]
+    package var json: [JSONObject] {
+        locks.map { lock in
+            ["name": lock.resource, "slot": lock.slot]
+                + HolderText.fields(of: lock.holder) + [
+                    "sharers": lock.sharers.map { HolderText.fields(of: $0) },
+                    "lastFencingToken": lock.lastFencingToken,
+                    "waitingClients": lock.waitingClients,
+                    "notALock": lock.isNotALock,
+                    "quorumReachable": lock.isQuorumReachable,
+                ]
+        }
     }
 }

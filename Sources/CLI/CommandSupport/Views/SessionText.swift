@@ -70,29 +70,41 @@ package struct SessionStatisticsText: View {
     package let count: Int
     package let signedInCount: Int
     package let userCount: Int
-    package let sizes: [Int]
+    package let medianSize: Int
+    package let largestSize: Int
     package let values: [(name: String, count: Int, size: Int)]
 
-    /// - Parameter sessions: those that are live.
-    package init(_ sessions: [SessionStatus]) {
-        count = sessions.count
-        signedInCount = sessions.count { $0.user != nil }
-        userCount = Set(sessions.compactMap(\.user)).count
-        sizes = sessions.map { $0.valueBytes.values.reduce(0, +) }.sorted()
+    /// Reads all live sessions of a store.
+    ///
+    /// - Parameter progress: receives the number of sessions so far.
+    package init(of store: SessionStore, progress: (Int) -> Void = { _ in }) async throws {
+        var (count, signedInCount, users): (Int, Int, Set<Int>) = (0, 0, [])
+        var countsBySize: [Int: Int] = [:]
         var found: [String: (count: Int, size: Int)] = [:]
-        for session in sessions {
+        try await store.forEachLiveSession { session in
+            count += 1
+            if let user = session.user {
+                signedInCount += 1
+                users.insert(user.hashValue)
+            }
+            countsBySize[session.valueBytes.values.reduce(0, +), default: 0] += 1
             for (name, size) in session.valueBytes {
                 found[name, default: (0, 0)].count += 1
                 found[name, default: (0, 0)].size += size
             }
+            if count.isMultiple(of: 1_000) { progress(count) }
         }
+        (self.count, self.signedInCount, userCount) = (count, signedInCount, users.count)
+        let sizes: [(key: Int, value: Int)] = countsBySize.sorted(by: <)
+        largestSize = sizes.last?.key ?? 0
+        medianSize = sizes.lazy.flatMap { repeatElement($0.key, count: $0.value) }.dropFirst(count / 2).first ?? 0
         values = found.map { ($0.key, $0.value.count, $0.value.size) }.sorted { ($1.2, $0.0) < ($0.2, $1.0) }
     }
 
     package var lines: [String] {
         let summary =
             "\(count) sessions, \(signedInCount) of them for \(userCount) signed-in users; median "
-            + "\(sizes.median) bytes, maximum \(sizes.last ?? 0)"
+            + "\(medianSize) bytes, maximum \(largestSize)"
         let rows = values.prefix(20).map { value in
             ["  \(value.name)", "in \(value.count) sessions", "\(value.size / value.count) bytes on average"]
         }
@@ -104,8 +116,8 @@ package struct SessionStatisticsText: View {
             "sessions": count,
             "signedIn": signedInCount,
             "users": userCount,
-            "medianBytes": sizes.median,
-            "largestBytes": sizes.last ?? 0,
+            "medianBytes": medianSize,
+            "largestBytes": largestSize,
             "values": values.map {
                 JSONObject([
                     "name": $0.name,
@@ -115,9 +127,4 @@ package struct SessionStatisticsText: View {
             },
         ]
     }
-}
-
-extension [Int] {
-    /// Of numbers in their order; 0 if there are none.
-    package var median: Int { isEmpty ? 0 : self[count / 2] }
 }

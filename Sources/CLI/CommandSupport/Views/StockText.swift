@@ -11,15 +11,22 @@ package struct StockLevelsText: View {
         self.levels = levels
     }
 
-    /// One line for each article at each location, in columns.
-    package var lines: [String] {
-        guard !levels.isEmpty else { return ["there are no SKUs yet"] }
-        let header = ["ARTICLE", "LOCATION", "ON HAND", "HELD", "AVAILABLE", "BACKORDERED", "INCOMING"]
-        let rows = levels.map { level in
+    package static let header: [String] = [
+        "ARTICLE", "LOCATION", "ON HAND", "HELD", "AVAILABLE", "BACKORDERED", "INCOMING",
+    ]
+    package static var columns: Columns { Columns(numbersFrom: 2) }
+
+    package var rows: [[String]] {
+        levels.map { level in
             [level.sku, level.location].map(Reporter.inOneLine)
                 + [level.onHand, level.held, level.available, level.backordered, level.incoming].map { String($0) }
         }
-        return ([header] + rows).withNumbers(from: 2).linesInColumns
+    }
+
+    /// One line for each article at each location, in columns.
+    package var lines: [String] {
+        var columns: Columns = Self.columns
+        return columns.lines(of: [Self.header] + rows)
     }
 
     package var json: [JSONObject] { levels.map(Self.json(of:)) }
@@ -219,12 +226,4 @@ package struct StockChangeText: View {
 extension Int {
     /// `+3` or `-3`.
     var signed: String { self > 0 ? "+\(self)" : String(self) }
-}
-
-extension [[String]] {
-    /// The table with the columns of numbers moved to the right.
-    fileprivate func withNumbers(from firstColumn: Int) -> [[String]] {
-        let widths = (first ?? []).indices.map { $0 < firstColumn ? 0 : width(ofColumn: $0) }
-        return map { row in zip(row, widths).map { text, width in text.paddedInFront(to: width) } }
-    }
 }

@@ -34,7 +34,7 @@ struct LocksPanel: Panel {
 
     var headline: String { "\(heldCount.grouped) held, \(waiterCount.grouped) waiting" }
 
-    var json: JSONObject { ListText(locks, time: time).json }
+    var json: JSONObject { ["locks": ListText(locks, time: time).json] }
 
     var gauges: [Gauge] {
         let oldest = locks.compactMap { $0.firstHolder?.since }.min()

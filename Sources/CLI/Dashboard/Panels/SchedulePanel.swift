@@ -20,13 +20,19 @@ struct SchedulePanel: Panel {
         var panels: [SchedulePanel] = []
         for scheduler in try await ledger.schedulers() {
             let formerPanel: SchedulePanel? = former?.panel(named: scheduler, in: store.name)
-            let (tasks, now) = (try await ledger.status(of: scheduler), Date())
-            var strips: [String: TaskStrip] = [:]
-            for task in tasks {
-                var strip = formerPanel?.strips[task.name] ?? TaskStrip()
-                let start: UnixTime = UnixTime(strip.beginReading(at: now))
-                try await ledger.scanAccount(of: task.identifier, in: scheduler, since: start) { strip.count($0) }
-                strips[task.name] = strip
+            let ((tasks, problems, openIncidents), now) = (try await ledger.overview(of: scheduler), Date())
+            var strips: [String: TaskStrip] = formerPanel?.strips ?? [:]
+            let changed: [(task: TaskStatus, start: UnixTime?)] = tasks.compactMap { task in
+                strips[task.name, default: TaskStrip()].beginReading(of: task, at: now).map { (task, UnixTime($0)) }
+            }
+            let limit: Int = 30
+            try await ledger.forEachAccount(of: changed, in: scheduler, limit: limit) { request, entries in
+                func count(_ entry: AccountEntry) { strips[request.task.name]?.count(entry) }
+                guard entries.count == limit else { return entries.forEach(count) }
+                try await ledger.scanAccount(of: request.task.identifier, in: scheduler, since: request.start, count)
+            }
+            if strips.count > tasks.count {
+                strips = Dictionary(tasks.map { ($0.name, strips[$0.name] ?? TaskStrip()) }) { $1 }
             }
             let list = ScheduleListText(
                 scheduler: scheduler,
@@ -39,8 +45,8 @@ struct SchedulePanel: Panel {
                     store: store.name,
                     list: list,
                     strips: strips,
-                    problems: try await ledger.problems(of: scheduler),
-                    openIncidents: try await ledger.incidents(of: scheduler).filter(\.isOpen).map(\.incident)
+                    problems: problems,
+                    openIncidents: openIncidents
                 )
             )
         }

@@ -9,7 +9,7 @@ struct SessionsPanel: Panel {
     private let statistics: SessionStatisticsText
 
     init(_ store: SessionStore) async throws {
-        statistics = SessionStatisticsText(try await store.sessions(withPrefix: "").filter { $0.endReason == nil })
+        statistics = try await SessionStatisticsText(of: store)
     }
 
     var headline: String { "\(statistics.count.grouped) live, \(statistics.signedInCount.grouped) signed in" }
@@ -20,14 +20,14 @@ struct SessionsPanel: Panel {
         [
             Gauge("sessions_live", "How many sessions are live.", [:], statistics.count),
             Gauge("sessions_signed_in", "How many of them are signed in.", [:], statistics.signedInCount),
-            Gauge("sessions_largest_bytes", "Size of the largest session.", [:], statistics.sizes.last ?? 0),
+            Gauge("sessions_largest_bytes", "Size of the largest session.", [:], statistics.largestSize),
         ]
     }
 
     func markup(for viewer: Viewer) -> Markup {
         let figures = [
             ("live", statistics.count), ("signed in", statistics.signedInCount), ("users", statistics.userCount),
-            ("bytes, median", statistics.sizes.median), ("bytes, largest", statistics.sizes.last ?? 0),
+            ("bytes, median", statistics.medianSize), ("bytes, largest", statistics.largestSize),
         ]
         .map { Markup.html("<div><dt>\($0)</dt><dd>\($1.grouped)</dd></div>") }
         let selection = viewer.select(statistics.values, "value") { [$0.name] }

@@ -41,6 +41,9 @@ struct TaskStrip: Sendable {
     private var oldest: Int { newest - Self.cellCount + 1 }
     private var firstCleared: Int = 0
     private var lastWholeReading = Date.distantPast
+    private var lastReading: Date = .distantPast
+    /// Hashes of the task at the last reading, and at the last whole one.
+    private var seen: (last: Int?, whole: Int?)
 
     private static func number(of date: Date) -> Int { Int((date.timeIntervalSince1970 / cellSeconds).rounded(.down)) }
     private static func start(of number: Int) -> Date { Date(timeIntervalSince1970: Double(number) * cellSeconds) }
@@ -52,7 +55,18 @@ struct TaskStrip: Sendable {
             return Self.start(of: present - Self.cellCount + 1)
         }
         let unsettled = cells.filter { $0.value.running > 0 }.keys.min() ?? present
-        return Self.start(of: min(unsettled, Self.number(of: now - 300)))
+        return Self.start(of: min(unsettled, Self.number(of: min(lastReading, now) - 300)))
+    }
+
+    /// As ``beginReading(at:)``, but returns nil if the history of the task has not changed.
+    mutating func beginReading(of task: TaskStatus, at now: Date) -> Date? {
+        let isWholeReadingDue: Bool = now.timeIntervalSince(lastWholeReading) >= Self.secondsBetweenWholeReadings
+        guard task.historyHash != (isWholeReadingDue ? seen.whole : seen.last) else {
+            (newest, lastReading) = (Self.number(of: now), now)
+            return nil
+        }
+        seen = (task.historyHash, isWholeReadingDue ? task.historyHash : seen.whole)
+        return beginReading(at: now)
     }
 
     /// Clears the cells that are to be read again, and returns the time from which `count` must receive every entry.
@@ -60,6 +74,7 @@ struct TaskStrip: Sendable {
         let start: Date = startOfNextReading(at: now)
         (firstCleared, newest) = (Self.number(of: start), Self.number(of: now))
         if firstCleared <= oldest { lastWholeReading = now }
+        lastReading = now
         cells = cells.filter { $0.key >= oldest && $0.key < firstCleared }
         return start
     }
@@ -130,5 +145,18 @@ extension TaskStrip.Cell {
         case .running, .waiting: running += 1
         default: failed += 1
         }
+    }
+}
+
+extension TaskStatus {
+    /// Changes whenever the history gets an entry, or a run starts.
+    fileprivate var historyHash: Int {
+        var hasher: Hasher = Hasher()
+        hasher.combine(identifier)
+        hasher.combine(doneThrough)
+        hasher.combine(last?.ended)
+        hasher.combine(running)
+        hasher.combine(waiting)
+        return hasher.finalize()
     }
 }

@@ -107,15 +107,7 @@ extension LockClient {
     }
 
     func inspect(_ lock: LockKind) async throws -> LockStatus {
-        let engine: LockEngine = try await core.engine(for: lock)
-        try await engine.waitUntilConnected()
-        return await withCheckedContinuation { continuation in
-            engine.submit { engine in
-                engine.nodes.read(lock, within: engine.context.readTimeoutNanoseconds) { status in
-                    continuation.resume(returning: status)
-                }
-            }
-        }
+        try await core.engine(for: lock).inspect([lock])[0]
     }
 }
 

@@ -139,6 +139,18 @@ public struct LockStatus: Hashable, Sendable {
 }
 
 extension LockStatus.Holder {
+    func with(remaining: Duration?) -> LockStatus.Holder {
+        LockStatus.Holder(
+            label: label,
+            remaining: remaining,
+            host: host,
+            process: process,
+            since: since,
+            keptUntil: keptUntil,
+            note: note
+        )
+    }
+
     /// What the value of a key says of its holder.
     ///
     /// Any client may have written the value: fields that this package would not write are left out.

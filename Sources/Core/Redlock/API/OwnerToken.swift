@@ -14,8 +14,8 @@ public struct OwnerToken: Hashable, Sendable {
     /// than U+001F.
     public init?(secretText: String) {
         guard (1...4096).contains(secretText.utf8.count) else { return nil }
-        let parts = secretText.unicodeScalars.split(separator: "\u{1F}")
-        guard !parts.contains(where: { String($0).containsControlCharacters }) else { return nil }
+        let spaced: [UInt8] = secretText.utf8.map { $0 == OwnerField.separator ? UInt8(ascii: " ") : $0 }
+        guard !String(decoding: spaced, as: UTF8.self).containsControlCharacters else { return nil }
         self.secretText = secretText
     }
 

@@ -66,10 +66,15 @@ extension RedlockClient {
     /// - Parameter resource: the name of what there are several of.
     /// - Throws: `RedlockError` with `invalidArgument` for a name that cannot be used, `quorumUnavailable` if no node answers.
     public func inspectSlots(of resource: String) async throws -> [LockStatus] {
-        try ResourceName.validate(resource)
-        let engine: LockEngine = try await core.engine(for: .exclusive(ResourceName(resource)))
+        try await inspect(slots(of: ResourceName(validating: resource)))
+    }
+
+    /// The slots of a name, as far as the nodes remember their number.
+    func slots(of name: ResourceName) async throws -> [LockKind] {
+        let engine: LockEngine = try await core.engine(for: .exclusive(name))
+        guard engine.context.profile.isStandard else { return [] }
         try await engine.waitUntilConnected()
-        let key = engine.context.profile.keys(of: .slot(ResourceName(resource), count: 1))[.agreement]
+        let key = engine.context.profile.keys(of: .slot(name, count: 1))[.agreement]
         var count = 0
         for node in await engine.onLoop(\.nodes.nodesWithLocks) {
             guard case .success(let replies) = await engine.ask(node, [.plain(["GET", key])]),
@@ -77,8 +82,7 @@ extension RedlockClient {
             else { continue }
             count = max(count, agreed)
         }
-        let slots = LockKind.slots(0..<min(count, LockKind.maximumSlotCount), of: ResourceName(resource))
-        return try await inspect(Set(slots)).sorted { ($0.slot ?? 0) < ($1.slot ?? 0) }
+        return LockKind.slots(0..<min(count, LockKind.maximumSlotCount), of: name)
     }
 
     /// Acquires one of several slots if one is free.

@@ -68,9 +68,12 @@ struct CounterConversion {
         let mark: String? = try await ask(node, .plain(["MGET", markKey])).array?.first?.string
         bounds.raise(nil, to: Self.boundOfExpiredCounters(mark: mark ?? "", now: now))
 
-        let counters: [String] = try await engine.keys(matching: prefix.escapedForPatterns + "*fence:*", on: node)
-            .sorted { $0.lexicographicallyPrecedes($1) }.map { String(decoding: $0, as: UTF8.self) }
-            .filter { lock(ofCounter: $0) != nil }
+        var keys: Set<[UInt8]> = []
+        try await engine.scan(node, matching: prefix.escapedForPatterns + "*fence:*") { keys.formUnion($0) }
+        let counters: [String] = keys.sorted { $0.lexicographicallyPrecedes($1) }.map {
+            String(decoding: $0, as: UTF8.self)
+        }
+        .filter { lock(ofCounter: $0) != nil }
         for page in Self.pages(of: counters) {
             for (key, value) in zip(page, try await ask(node, .plain(["MGET"] + page)).array ?? []) {
                 guard let token = value.string.flatMap({ Int64($0) }) else { continue }

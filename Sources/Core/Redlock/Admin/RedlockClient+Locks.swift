@@ -3,10 +3,11 @@
 import LockCore
 import PlatformLibc
 import RedisTransport
+import Synchronization
 
 extension RedlockClient {
-    /// How many locks are looked at side by side.
-    private static let looksAtOnce = 64
+    /// How many locks are read in one step.
+    private static let pageSize: Int = 500
 
     /// The locks that have a holder, sorted by name; the names of locks in place of which a node has something that is none, see
     /// ``LockStatus/isNotALock``; and those that too few nodes let this client read (``LockStatus/isQuorumReachable``).
@@ -19,12 +20,18 @@ extension RedlockClient {
     /// - Throws: `RedlockError` with `quorumUnavailable` if too few nodes let their keys be read, which takes the right
     ///   `+scan`, or too few answered for any of the locks.
     public func locks(matching pattern: String = "*") async throws -> [LockStatus] {
+        var locks: [LockStatus] = []
+        try await forEachPageOfLocks(matching: pattern) { locks += $0 }
+        return locks
+    }
+
+    /// Passes the result of ``locks(matching:)`` to the body, a page at a time; no page is empty.
+    package func forEachPageOfLocks(matching pattern: String, _ body: ([LockStatus]) throws -> Void) async throws {
         try Self.validate(pattern: pattern)
-        return try await statuses(matching: pattern).filter { $0.isHeld || $0.isNotALock || !$0.isQuorumReachable }
-            .sorted { one, other in
-                if one.resource.hasSameBytes(as: other.resource) { return (one.slot ?? -1) < (other.slot ?? -1) }
-                return one.resource.utf8.lexicographicallyPrecedes(other.resource.utf8)
-            }
+        try await forEachPage(of: names(matching: pattern)) { page in
+            let listed: [LockStatus] = page.filter { $0.isHeld || $0.isNotALock || !$0.isQuorumReachable }
+            if !listed.isEmpty { try body(listed) }
+        }
     }
 
     static func validate(pattern: String) throws(RedlockError) {
@@ -37,69 +44,95 @@ extension RedlockClient {
     ///
     /// - Throws: as `locks(matching:)`.
     func statuses(matching pattern: String, and others: Set<LockKind> = []) async throws -> [LockStatus] {
-        var found: Set<LockKind> = others
-        for engine in try await core.engines() {
-            try await engine.waitUntilConnected()
-            found.formUnion(try await names(matching: pattern, in: engine))
-        }
-        return try await statuses(of: found)
+        try await statuses(of: names(matching: pattern).union(others))
     }
 
     /// What the nodes say about each of some locks.
     ///
     /// - Throws: `RedlockError` with `quorumUnavailable` if too few nodes answered for any of them.
     func statuses(of names: Set<LockKind>) async throws -> [LockStatus] {
-        let locks = try await inspect(names)
-        if let silent = locks.first, !locks.contains(where: \.isQuorumReachable) {
-            throw RedlockError.noQuorum(silent.resource, "inspect", silent.reports)
-        }
+        var locks: [LockStatus] = []
+        try await forEachPage(of: names) { locks += $0 }
         return locks
     }
 
-    /// Looks at some locks side by side; tells what was seen of each in no order.
-    func inspect(_ names: Set<LockKind>) async throws -> [LockStatus] {
-        var locks: [LockStatus] = []
-        try await withThrowingTaskGroup(of: LockStatus.self) { group in
-            for (place, name) in names.enumerated() {
-                if place >= Self.looksAtOnce, let status = try await group.next() { locks.append(status) }
-                group.addTask { try await self.inspect(name) }
-            }
-            for try await status in group { locks.append(status) }
+    /// Reads locks in the order of their names and slots; it throws instead if none of them can be read.
+    private func forEachPage(of names: consuming Set<LockKind>, _ body: ([LockStatus]) throws -> Void) async throws {
+        let sorted: [LockKind] = (consume names).sorted {
+            $0.firstName == $1.firstName ? $0.slotNumber ?? -1 < $1.slotNumber ?? -1 : $0.firstName < $1.firstName
         }
-        return locks
+        var (pending, hasQuorum): ([LockStatus], Bool) = ([], false)
+        for start in stride(from: 0, to: sorted.count, by: Self.pageSize) {
+            try Task.checkCancellation()
+            let page: [LockStatus] = try await inspect(Array(sorted[start...].prefix(Self.pageSize)))
+            // Permissions can hide single locks; an outage fails the whole list.
+            if let index = page.firstIndex(where: { !$0.isQuorumReachable }),
+                try await core.engine(for: sorted[start + index]).lacksQuorum
+            {
+                throw RedlockError.noQuorum(page[index].resource, "inspect", page[index].reports)
+            }
+            hasQuorum = hasQuorum || page.contains(where: \.isQuorumReachable)
+            pending += page
+            if hasQuorum { try body(exchange(&pending, with: [])) }
+        }
+        if let silent = pending.first { throw RedlockError.noQuorum(silent.resource, "inspect", silent.reports) }
+    }
+
+    /// Reads locks concurrently, and returns their statuses in the same order.
+    func inspect(_ locks: [LockKind]) async throws -> [LockStatus] {
+        var partitions: [(engine: LockEngine, indices: [Int])] = []
+        for (index, lock) in locks.enumerated() {
+            let engine: LockEngine = try await core.engine(for: lock)
+            if let known = partitions.firstIndex(where: { $0.engine === engine }) {
+                partitions[known].indices.append(index)
+            } else {
+                partitions.append((engine, [index]))
+            }
+        }
+        var statuses: [LockStatus?] = Array(repeating: nil, count: locks.count)
+        for (engine, indices) in partitions {
+            for (index, status) in zip(indices, try await engine.inspect(indices.map { locks[$0] })) {
+                statuses[index] = status
+            }
+        }
+        return statuses.compactMap(\.self)
+    }
+
+    /// The locks that may be held under a matching name; only a pattern with wildcards needs a scan.
+    private func names(matching pattern: String) async throws -> Set<LockKind> {
+        if !pattern.hasWildcards, let name = try? ResourceName(validating: pattern) {
+            return Set(try await slots(of: name) + [.exclusive(name)])
+        }
+        var found: Set<LockKind> = []
+        for engine in try await core.engines() {
+            try await engine.waitUntilConnected()
+            let names: Set<LockKind> = try await names(matching: pattern, in: engine)
+            found = found.isEmpty ? names : found.union(names)
+        }
+        return found
     }
 
     /// The names of all that any node has a key for.
     private func names(matching pattern: String, in engine: LockEngine) async throws -> Set<LockKind> {
         let profile = engine.context.profile
-        var names: Set<LockKind> = []
+        let names: Mutex<Set<LockKind>> = Mutex([])
         let nodes = await engine.onLoop(\.nodes.nodesWithLocks)
         var problems = await engine.onLoop { $0.nodes.problems(ofNodesOutside: nodes) }
-        await withTaskGroup(of: (Int, Result<Set<[UInt8]>, NodeFailure>).self) { group in
-            for node in nodes {
-                group.addTask {
-                    do throws(NodeFailure) {
-                        let keys = try await engine.keys(matching: profile.holdingPattern(matching: pattern), on: node)
-                        return (node, .success(keys))
-                    } catch {
-                        return (node, .failure(error))
-                    }
-                }
+        let failures: [Int: NodeFailure] = await engine.scan(nodes, matching: profile.holdingPattern(matching: pattern))
+        { _, keys in
+            // The server's pattern also matches a name whose end, behind a colon, matches.
+            let locks: [LockKind] = keys.compactMap(profile.lock(heldBy:)).filter {
+                fnmatch(pattern, $0.firstName.text, 0) == 0
             }
-            for await (node, result) in group {
-                switch result {
-                case .success(let keys): names.formUnion(keys.lazy.compactMap(profile.lock(heldBy:)))
-                case .failure(let failure): problems[node] = failure.message
-                }
-            }
+            names.withLock { $0.formUnion(locks) }
         }
+        for (node, failure) in failures { problems[node] = failure.message }
         guard await !engine.quorum.settled.isBlocked(by: NodeSet(problems.keys)) else {
             let message =
                 engine.context.allNodes.count == 1
                 ? "the server did not list its locks" : "too few nodes listed their locks"
             throw RedlockError(.quorumUnavailable, message, nodes: engine.context.report(problems, otherwise: "listed"))
         }
-        // The server's pattern also matches a name whose end, behind a colon, matches.
-        return names.filter { fnmatch(pattern, $0.firstName.text, 0) == 0 }
+        return names.withLock(\.self)
     }
 }

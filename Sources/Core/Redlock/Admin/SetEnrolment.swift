@@ -3,6 +3,7 @@
 import Hiredis
 import LockCore
 import RedisTransport
+import Synchronization
 
 /// The enrolment of a whole set of nodes by an operator: every node is looked at before the first is changed.
 struct SetEnrolment {
@@ -25,13 +26,9 @@ struct SetEnrolment {
         let candidates = try await inspectAll()
         try refuse(await problems(of: candidates), "no node was enrolled")
         var problems: [Int: String] = [:]
-        for candidate in candidates {
-            if let problem = problemOfRecord(of: candidate) {
-                problems[candidate.node] = problem
-            } else if let problem = try await problemOfHeldLocks(on: candidate.node) {
-                problems[candidate.node] = problem
-            }
-        }
+        for candidate in candidates { problems[candidate.node] = problemOfRecord(of: candidate) }
+        let others: NodeSet = NodeSet(candidates.map(\.node).filter { problems[$0] == nil })
+        problems.merge(try await problemsOfHeldLocks(on: others)) { first, _ in first }
         try refuse(problems, adviceInsteadOfEnrolment(of: candidates))
         return candidates
     }
@@ -281,16 +278,22 @@ struct SetEnrolment {
     }
 
     /// Looks for locks of the standard profile below the prefix.
-    private func problemOfHeldLocks(on node: Int) async throws -> String? {
+    private func problemsOfHeldLocks(on nodes: NodeSet) async throws -> [Int: String] {
         let profile: LockProfile = engine.context.profile
-        do throws(NodeFailure) {
-            let keys = try await engine.keys(matching: profile.holdingPattern(matching: "*"), on: node)
-            guard let key = keys.first(where: { profile.lock(heldBy: $0) != nil }) else { return nil }
-            return "it holds locks, for example \(String(decoding: key, as: UTF8.self).printable())"
-        } catch {
-            guard error.kind == .permission else { throw error }
-            return "cannot check whether it holds locks: \(error.message)"
+        let problems: Mutex<[Int: String]> = Mutex([:])
+        let failures: [Int: NodeFailure] = await engine.scan(nodes, matching: profile.holdingPattern(matching: "*")) {
+            node,
+            keys in
+            guard let key = keys.first(where: { profile.lock(heldBy: $0) != nil }) else { return }
+            problems.withLock {
+                $0[node] = "it holds locks, for example \(String(decoding: key, as: UTF8.self).printable())"
+            }
         }
+        for (node, failure) in failures {
+            guard failure.kind == .permission else { throw failure }
+            problems.withLock { $0[node] = "cannot check whether it holds locks: \(failure.message)" }
+        }
+        return problems.withLock(\.self)
     }
 
     /// Clients that still have an old list must not find a quorum in which no node knows of the new one.

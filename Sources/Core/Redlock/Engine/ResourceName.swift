@@ -29,7 +29,7 @@ package struct ResourceName: Hashable, Comparable, Sendable {
     }
 
     package static func < (one: ResourceName, other: ResourceName) -> Bool {
-        one.text.utf8.lexicographicallyPrecedes(other.text.utf8)
+        one.text.precedesByBytes(other.text)
     }
 
     package func hash(into hasher: inout Hasher) {

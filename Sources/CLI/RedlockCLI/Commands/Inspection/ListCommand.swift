@@ -40,13 +40,18 @@ struct ListCommand: ParsableCommand {
         try InterruptibleOperation.run {
             let settings = try await Settings.resolve(options: options, configurationPath: path)
             let client = try settings.makeStandardClient(for: "list", reporter)
-            let locks = try await settings.calling { try await client.locks(matching: pattern) }
-            let text = ListText(locks)
-            if printsJSON {
-                try StandardOutput.writeResult(text.json.jsonText)
-            } else if !locks.isEmpty {
-                try StandardOutput.writeResult(text.lines.joined(separator: "\n"))
+            var list: PagedOutput = PagedOutput(jsonKey: printsJSON ? "locks" : nil)
+            let progress: ProgressLine = ProgressLine(output)
+            try await progress.during("scanning the servers") {
+                try await settings.calling {
+                    try await client.forEachPageOfLocks(matching: pattern) { locks in
+                        progress.show(nil)
+                        let text: ListText = ListText(locks)
+                        try list.write(rows: text.rows, json: text.json)
+                    }
+                }
             }
+            try list.finish()
             return ExitStatus.success
         }
     }

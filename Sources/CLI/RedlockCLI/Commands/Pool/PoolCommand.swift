@@ -88,11 +88,12 @@ struct PoolDefineCommand: ParsableCommand {
     private static func contents(of file: String) throws -> String {
         let bytes: [UInt8]
         do throws(SettingsFile.Failure) {
-            bytes = try SettingsFile.contents(path: file == "-" ? "/dev/stdin" : file, mebibytes: 16)
+            bytes = TextDecoder.utf8(try SettingsFile.contents(path: file == "-" ? "/dev/stdin" : file, mebibytes: 16))
+            try SettingsFile.requireLines(in: bytes)
         } catch {
             throw UsageError("\(file): the pool file cannot be read: \(error)")
         }
-        guard let text = String(validating: TextDecoder.utf8(bytes), as: UTF8.self) else {
+        guard let text = String(validating: bytes, as: UTF8.self) else {
             throw UsageError("\(file) is not UTF-8 or valid UTF-16")
         }
         return text

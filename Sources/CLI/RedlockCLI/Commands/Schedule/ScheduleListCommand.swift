@@ -140,9 +140,12 @@ extension OpenLedger {
     fileprivate func newestOmissions(of tasks: [TaskStatus]) async throws -> [String: Omission] {
         var omissions: [String: Omission] = [:]
         // Only tasks are looked up of whose last time there is no run.
-        for task in tasks where task.doneThrough > task.newestTime {
-            if case .omission(let omission)? = try await ask({ try await $0.newestEntry(of: task, in: $1) }) {
-                omissions[task.name] = omission
+        let requests: [(task: TaskStatus, start: UnixTime?)] = tasks.filter { $0.doneThrough > $0.newestTime }.map {
+            ($0, nil)
+        }
+        try await ask {
+            try await $0.forEachAccount(of: requests, in: $1, limit: 1) { request, entries in
+                if case .omission(let omission)? = entries.first { omissions[request.task.name] = omission }
             }
         }
         return omissions

@@ -97,13 +97,22 @@ struct InitCommand: ParsableCommand {
             try settings.requireStandardProfile(for: "init")
             try settings.requireServers()
             for warning in settings.warnings { reporter.report(.warning(warning)) }
-            var enrolment = try await enrol(settings, reporter)
+            let progress: ProgressLine = ProgressLine(output)
+            var enrolment = try await progress.during("checking and enrolling the servers") {
+                try await enrol(settings, reporter, progress)
+            }
             let client = try RedlockClient(endpoints: settings.endpoints, configuration: settings.configuration)
             enrolment.notes = try await settings.finishing(client) {
                 let diagnosis: Diagnosis = try await client.diagnose()
                 let notes: [String] = Self.notes(on: diagnosis, reporter)
                 if ifNeeded {
-                    try await Self.waitForVotes(of: client, within: settings.configuration.outageTolerance, reporter)
+                    try await progress.during("waiting for the quarantine") {
+                        try await Self.waitForVotes(
+                            of: client,
+                            within: settings.configuration.outageTolerance,
+                            reporter
+                        )
+                    }
                 }
                 return notes
             }
@@ -155,7 +164,7 @@ struct InitCommand: ParsableCommand {
         }
     }
 
-    private func enrol(_ settings: Settings, _ reporter: Reporter) async throws -> Enrolment {
+    private func enrol(_ settings: Settings, _ reporter: Reporter, _ progress: ProgressLine) async throws -> Enrolment {
         let endpoints: [RedisEndpoint] = settings.endpoints
         var configuration: RedlockConfiguration = settings.configuration
         configuration.partitions = partitions ?? 1
@@ -183,6 +192,8 @@ struct InitCommand: ParsableCommand {
             if online {
                 try await RedlockClient.changeSet(endpoints: endpoints, removing: remove, configuration: configuration)
                 { wait in
+                    progress.show(nil)
+                    defer { progress.show("changing the members", for: wait) }
                     reporter.report(
                         .warning(
                             "the old and the new members both vote for \(wait.wholeSecondsRoundedUp)s; keep them running"
@@ -195,7 +206,11 @@ struct InitCommand: ParsableCommand {
                 let outage: Duration = try await RedlockClient.updateSet(
                     endpoints: endpoints,
                     configuration: configuration
-                ) { if !yes { try Self.confirm($0) } }
+                ) { outage in
+                    progress.show(nil)
+                    if !yes { try Self.confirm(outage) }
+                    progress.show("re-enrolling the servers")
+                }
                 return Enrolment(
                     nodeCount: count,
                     quarantine: outage,

@@ -154,9 +154,10 @@ struct SessionStatisticsCommand: ParsableCommand {
 
     func run() throws {
         try common.run { store in
-            let sessions = try await store.ask { try await $0.sessions(withPrefix: "") }
-            let text = SessionStatisticsText(sessions.filter { $0.endReason == nil })
-            return text
+            let progress: ProgressLine = ProgressLine(common.command.output)
+            return try await progress.during("reading the sessions") {
+                try await store.ask { try await SessionStatisticsText(of: $0) { progress.show("read \($0) sessions") } }
+            }
         }
     }
 }

@@ -45,7 +45,9 @@ struct StockAuditCommand: ParsableCommand {
         let printsJSON = common.command.output.json
         guard !watch else { return try runUntilInterrupted(options) }
         try common.command.run(with: options) { settings in
-            let text = try await OpenStock(settings).audit(isRepairing: isRepairing)
+            let text = try await ProgressLine(common.command.output).during("auditing the stock") {
+                try await OpenStock(settings).audit(isRepairing: isRepairing)
+            }
             try StandardOutput.write(text, asJSON: printsJSON)
             guard let advice = text.advice else { return ExitStatus.success }
             throw CommandFailure(exitCode: ExitStatus.conflict, code: "differences", advice)

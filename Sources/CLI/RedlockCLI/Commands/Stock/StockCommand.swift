@@ -79,12 +79,24 @@ struct StockLevelsCommand: ParsableCommand {
     var sku: String?
 
     func run() throws {
-        let sku = sku
-        try common.run { stock in
-            let levels: [StockLevel] =
-                if let sku { try await stock.levels(of: sku) } else { try await stock.use { try await $0.levels() } }
-            let text = StockLevelsText(levels: levels)
-            return Message(lines: text.lines, json: JSONObject(["levels": text.json]))
+        try common.command.run(with: common.stock.partialSettings) { settings in
+            let stock: OpenStock = try await OpenStock(settings)
+            var output: PagedOutput = PagedOutput(
+                jsonKey: common.command.output.json ? "levels" : nil,
+                header: StockLevelsText.header,
+                columns: StockLevelsText.columns
+            )
+            func write(_ levels: [StockLevel]) throws {
+                let text: StockLevelsText = StockLevelsText(levels: levels)
+                try output.write(rows: text.rows, json: text.json)
+            }
+            if let sku {
+                try write(await stock.levels(of: sku))
+            } else {
+                try await stock.use { try await $0.forEachPageOfLevels(write) }
+            }
+            try output.finish(placeholder: "there are no SKUs yet")
+            return ExitStatus.success
         }
     }
 }

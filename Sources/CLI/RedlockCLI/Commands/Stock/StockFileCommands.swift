@@ -99,7 +99,7 @@ struct StockImportCommand: ParsableCommand {
     @Argument(help: ArgumentHelp("The file; - for standard input.", valueName: "file"), completion: .file())
     var file: String
 
-    private func read() throws -> StockCSV {
+    private func read(_ progress: ProgressLine) throws -> StockCSV {
         var options: StockCSV.Options = StockCSV.Options(location: at)
         (options.skuColumn, options.quantityColumn, options.locationColumn) = (
             skuColumn, quantityColumn, locationColumn
@@ -108,10 +108,11 @@ struct StockImportCommand: ParsableCommand {
             duplicates ?? .refuse, skipInvalid, decimalMark
         )
         do {
-            return try StockCSV(
-                validRowsOf: SettingsFile.contents(path: file == "-" ? "/dev/stdin" : file, mebibytes: 256),
-                options: options
-            )
+            // A pipe may wait for a prompt on the terminal, which the progress would erase.
+            let bytes: [UInt8] = try SettingsFile.contents(path: file == "-" ? "/dev/stdin" : file, mebibytes: 256)
+            return try waitForResult { [options] in
+                try await progress.during("reading the rows") { try StockCSV(validRowsOf: bytes, options: options) }
+            }
         } catch {
             throw refusal(["\(error)"])
         }
@@ -134,24 +135,28 @@ struct StockImportCommand: ParsableCommand {
     }
 
     /// A file with invalid rows is still checked against the store, so that one error names all that it needs.
-    private func apply(_ table: StockCSV, to inventory: Inventory) async throws -> StockImport {
+    private func apply(_ table: StockCSV, to inventory: Inventory, _ progress: ProgressLine) async throws -> StockImport
+    {
         if table.usesDefaultLocation, let other = try await inventory.location(otherThan: StockCSV.defaultLocation) {
             let problem: String =
                 "it names no location, and the store has \(other): pass --at LOCATION or --location-column NAME"
             throw refusal(table.refusal + [problem])
         }
-        let (progress, isValid): (ProgressLine, Bool) = (ProgressLine(common.command.output), table.refusal.isEmpty)
-        defer { progress.show(nil) }
+        let isValid: Bool = table.refusal.isEmpty
         do {
             let key: IdempotencyKey? = key.map { IdempotencyKey($0, created: Date()) }
-            let summary: StockImport = try await inventory.importQuantities(
-                table.quantities,
-                key: key,
-                newLocations: newLocation,
-                allowsSimilarSKUs: allowSimilarSkus,
-                isDryRun: dryRun || !isValid
+            let summary: StockImport = try await progress.during(
+                "comparing \(table.quantities.count) rows with the stock"
             ) {
-                progress.show("\($0) of \(table.quantities.count) rows")
+                try await inventory.importQuantities(
+                    table.quantities,
+                    key: key,
+                    newLocations: newLocation,
+                    allowsSimilarSKUs: allowSimilarSkus,
+                    isDryRun: dryRun || !isValid
+                ) {
+                    progress.show("imported \($0) of \(table.quantities.count) rows")
+                }
             }
             if isValid { return summary }
         } catch let error as StockError where !isValid || !error.reasons.isEmpty {
@@ -162,9 +167,12 @@ struct StockImportCommand: ParsableCommand {
     }
 
     func run() throws {
-        let (table, reporter): (StockCSV, Reporter) = (try read(), common.command.output.reporter(resource: nil))
+        let (progress, reporter): (ProgressLine, Reporter) = (
+            ProgressLine(common.command.output), common.command.output.reporter(resource: nil)
+        )
+        let table: StockCSV = try read(progress)
         try common.run { stock in
-            let summary: StockImport = try await stock.use { try await apply(table, to: $0) }
+            let summary: StockImport = try await stock.use { try await apply(table, to: $0, progress) }
             let warnings: [String] = table.warnings + summary.warnings
             for warning in warnings.prefix(20) { reporter.report(.warning(warning)) }
             if warnings.count > 20 { reporter.report(.warning("\(warnings.count - 20) more; --json lists all")) }

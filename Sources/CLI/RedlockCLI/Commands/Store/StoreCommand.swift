@@ -66,7 +66,11 @@ struct StoreCommand: ParsableCommand {
                 if printsSQL, !printsJSON, migrations.count(where: \.isPending) > 1 {
                     throw UsageError("--print writes the script of one database: name its modules, or pass --store")
                 }
-                if !printsSQL, !check { for index in migrations.indices { try await migrations[index].apply() } }
+                if !printsSQL, !check {
+                    try await ProgressLine(command.output).during("migrating the tables") {
+                        for index in migrations.indices { try await migrations[index].apply() }
+                    }
+                }
                 try StandardOutput.writeResult(
                     printsJSON
                         ? JSONObject(["stores": migrations.map(\.json)]).jsonText

@@ -161,7 +161,7 @@ extension LockEngine {
 
 extension String {
     /// Whether the text, as a pattern of Redis, may match others than itself.
-    fileprivate var hasWildcards: Bool {
+    var hasWildcards: Bool {
         utf8.contains { "*?[\\".utf8.contains($0) }
     }
 }

@@ -6,23 +6,32 @@ import RedisTransport
 
 /// One look at a lock on every node.
 final class ReadExchange: ScriptReplyReceiver {
-    private struct Reading {
-        let value: [UInt8]
-        let remainingMilliseconds: Int64?
-
+    /// The value of a key, parsed once however many nodes have it.
+    private final class Value {
+        let bytes: [UInt8]
         /// The same for an owner token and its spare token: together they make a quorum, as they do for the holder.
         let owner: [UInt8]
+        lazy var holder: LockStatus.Holder = LockStatus.Holder(
+            ownerToken: String(decoding: bytes, as: UTF8.self),
+            remaining: nil
+        )
 
-        init(value: [UInt8], remainingMilliseconds: Int64?) {
-            self.value = value
-            self.remainingMilliseconds = remainingMilliseconds
-            let spare = OwnerToken.spare(of: value)
-            owner = spare.lexicographicallyPrecedes(value) ? spare : value
+        init(_ bytes: [UInt8]) {
+            let spare = OwnerToken.spare(of: bytes)
+            (self.bytes, owner) = (bytes, spare.lexicographicallyPrecedes(bytes) ? spare : bytes)
         }
     }
 
-    /// The bucket of the lock on each node.
-    private var lastTokens: [Int: FencingToken] = [:]
+    private struct Reading {
+        let node: Int
+        let value: Value
+        let remainingMilliseconds: Int64?
+
+        var holder: LockStatus.Holder { value.holder.with(remaining: remainingMilliseconds.map { .milliseconds($0) }) }
+    }
+
+    /// The highest bucket of the lock on any node.
+    private var lastToken: FencingToken?
     private var holderTokens: [Int: FencingToken] = [:]
     /// How many clients wait on the node that knows of most.
     private var waitingClients: Int?
@@ -30,9 +39,9 @@ final class ReadExchange: ScriptReplyReceiver {
     private let lock: LockKind
     private let access: NodeAccess
     private var context: EngineContext { access.context }
-    private var readings: [Int: Reading] = [:]
+    private var readings: [Reading] = []
     /// The readers that each node reports: owner tokens and remaining lives.
-    private var shares: [Int: [Reading]] = [:]
+    private var shares: [Reading] = []
     private var problems: [Int: String] = [:]
     /// The nodes that have something else in place of the lock.
     private var foreign: NodeSet = []
@@ -78,15 +87,15 @@ final class ReadExchange: ScriptReplyReceiver {
         guard case .array(let elements) = reply, elements.count == 6, let milliseconds = elements[1].integer else {
             return failed(access.problem(denials[node] ?? reply, of: node), at: node)
         }
-        holderTokens[node] = elements[5].integer.map(FencingToken.init)
+        if let token = elements[5].integer { holderTokens[node] = FencingToken(rawValue: token) }
         if let counter = elements[2].integer {
-            lastTokens[node] = FencingToken(rawValue: counter)
+            lastToken = FencingToken(rawValue: max(counter, lastToken?.rawValue ?? .min))
         } else if elements[2] != .null {
             nodesWithBadCounter.insert(node)
         }
         if let waiting = elements[3].integer { waitingClients = max(waitingClients ?? 0, Int(waiting)) }
         if case .bulkString(let value) = elements[0] {
-            readings[node] = Reading(value: value, remainingMilliseconds: milliseconds < 0 ? nil : milliseconds)
+            readings.append(Self.reading(of: value, milliseconds, at: node, among: readings))
         }
         noteShares(elements[4].array ?? [], at: node)
         settle(node)
@@ -96,11 +105,16 @@ final class ReadExchange: ScriptReplyReceiver {
     private func noteShares(_ elements: [RESPValue], at node: Int) {
         for place in stride(from: 0, to: elements.count - 1, by: 2) {
             guard case .bulkString(let value) = elements[place] else { continue }
-            shares[node, default: []].append(
-                // A share without an end, or with an end beyond all numbers, was written by another program.
-                Reading(value: value, remainingMilliseconds: elements[place + 1].integer.flatMap { $0 < 0 ? nil : $0 })
-            )
+            shares.append(Self.reading(of: value, elements[place + 1].integer, at: node, among: shares))
         }
+    }
+
+    /// A key or share without an end, or with an end beyond all numbers, was written by another program.
+    private static func reading(of bytes: [UInt8], _ milliseconds: Int64?, at node: Int, among known: [Reading])
+        -> Reading
+    {
+        let value: Value = known.first { $0.value.bytes == bytes }?.value ?? Value(bytes)
+        return Reading(node: node, value: value, remainingMilliseconds: milliseconds.flatMap { $0 < 0 ? nil : $0 })
     }
 
     func failed(_ failure: NodeFailure, at node: Int) {
@@ -128,42 +142,47 @@ final class ReadExchange: ScriptReplyReceiver {
 
     private func status() -> LockStatus {
         for node in open { problems[node] = "no response in time" }
-        var ownerNumbers: [[UInt8]: Int] = [:]
+        var owners: [[UInt8]] = []
         var nodes: [LockStatus.Node] = []
         for node in context.nodeNames.indices {
             let state: LockStatus.NodeState
-            if let reading = readings[node] {
-                let number = ownerNumbers[reading.owner] ?? ownerNumbers.count + 1
-                ownerNumbers[reading.owner] = number
-                state = .held(Self.holder(reading.value, reading.remainingMilliseconds), ownerNumber: number)
+            if let reading = readings.first(where: { $0.node == node }) {
+                let index: Int = owners.firstIndex(of: reading.value.owner) ?? owners.count
+                if index == owners.count { owners.append(reading.value.owner) }
+                state = .held(reading.holder, ownerNumber: index + 1)
             } else if foreign.contains(node) {
                 state = .notALock
             } else if let problem = problems[node] {
                 state = .unavailable(reason: problem.printable())
-            } else if let shares = shares[node] {
-                state = .shared(holderCount: shares.count)
+            } else if case let count = shares.count(where: { $0.node == node }), count > 0 {
+                state = .shared(holderCount: count)
             } else {
                 state = .free
             }
             nodes.append(LockStatus.Node(name: context.nodeNames[node], state: state))
         }
-        let owner = ownersOfQuorum(readings.values.map { [$0] }).first
-        let holdingNodes = readings.filter { $0.value.owner == owner?.value }.keys
-        let counters = holdingNodes.compactMap { holderTokens[$0] }
+        let owner = ownersOfQuorum(readings).first
+        let counters = readings.compactMap { $0.value.owner == owner?.value.owner ? holderTokens[$0.node] : nil }
         // A quorum has confirmed the grant. A node that voted after that may count higher.
         let confirmed = counters.first { counter in counters.count { $0 == counter } >= context.quorum.votesNeeded }
         return LockStatus(
             resource: lock.resource,
             slot: lock.slotNumber,
             nodes: nodes,
-            holder: owner.map(Self.holder),
-            sharers: ownersOfQuorum(Array(shares.values)).map(Self.holder),
-            lastFencingToken: lastTokens.values.max(),
+            holder: owner?.holder,
+            sharers: ownersOfQuorum(shares).map(\.holder),
+            lastFencingToken: lastToken,
             holderFencingToken: confirmed ?? counters.max(),
             waitingClients: waitingClients,
-            ownerTokens: Self.ownerTokens(readings.values),
-            sharerTokens: Self.ownerTokens(shares.values.joined()),
-            ownerMarks: ownerNumbers.sorted { $0.value < $1.value }.map(\.key.hashValue),
+            ownerTokens: Self.ownerTokens(readings),
+            sharerTokens: Self.ownerTokens(shares),
+            ownerMarks: owners.map {
+                $0.withUnsafeBytes { bytes in
+                    var hasher: Hasher = Hasher()
+                    hasher.combine(bytes: bytes)
+                    return hasher.finalize()
+                }
+            },
             isQuorumReachable: !context.quorum.settled.isBlocked(by: NodeSet(problems.keys)),
             counterProblem: nodesWithBadCounter.count > context.quorum.nodesThatMayFail
                 ? context.profile.foreignTokensProblem : nil
@@ -171,35 +190,33 @@ final class ReadExchange: ScriptReplyReceiver {
     }
 
     /// The owners that a quorum shows; one holds as long as a quorum does, so the Q-th longest life counts.
-    private func ownersOfQuorum(_ readingsOfNodes: [[Reading]]) -> [Reading] {
+    private func ownersOfQuorum(_ readings: [Reading]) -> [Reading] {
         let votesNeeded = context.quorum.votesNeeded
-        // A node may have a share under both tokens of its owner, and counts once.
-        let readings = readingsOfNodes.flatMap { Dictionary(grouping: $0, by: \.owner).values.map { $0[0] } }
-        let groups = Dictionary(grouping: readings, by: \.owner).filter { $0.value.count >= votesNeeded }
-        return groups.sorted { $0.key.lexicographicallyPrecedes($1.key) }.map { value, group in
-            let lives = group.compactMap(\.remainingMilliseconds).sorted(by: >)
-            return Reading(
-                value: value,
-                remainingMilliseconds: lives.count >= votesNeeded ? lives[votesNeeded - 1] : nil
-            )
+        var (rest, owners): (ArraySlice<Reading>, [Reading]) = (
+            readings.sorted { $0.value.owner.lexicographicallyPrecedes($1.value.owner) }[...], []
+        )
+        while let first = rest.first {
+            let group: ArraySlice<Reading> = rest.prefix { $0.value.owner == first.value.owner }
+            rest = rest[group.endIndex...]
+            // A node may have a share under both tokens of its owner, and counts once.
+            var (nodes, lives): (NodeSet, [Int64]) = ([], [])
+            for reading in group where !nodes.contains(reading.node) {
+                nodes.insert(reading.node)
+                if let life = reading.remainingMilliseconds { lives.append(life) }
+            }
+            guard nodes.count >= votesNeeded else { continue }
+            let life: Int64? = lives.count >= votesNeeded ? lives.sorted(by: >)[votesNeeded - 1] : nil
+            owners.append(Reading(node: first.node, value: first.value, remainingMilliseconds: life))
         }
+        return owners
     }
 
     /// Each once, in an order that is the same for every look.
-    private static func ownerTokens(_ readings: some Sequence<Reading>) -> [OwnerToken] {
-        Set(readings.map(\.value)).sorted { $0.lexicographicallyPrecedes($1) }.compactMap {
-            String(validating: $0, as: UTF8.self).flatMap(OwnerToken.init(secretText:))
+    private static func ownerTokens(_ readings: [Reading]) -> [OwnerToken] {
+        var values: [Value] = []
+        for reading in readings where !values.contains(where: { $0 === reading.value }) { values.append(reading.value) }
+        return values.sorted { $0.bytes.lexicographicallyPrecedes($1.bytes) }.compactMap {
+            String(validating: $0.bytes, as: UTF8.self).flatMap(OwnerToken.init(secretText:))
         }
-    }
-
-    private static func holder(_ reading: Reading) -> LockStatus.Holder {
-        holder(reading.value, reading.remainingMilliseconds)
-    }
-
-    private static func holder(_ value: [UInt8], _ milliseconds: Int64?) -> LockStatus.Holder {
-        LockStatus.Holder(
-            ownerToken: String(decoding: value, as: UTF8.self),
-            remaining: milliseconds.map { .milliseconds($0) }
-        )
     }
 }
