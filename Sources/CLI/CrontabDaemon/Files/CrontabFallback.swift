@@ -71,7 +71,7 @@ struct CrontabFallback {
 
     /// The lines of rejected files, except those that are gone from the text and are commented out or may have moved to a valid file.
     func retained(_ lines: [CrontabLine], rejectedBefore: [CrontabFile]) -> [CrontabLine] {
-        guard !keeping.isEmpty else { return [] }
+        guard !keeping.isEmpty, !lines.isEmpty else { return [] }
         let texts: [String: Text] = Dictionary(grouping: keeping, by: \.path)
             .merging(Dictionary(grouping: keeping) { Self.parent(of: $0.path) }) { file, _ in file }.mapValues(
                 Text.init
