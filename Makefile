@@ -164,13 +164,14 @@ bench.session = $(call measure,sessions --peers Tests/Benchmarks/Peers/session-p
 bench.saga = $(call measure,sagas --peers Tests/Benchmarks/Peers/saga-peers $(BENCH_OPTIONS)) && $(call measure,waiting-sagas)
 $(foreach name,stock pool,$(eval bench.$(name) = $$(call measure,$(name) $$(BENCH_OPTIONS))))
 $(foreach name,instructions timetables,$(eval bench.$(name) = $$(call measure,$(name))))
-$(foreach name,acknowledged cluster crontab scale,$(eval bench.$(name) = Tests/Benchmarks/$(name).py $$(COMMAND)))
+$(foreach name,acknowledged claims cluster crontab scale,$(eval bench.$(name) = Tests/Benchmarks/$(name).py $$(COMMAND)))
 
 # The entry of the current target's table for NAME, or for the given default.
 entry = $(or $($@.$(or $(NAME),$(1))),$(error NAME must be one of: $(sort $(patsubst $@.%,%,$(filter $@.%,$(.VARIABLES))))))
 
 bench: ## Measures locks (a quarter of an hour; two minutes with SHORT=1), or the benchmark NAME; see docs/performance.md
 	@env -u REDLOCK_TOOLS $(MAKE) --no-print-directory $(if $(findstring .py,$(call entry,locks)),release,benchmarks)
+	@$(if $(filter scale,$(NAME)),env -u REDLOCK_TOOLS swift build $(RELEASE_FLAGS) --product ModuleCalls)
 	@$(call entry,locks)
 	@$(if $(NAME),,$(and $(CHECK),$(filter Linux,$(shell uname -s)),$(bench.instructions)))
 

@@ -333,6 +333,13 @@ let testPrograms: [Target] = [
             "TaskScheduling", logging,
         ]
     ),
+    executable(
+        "Tests/Benchmarks/ModuleCalls",
+        [
+            "FencedStorage", "InventoryManagement", "LeaderElection", "MicroservicesCoordination", "Redlock",
+            "ResourceAllocation", "SessionManagement", "TaskScheduling",
+        ]
+    ),
     executable("Tests/Support/FencedWriter", ["FencedStorage", "Redlock", grdb]),
 ]
 
