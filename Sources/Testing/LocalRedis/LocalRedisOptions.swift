@@ -2,88 +2,90 @@
 
 public import FoundationSubset
 
-/// How a set of private Redis servers is started.
+/// The options for starting a set of local Redis servers.
 public struct LocalRedisOptions: Sendable {
-    /// What a server remembers when it is killed (default: nothing).
+    /// The persistence mode, which determines whether data survives a restart; defaults to `.off`.
     public var persistence: LocalRedisPersistence = .off
-    /// Whether the servers end with this process (default: they do).
+    /// The lifetime of the servers relative to this process; defaults to `.boundToThisProcess`.
     public var lifetime: LocalRedisLifetime = .boundToThisProcess
-    /// Where the servers listen on 127.0.0.1 (default: any free ports).
+    /// The ports on 127.0.0.1 that the servers listen on; defaults to `.free`.
     public var ports: LocalRedisPorts = .free
-    /// Serves TLS, and nothing else, on the TCP port; the Unix socket stays plain.
+    /// The TLS settings for the TCP port; defaults to `nil`, which disables TLS.
+    ///
+    /// When set, the port accepts only TLS; the Unix socket stays unencrypted. Requires the `.independent` topology.
     public var tls: LocalRedisTLS?
-    /// Further lines of the configuration file of every server, as `redis.conf` spells them.
+    /// Additional `redis.conf` lines for every server except Sentinels; empty by default.
     ///
-    /// For example `requirepass ...`, `aclfile ...`, `maxmemory 64mb`. They reach the server by a file only its user can read.
+    /// For example, `requirepass ...` or `maxmemory 64mb`. They are written to a file that only its owner can read.
     public var extraConfiguration: [String] = []
-    /// Further environment variables of single servers, by their number (from 1): at every start, restarts included.
+    /// Additional environment variables for each server, keyed by its number (from 1); empty by default.
     ///
-    /// A server gets little of this process's environment otherwise; a variable that it gets anyway has the value given
-    /// here. They are kept in the set's own files, for processes that load the set.
+    /// They apply at every start, override the few inherited variables such as `PATH`, and are saved in the set's files
+    /// for processes that load the set.
     public var additionalEnvironment: [Int: [String: String]] = [:]
-    /// The root directory of the set; nil for a new one below the system's temporary directory.
+    /// The root directory of the set; defaults to `nil`, which creates a temporary directory.
     ///
-    /// The path must be short enough for Unix sockets (about 80 bytes).
+    /// The directory must be empty or absent, and its path short enough for Unix sockets (about 80 bytes).
     public var directory: String?
-    /// The program: a name looked up in PATH, or a path.
+    /// The server executable, as a path or a name to find in `PATH`; defaults to `redis-server`.
     public var executable = "redis-server"
-    /// How long each server may take until it answers.
+    /// The maximum time to wait for each server to respond after it starts; defaults to 15 seconds.
     public var startTimeout: Duration = .seconds(15)
 
-    /// How the servers relate to each other.
+    /// The replication topology of the servers; defaults to `.independent`.
     public var topology: LocalRedisTopology = .independent
 
     var isSentinel: Bool = false
 
-    /// Free ports, no persistence, bound to this process.
+    /// Creates the default options.
     public init() {}
 
-    /// Free ports, bound to this process, with the given persistence.
+    /// Creates the default options with the given persistence mode.
     public init(persistence: LocalRedisPersistence) {
         self.persistence = persistence
     }
 }
 
-/// What a server remembers when it is killed.
+/// The persistence mode of a local server.
 @nonexhaustive(warn) public enum LocalRedisPersistence: String, Sendable, Codable, CaseIterable {
-    /// Nothing is written: a restart is empty.
+    /// No persistence, so a restarted server is empty.
     case off = "none"
-    /// An append-only file, synchronised before every answer: whatever was answered survives.
+    /// An append-only file synced before every reply, so acknowledged writes and the node's vote survive a restart.
     case appendOnlyAlways
 }
 
-/// How long servers live.
+/// The lifetime of local servers relative to the process that starts them.
 @nonexhaustive(warn) public enum LocalRedisLifetime: Sendable {
-    /// The servers end with the process that started them, on Linux also when it is killed with KILL.
-    /// On macOS, which has no parent-death signal, they then stay behind.
+    /// The servers exit with the process that started them.
+    ///
+    /// On Linux, this holds even after `SIGKILL`. On macOS, which has no parent-death signal, they then keep running.
     case boundToThisProcess
-    /// The servers lead sessions of their own and stay until a process stops them (`LocalRedisSet.load(directory:)`).
+    /// The servers run in their own sessions until stopped; find them again with ``LocalRedisSet/load(directory:)``.
     case detached
 }
 
-/// Where servers listen on 127.0.0.1.
+/// The choice of ports on 127.0.0.1 for local servers.
 @nonexhaustive(warn) public enum LocalRedisPorts: Sendable {
-    /// Any free ports. They are taken below the range from which systems choose the ports of outgoing connections:
-    /// otherwise a client that reconnects to a killed server could take the server's own port, and talk to itself.
+    /// Any free ports below the ephemeral range, so that a reconnecting client cannot take a killed server's port.
     case free
-    /// Consecutive ports from this one on; where one is taken, any free port in its place.
+    /// Consecutive ports from the given port, with any free port replacing a port that is in use.
     case preferred(startingAt: Int)
-    /// Exactly these, one for each server; an error if one is taken.
+    /// Exactly these ports, one per server; starting fails with `portTaken` if any is in use.
     case exactly([Int])
 }
 
-/// Files for TLS, all PEM.
+/// The TLS settings of a local server, with all files in PEM format.
 public struct LocalRedisTLS: Sendable, Codable {
-    /// The server's certificate.
+    /// The path of the server's certificate.
     public var certificateFile: String
-    /// The server's private key.
+    /// The path of the server's private key.
     public var keyFile: String
-    /// The authorities that client certificates are checked against.
+    /// The path of the CA certificates that verify client certificates.
     public var certificateAuthorityFile: String
-    /// Whether a client must show a certificate.
+    /// Whether clients must present a certificate; defaults to `false`.
     public var requiresClientCertificate: Bool
 
-    /// Certificate, key and authority, with or without client certificates.
+    /// Creates TLS settings from PEM files.
     public init(
         certificateFile: String,
         keyFile: String,
@@ -97,32 +99,32 @@ public struct LocalRedisTLS: Sendable, Codable {
     }
 }
 
-/// Why a local server or set could not do what was asked.
+/// An error from a local Redis server or set.
 public struct LocalRedisError: LocalizedError, CustomStringConvertible {
     /// The same text as the description.
     public var errorDescription: String? { description }
 
     /// The kind of failure.
     @nonexhaustive(warn) public enum Code: Sendable {
-        /// The program redis-server was not found.
+        /// The server executable was not found.
         case notInstalled
-        /// A server did not come up, or not in time.
+        /// A server failed to start, or a start or failover timed out.
         case notStarted
-        /// A port that was asked for is taken.
+        /// A requested port is in use.
         case portTaken
         /// A directory cannot be used, or holds no set.
         case directory
-        /// An option or argument makes no sense.
+        /// An option or argument is invalid.
         case invalidArgument
         /// The server is not running, or not in the state the operation needs.
         case notRunning
-        /// A server answered a command with an error, or did not answer.
+        /// A server returned an error reply, or did not respond.
         case command
     }
 
     /// The kind of failure.
     public let code: Code
-    /// What happened, to which thing, and what to do.
+    /// A description of the failure.
     public let description: String
 
     init(_ code: Code, _ description: String) {

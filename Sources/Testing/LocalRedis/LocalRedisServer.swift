@@ -2,25 +2,25 @@
 import Foundation
 import Synchronization
 
-/// One private redis-server process on 127.0.0.1, with a directory of its own.
+/// A private `redis-server` process on 127.0.0.1, with its own directory.
 ///
-/// Operations on different servers may overlap; those that start or end the same server are to follow one another.
+/// Operations on different servers can run concurrently. Do not start or stop the same server concurrently.
 public final class LocalRedisServer: Sendable {
-    /// What a server is doing.
+    /// The state of a server's process.
     @nonexhaustive(warn) public enum State: String, Sendable {
-        /// The process runs.
+        /// The process is running.
         case running
-        /// The process is stopped (STOP): connections stay open, nothing answers.
+        /// The process is suspended by `SIGSTOP`; connections stay open, but it does not respond.
         case paused
         /// There is no process.
         case dead
     }
 
-    /// What a restarted server finds of its data.
+    /// The treatment of a server's data on restart.
     @nonexhaustive(warn) public enum Data: Sendable {
-        /// What its persistence kept.
+        /// Keeps the data that the server persisted.
         case kept
-        /// Nothing, as after a lost disk.
+        /// Deletes the data, as after a lost disk.
         case emptied
     }
 
@@ -30,7 +30,7 @@ public final class LocalRedisServer: Sendable {
         var startedAt: Date?
     }
 
-    /// The place in its set, from 1.
+    /// The server's position in its set, starting at 1.
     public let number: Int
     let files: ServerFiles
     let options: LocalRedisOptions
@@ -64,15 +64,15 @@ public final class LocalRedisServer: Sendable {
     public var directory: String { files.directory }
     /// The TCP port on 127.0.0.1; it stays the same over restarts.
     public var port: Int { current.withLock { $0.port } }
-    /// `redis://127.0.0.1:PORT`, or `rediss://` with TLS; without any password.
+    /// The server's URL, without a password: `redis://127.0.0.1:PORT`, or `rediss://` with TLS.
     public var url: String { "\(options.tls == nil ? "redis" : "rediss")://127.0.0.1:\(port)" }
-    /// The Unix socket, on which the server listens too.
+    /// The path of the Unix socket on which the server also listens.
     public var unixSocketPath: String { files.socket }
-    /// `redis+unix://` and the percent-encoded path of the socket.
+    /// The `redis+unix://` URL of the socket, with a percent-encoded path.
     public var unixSocketURL: String {
         "redis+unix://\(percentEncodedPath(files.socket))"
     }
-    /// Whether it runs, is paused, or is dead; looked up now.
+    /// The current state of the process.
     public var state: State {
         switch process?.condition {
         case .running: .running
@@ -80,57 +80,57 @@ public final class LocalRedisServer: Sendable {
         case .dead, nil: .dead
         }
     }
-    /// Whether there is a process, paused or not.
+    /// Whether the process exists, even if it is paused.
     public var isRunning: Bool { state != .dead }
-    /// The process id, while there is a process.
+    /// The process ID, or `nil` if the server is dead.
     public var pid: Int32? {
         guard let process, process.condition != .dead else { return nil }
         return process.identity.pid
     }
-    /// How long the process has been there, by the wall clock; nil while it is dead.
+    /// The wall-clock time since the process started, or `nil` if the server is dead.
     public var uptime: Duration? {
         guard isRunning, let startedAt = current.withLock({ $0.startedAt }) else { return nil }
         return .seconds(Date().timeIntervalSince(startedAt))
     }
-    /// The end of the server's log, a few lines.
+    /// The last few lines of the server's log.
     public var logTail: String { ServerFiles.tail(of: files.logText(fromByte: 0)) }
 
     private var process: ServerProcess? { current.withLock { $0.process } }
 
     // MARK: What can be done to it
 
-    /// Starts the server, if it is dead, and returns when it answers.
+    /// Starts the server if it is dead, and waits until it responds.
     ///
-    /// - Throws: `LocalRedisError` with the end of the server's log when it does not come up, or `CancellationError`;
-    ///   no process is left then.
+    /// - Throws: ``LocalRedisError``, with the end of the log if the server exits or times out, or `CancellationError`.
+    ///   No process is left running.
     public func start() async throws {
         guard state == .dead else { return }
         try await launch(port: port)
     }
 
-    /// Ends the process as a crash does (KILL) and returns when it is gone.
+    /// Simulates a crash with `SIGKILL`, and waits for the process to exit.
     ///
-    /// A child that saves its data is killed with it.
+    /// Any child process that is saving data is killed too.
     public func kill() async {
         guard let process, process.killWithChildren() else { return }
         _ = await process.hasEnded(within: .seconds(30))
     }
 
-    /// Stops the process (STOP), so that its connections stay open and nothing answers; returns when it stands still.
+    /// Simulates a hang with `SIGSTOP`, so that connections stay open but the server does not respond.
     ///
-    /// - Throws: `LocalRedisError` if it is not running.
+    /// - Throws: ``LocalRedisError`` if the server is dead, or is not suspended within 10 seconds.
     public func pause() async throws {
         try await change(with: SIGSTOP, until: .paused)
     }
 
-    /// Lets a paused process go on (CONT).
+    /// Resumes a paused server with `SIGCONT`.
     ///
-    /// - Throws: `LocalRedisError` if it is not running.
+    /// - Throws: ``LocalRedisError`` if the server is dead, or does not resume within 10 seconds.
     public func resume() async throws {
         try await change(with: SIGCONT, until: .running)
     }
 
-    /// Asks the process to end (TERM), ends it by KILL if it has not after the time, and returns when it is gone.
+    /// Stops the server with `SIGTERM`, or `SIGKILL` after `limit` (5 seconds by default), and waits for it to exit.
     public func stop(within limit: Duration = .seconds(5)) async {
         guard let process, process.signal(SIGTERM) else { return }
         process.signal(SIGCONT)  // a paused process takes TERM only when it goes on
@@ -138,19 +138,19 @@ public final class LocalRedisServer: Sendable {
         await kill()
     }
 
-    /// Stops the server if it runs, and starts it in the same directory and on the same port.
+    /// Restarts the server in the same directory and on the same port, keeping its persisted data by default.
     ///
-    /// - Throws: as `start()`.
+    /// - Throws: The same errors as ``start()``, or an error if the data cannot be deleted.
     public func restart(_ data: Data = .kept) async throws {
         await stop()
         if data == .emptied { try files.removeData() }
         try await start()
     }
 
-    /// Sends one command over the Unix socket, on a connection of its own.
+    /// Sends a command over a new connection to the server's Unix socket.
     ///
-    /// - Returns: a simple or bulk string or a number as text, an array as lines, nil for a null reply.
-    /// - Throws: `LocalRedisError` with the server's error reply, or when it does not answer in time.
+    /// - Returns: A string or integer reply as text, an array as lines, or `nil` for a null reply.
+    /// - Throws: ``LocalRedisError`` for an error reply, or if none arrives within `timeout` (5 seconds by default).
     @discardableResult
     public func send(_ arguments: String..., timeout: Duration = .seconds(5)) async throws -> String? {
         try await send(arguments, timeout: timeout)

@@ -12,7 +12,7 @@ extension LocalRedisSet {
             + seeds.dropFirst().map { "addr=\($0)" }.joined(separator: "&")
     }
 
-    /// The running servers that are primaries now.
+    /// Returns the running servers that are currently primaries.
     public func primaries() async -> [LocalRedisServer] {
         var primaries: [LocalRedisServer] = []
         for server in dataServers where await server.reports("role:master", ["INFO", "replication"]) {

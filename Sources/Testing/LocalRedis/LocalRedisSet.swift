@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Foundation
 
-/// N private Redis servers, independent of one another, in one directory.
+/// A set of private `redis-server` processes that share a root directory.
 public final class LocalRedisSet: Sendable {
     /// What a later process needs to know of the set; the servers' own files hold the rest.
     private struct Description: Codable {
@@ -19,16 +19,16 @@ public final class LocalRedisSet: Sendable {
     private static let descriptionName = "redlock-local.json"
     private static let largestCount = 99
 
-    /// The root directory; each server has one of its own in it.
+    /// The root directory, which contains a subdirectory for each server.
     public let directory: String
     /// The servers, in order; `servers[0].number` is 1.
     public let servers: [LocalRedisServer]
-    /// What the servers remember when they are killed.
+    /// The persistence mode of the servers.
     public let persistence: LocalRedisPersistence
-    /// The server program: a name looked up in PATH, or a path.
+    /// The server executable, as a path or a name to find in `PATH`.
     public let executable: String
 
-    /// How the servers relate to each other.
+    /// The replication topology of the servers.
     public let topology: LocalRedisTopology
 
     private init(directory: String, servers: [LocalRedisServer], options: LocalRedisOptions) {
@@ -39,16 +39,19 @@ public final class LocalRedisSet: Sendable {
         self.topology = options.topology
     }
 
-    /// The server at the place, counted from 0 as `servers` is.
+    /// The server at a zero-based index.
     public subscript(index: Int) -> LocalRedisServer { servers[index] }
-    /// The URL of every server, in order.
+    /// The node URLs for a client: one per independent server, or a single URL for a Sentinel group or cluster.
     public var urls: [String] { topology == .independent ? servers.map(\.url) : [replicatedURL] }
 
     // MARK: Beginning
 
-    /// Starts N servers, all at once, and returns when all answer.
+    /// Starts a set of servers concurrently, and waits until all of them respond.
     ///
-    /// - Throws: `LocalRedisError`, or `CancellationError`; then no process and no directory of ours is left.
+    /// `count` is 1 to 99 for independent servers, and 3 to 16 for a Sentinel group's data servers or a cluster's
+    /// shards.
+    ///
+    /// - Throws: ``LocalRedisError`` or `CancellationError`, after removing the set's processes and files.
     public static func start(
         nodes count: Int,
         options: LocalRedisOptions = LocalRedisOptions()
@@ -110,9 +113,9 @@ public final class LocalRedisSet: Sendable {
         }
     }
 
-    /// Starts every dead server of the set again, with its data.
+    /// Starts every dead server of the set with its persisted data.
     ///
-    /// - Throws: as `LocalRedisServer.start()`; servers that did come up stay up.
+    /// - Throws: The same errors as ``LocalRedisServer/start()``. Servers that did start keep running.
     public func startAll() async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
             for server in servers { group.addTask { try await server.start() } }
@@ -123,14 +126,14 @@ public final class LocalRedisSet: Sendable {
 
     // MARK: Finding again
 
-    /// Whether the directory holds a set, or may: this user may not be allowed to look.
+    /// Returns whether a directory contains a set; also returns `true` if permission to check is denied.
     public static func exists(in directory: String) -> Bool {
         access("\(directory)/\(descriptionName)", F_OK) == 0 || errno == EACCES
     }
 
-    /// The set in the directory, which this or another process started.
+    /// Loads the set that this or another process started in a directory.
     ///
-    /// - Throws: `LocalRedisError` if there is none, or its files are damaged.
+    /// - Throws: ``LocalRedisError`` if there is no set, or its files are unreadable or damaged.
     public static func load(directory: String) throws -> LocalRedisSet {
         guard let data = FileManager.default.contents(atPath: "\(directory)/\(descriptionName)") else {
             throw LocalRedisError(
@@ -164,7 +167,7 @@ public final class LocalRedisSet: Sendable {
 
     // MARK: Ending
 
-    /// Stops every server (TERM, then KILL); files and data stay.
+    /// Stops every server with `SIGTERM`, or `SIGKILL` after 5 seconds, and keeps the files and data.
     public func stop() async {
         await forEachServer { await $0.stop() }
     }

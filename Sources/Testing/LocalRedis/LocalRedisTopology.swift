@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// How local servers relate to each other; replicated ones detect a failure within about a second.
+/// The replication topology of a set of local servers.
+///
+/// Replicated topologies treat a server as failed after 1.5 seconds without a response.
 @nonexhaustive public enum LocalRedisTopology: String, Sendable, Codable, CaseIterable {
-    /// Each server is a node.
+    /// Independent servers, each of which is a lock node.
     case independent
-    /// One node: a primary and its replicas, followed by three Sentinels that monitor them as `redlock`.
+    /// A single lock node: a primary and its replicas, followed by three Sentinels that monitor them as `redlock`.
     case sentinel
-    /// One node: the primaries of the shards, followed by a replica for each.
+    /// A single lock node: the primaries of the cluster's shards, followed by a replica for each.
     case cluster
 
     static let sentinelCount: Int = 3

@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Runs the body with N private Redis servers, and removes them and their files when it is over, however it ends.
+/// Runs a closure with private Redis servers, and removes them and their files when it returns or throws.
+///
+/// New servers start in quarantine; call `RedlockClient.enrolNewSet(nodes:)` to use them immediately.
 ///
 /// ```swift
 /// try await withLocalRedis(nodes: 5) { redis in
 ///     let client = try RedlockClient(nodes: redis.urls)
-///     try await redis[0].kill()
+///     await redis[0].kill()
 ///     ...
 /// }
 /// ```
-/// - Throws: what the body throws, or `LocalRedisError` if the servers cannot be started.
+/// - Throws: Any error from `body`, or ``LocalRedisError`` if the servers cannot be started or removed.
 public func withLocalRedis<Result>(
     nodes count: Int,
     options: LocalRedisOptions = LocalRedisOptions(),

@@ -5,7 +5,7 @@ import FoundationSubset
 public import RedlockSupport
 internal import Synchronization
 
-/// A database whose transactions fail where a test wants them to: for what a crash, a lost answer or a late commit leaves.
+/// A database wrapper that fails chosen transactions to simulate a crash, a lost response or a late commit.
 ///
 /// ```swift
 /// try await CrashPointStore.exhaust(
@@ -15,35 +15,36 @@ internal import Synchronization
 /// )
 /// ```
 ///
-/// Only writing transactions fail; reads always reach the database. The transactions of a scenario come one after the other.
+/// Only write transactions fail; reads always reach the database. Writes must be sequential.
 public final class CrashPointStore: SQLDatabase {
-    /// How a transaction fails.
+    /// The way in which a write transaction fails.
     @nonexhaustive(warn) public enum Fault: Hashable, Sendable, CaseIterable {
-        /// The database is not reached: the body does not run.
+        /// The transaction throws `unreachable` without running its body.
         case beforeBody
-        /// The connection ends behind the body: nothing of it stays.
+        /// The transaction runs its body, rolls back and throws `unreachable`.
         case beforeCommit
-        /// The transaction is committed, and its answer is lost: the outcome is unknown to the caller.
+        /// The transaction commits and then throws `outcomeUnknown`.
         case afterCommit
-        /// The answer is lost, and the transaction is committed later: those that read do not see it yet, and the next that
-        /// writes, or locks rows, waits for it.
+        /// The transaction throws `outcomeUnknown`, and commits just before the next write reaches the database.
+        ///
+        /// Reads do not see its changes until then.
         case lateCommit
     }
 
-    /// A fault of one transaction.
+    /// A fault injected into one write transaction.
     public struct CrashPoint: Hashable, Sendable, CustomStringConvertible {
-        /// Which of the writing transactions fails, from 1.
+        /// The number of the write transaction that fails, starting at 1.
         public let transaction: Int
-        /// How it fails.
+        /// The way in which the transaction fails.
         public let fault: Fault
 
-        /// A fault of one transaction.
+        /// Creates a crash point.
         public init(transaction: Int, fault: Fault) {
             self.transaction = transaction
             self.fault = fault
         }
 
-        /// The number of the transaction, and how it fails.
+        /// The transaction number and the fault, as text.
         public var description: String { "transaction \(transaction) \(fault)" }
     }
 
@@ -58,18 +59,18 @@ public final class CrashPointStore: SQLDatabase {
     private let observer: @Sendable (Int) -> Void
     private let state = Mutex(State())
 
-    /// That of the database.
+    /// The SQL dialect of the wrapped database.
     public var dialect: SQLDialect { database.dialect }
-    /// That of the database.
+    /// The fencing token table of the wrapped database.
     public var tokenTable: FencedTokenTable { database.tokenTable }
-    /// How many writing transactions have begun.
+    /// The number of write transactions started so far.
     public var transactionCount: Int { state.withLock { $0.transactionCount } }
 
-    /// A database that fails at some points.
+    /// Creates a store that fails at the given crash points, for example to replay a ``CrashPointViolation``.
     ///
     /// - Parameters:
-    ///   - database: the database underneath; nothing else may use it.
-    ///   - points: at most one for each transaction.
+    ///   - database: The database to wrap. Nothing else may use it.
+    ///   - points: The faults to inject. Only the first point for each transaction applies.
     public convenience init(_ database: any SQLDatabase, failingAt points: [CrashPoint]) {
         self.init(database, failingAt: points) { _ in }
     }
@@ -85,7 +86,7 @@ public final class CrashPointStore: SQLDatabase {
         faults = Dictionary(points.map { ($0.transaction, $0.fault) }) { first, _ in first }
     }
 
-    /// Runs the body in one transaction, or fails as it is to; see `SQLDatabase`.
+    /// Runs a closure in a transaction, injecting the fault configured for that transaction, if any.
     public func transaction<Value: Sendable>(
         _ access: SQLAccess,
         by deadline: TransactionDeadline?,
@@ -122,7 +123,7 @@ public final class CrashPointStore: SQLDatabase {
         throw StorageError(.outcomeUnknown, "a fault: no answer to the commit")
     }
 
-    /// Those of the database.
+    /// Returns the wrapped database's change notifications for a topic.
     public func changes(of topic: String) -> AsyncStream<Void> { database.changes(of: topic) }
 
     /// Commits what was given up by its callers; what fails now is undone, and there is no caller left to tell.
@@ -141,18 +142,18 @@ public final class CrashPointStore: SQLDatabase {
 // MARK: Every point
 
 extension CrashPointStore {
-    /// Runs a scenario once without a fault, then once for every transaction and every fault, and once for every pair of them.
+    /// Runs a scenario without faults, and then with every fault at every write transaction.
     ///
-    /// A scenario that throws is called again on the same database, as a process that was started again would do its work,
-    /// until it ends without an error.
+    /// A scenario that throws a `StorageError` runs again on the same database, as a restarted process would, for up to
+    /// eight attempts in total.
     ///
     /// - Parameters:
-    ///   - isInPairs: whether two faults in one run are tried as well; that takes the square of the time.
-    ///   - database: makes an empty database.
-    ///   - scenario: what is tried.
-    ///   - check: throws if what must be true is not, once the scenario is over.
-    /// - Returns: how many runs there were.
-    /// - Throws: ``CrashPointViolation`` with the points at which the check failed, or the scenario never ended.
+    ///   - isInPairs: Whether to also test every pair of faults, which takes quadratic time. Defaults to `true`.
+    ///   - database: Creates an empty database for each run.
+    ///   - scenario: The code under test. Its writes must be sequential.
+    ///   - check: Verifies the database after the scenario, and throws if an invariant is violated.
+    /// - Returns: The number of runs.
+    /// - Throws: ``CrashPointViolation`` for the first run in which the check fails or the scenario does not succeed.
     @discardableResult
     public static func exhaust(
         isInPairs: Bool = true,
@@ -206,14 +207,14 @@ extension CrashPointStore {
     }
 }
 
-/// What must be true is not, after faults at some points.
+/// An error that reports a scenario or check that failed under injected faults.
 public struct CrashPointViolation: DescribedError {
-    /// Where the faults were.
+    /// The faults injected in the failed run; empty if it failed without any.
     public let points: [CrashPointStore.CrashPoint]
-    /// What is wrong.
+    /// A description of the error that the scenario or check threw.
     public let problem: String
 
-    /// What is wrong, and after which faults.
+    /// The problem, followed by the crash points that led to it.
     public var description: String {
         let place = points.isEmpty ? "without a fault" : points.map(\.description).joined(separator: ", ")
         return "\(problem) (\(place))"

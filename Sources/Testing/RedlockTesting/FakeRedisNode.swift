@@ -3,12 +3,11 @@
 import PlatformLibc
 import Synchronization
 
-/// The memory and the manners of a healthy Redis server, as far as a lock client asks for them.
+/// An in-memory fake of a healthy Redis server that runs no Lua, and therefore grants no locks.
 ///
-/// It knows `PING`, `ECHO`, `AUTH`, `SELECT`, `CLIENT`, `QUIT`, `TIME`, `INFO`, `CONFIG GET`, `GET`, `SET` (with `NX`,
-/// `XX`, `PX`, `EX`), `DEL`, `EXISTS`, `PTTL`, `PEXPIRE`, `INCRBY`, `INCR`, `PUBLISH`, `FLUSHALL` and `SCRIPT LOAD`. It
-/// cannot run Lua: `EVAL` and `EVALSHA` (which answers `NOSCRIPT` until the script was loaded, as the real one does)
-/// answer what the given function makes of the script, or null.
+/// It supports `PING`, `ECHO`, `AUTH`, `SELECT`, `CLIENT`, `QUIT`, `TIME`, `INFO`, `CONFIG GET`, `GET`, `SET` (with
+/// `NX`, `XX`, `PX`, `EX`), `DEL`, `EXISTS`, `PTTL`, `PEXPIRE`, `INCRBY`, `INCR`, `PUBLISH`, `FLUSHALL` and `SCRIPT
+/// LOAD`. `EVAL` and `EVALSHA` return null; `EVALSHA` returns `NOSCRIPT` until the script is loaded.
 public final class FakeRedisNode: Sendable {
     /// The keys of the node; one whose time has come is not there.
     package struct Keyspace: Sendable {

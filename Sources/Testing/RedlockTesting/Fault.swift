@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Which way bytes travel through a ``FaultProxy``.
+/// The direction in which bytes travel through a ``FaultProxy``.
 public enum FaultDirection: Sendable, Hashable, CaseIterable {
     /// From the client to the server: commands.
     case toServer
@@ -12,54 +12,54 @@ public enum FaultDirection: Sendable, Hashable, CaseIterable {
     }
 }
 
-/// What a ``FaultProxy`` does with the bytes that travel in one direction.
+/// A network fault that a ``FaultProxy`` applies to one direction of traffic.
 ///
-/// A fault holds for every open connection and for those to come, until another one replaces it.
+/// A fault applies to all current and future connections until another replaces it.
 @nonexhaustive(warn) public enum Fault: Sendable, Hashable {
-    /// Everything passes at once: a healthy network. Bytes that an earlier fault held are released first, in order.
+    /// Forwards bytes immediately, starting with any that an earlier fault held.
     case pass
 
-    /// Everything arrives late by `duration` and a random part of `jitter`, in order: a slow or distant network.
+    /// Delays bytes by the duration plus a random amount up to `jitter` (zero by default), preserving their order.
     case delay(Duration, jitter: Duration = .zero)
 
-    /// Bytes and the end of the stream are held, and released in order when the fault changes: a route that is gone for
-    /// a while (TCP retransmits when it is back), a server that is stopped (`toClient`), a full switch. In one
-    /// direction only, it is a one-way partition: towards the client, the server executes a command and its reply does
-    /// not arrive.
+    /// Holds bytes and the end of the stream, and releases them in order when the fault changes.
     ///
-    /// The proxy keeps what it holds in memory and never pushes back on the sender.
+    /// This simulates a temporary partition or a paused server. With `.toClient` only, the server executes commands but
+    /// its replies do not arrive. The proxy buffers in memory and applies no backpressure.
     case stall
 
-    /// Bytes and the end of the stream vanish, the connection stays open: the half-open connection that a firewall or
-    /// address translator leaves when it forgets it, or a peer that lost power. Earlier held bytes vanish too.
-    /// What vanished does not come back, so a connection that lost bytes is out of step after ``pass``.
+    /// Discards bytes, including held ones, and the end of the stream, but keeps the connection open.
+    ///
+    /// This simulates a silent firewall or a peer that lost power. A connection that lost bytes stays out of sync after
+    /// ``pass``.
     case blackHole
 
-    /// `bytes` at a time arrive every `interval`, in order: a peer that keeps a per-read timeout alive for ever.
+    /// Forwards `bytes` bytes (one by default) every `interval`, like a peer that never trips a per-read timeout.
     case trickle(bytes: Int = 1, interval: Duration)
 
-    /// Lets this many further bytes of every connection pass, then closes the connection on both sides: a server that
-    /// dies in the middle of a reply. With zero, the connection closes when the first byte arrives: towards the client,
-    /// the command was executed and its whole reply is lost.
+    /// Forwards the given number of further bytes on each connection, and then closes both sides.
+    ///
+    /// With zero towards the client, the server executes the command and its entire reply is lost.
     case truncate(afterBytes: Int)
 
-    /// Ends the stream in this direction, the other one stays open: a peer that shut down its sending side. What was
-    /// held is sent before the end; what comes later is discarded. An open connection cannot be healed of it.
+    /// Forwards held bytes and then ends the stream in this direction, leaving the other direction open.
+    ///
+    /// Later bytes are discarded. Healing the proxy does not reopen the stream.
     case endOfStream
 
-    /// Every chunk arrives twice. Towards the client with one command under way, that is a surplus reply: a client sees
-    /// one if it shares a connection with a caller that gave up waiting.
+    /// Forwards every chunk twice, which a client with one command in flight sees as a surplus reply.
     case duplicate
 }
 
 extension FaultProxy {
-    /// What becomes of clients that connect.
+    /// The proxy's policy for new connections.
     @nonexhaustive(warn) public enum NewConnections: Sendable, Hashable {
-        /// They are accepted and connected to the server.
+        /// Accepts connections and forwards them to the server.
         case accepted
-        /// They are refused by the kernel (`ECONNREFUSED`): the server process is down. The port stays reserved.
+        /// Refuses connections with `ECONNREFUSED`, as if the server were down, while keeping the port reserved.
         case refused
-        /// They are accepted and closed at once: `maxclients` reached, or a load balancer without a server behind it.
+        /// Accepts and immediately closes connections, like a server at `maxclients` or a load balancer with no
+        /// backend.
         case closedAtOnce
     }
 
@@ -72,12 +72,12 @@ extension FaultProxy {
 
         let address: Address
 
-        /// A server at a host name or address, and a port.
+        /// Creates a TCP target; `host` must be an IP address or `localhost`, and defaults to 127.0.0.1.
         public init(host: String = "127.0.0.1", port: Int) {
             self.address = .tcp(host: host, port: port)
         }
 
-        /// A server at a Unix socket; clients still reach the proxy by TCP.
+        /// Creates a Unix socket target; clients still connect to the proxy over TCP.
         public init(unixSocketPath: String) {
             self.address = .unixSocket(path: unixSocketPath)
         }
@@ -91,30 +91,30 @@ extension FaultProxy {
         }
     }
 
-    /// What went through the proxy since its start.
+    /// The connection and byte counts of a proxy since it started.
     public struct Statistics: Sendable, Hashable, CustomStringConvertible {
-        /// What became of the bytes of one direction, over all connections.
+        /// The byte counts of one direction, summed over all connections.
         public struct Bytes: Sendable, Hashable, CustomStringConvertible {
             /// Bytes that the proxy read from the sender.
             public internal(set) var received = 0
             /// Bytes that the proxy wrote to the receiver, with duplicates and injections.
             public internal(set) var forwarded = 0
-            /// Bytes that the proxy keeps now.
+            /// Bytes that the proxy currently holds.
             public internal(set) var held = 0
             /// Bytes that will never arrive.
             public internal(set) var discarded = 0
 
-            /// All four, as text.
+            /// A textual representation of the counts.
             public var description: String {
                 "received \(received), forwarded \(forwarded), held \(held), discarded \(discarded)"
             }
         }
 
-        /// Clients that connected; those that the kernel refused are not seen.
+        /// The number of connections accepted, which excludes those that the kernel refused.
         public internal(set) var acceptedConnections = 0
-        /// Connections that are open now on at least one side.
+        /// The number of connections currently open on at least one side.
         public internal(set) var openConnections = 0
-        /// Clients that the proxy closed because it could not reach the server.
+        /// The number of client connections closed because the server was unreachable.
         public internal(set) var failedServerConnections = 0
         /// Bytes from clients to the server.
         public internal(set) var toServer = Bytes()
@@ -129,7 +129,7 @@ extension FaultProxy {
         package private(set) var roundTrips: Int = 0
         private var answered: Int = 0
 
-        /// All of it, on one line.
+        /// A one-line summary of the statistics.
         public var description: String {
             """
             connections accepted \(acceptedConnections), open \(openConnections), \

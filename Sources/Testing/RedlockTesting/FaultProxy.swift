@@ -4,7 +4,7 @@ import NIOCore
 import NIOPosix
 import RedlockSupport
 
-/// A TCP proxy on loopback in front of one server, whose faults can be changed while connections are open.
+/// A loopback TCP proxy that injects faults between clients and one server, even on open connections.
 ///
 /// ```swift
 /// try await withFaultProxy(target: .init(port: redis.port)) { proxy in
@@ -15,8 +15,8 @@ import RedlockSupport
 /// }
 /// ```
 ///
-/// Once a call that changes a fault has returned, every byte the proxy reads obeys it. Chunks follow the reads of the
-/// proxy, not the replies of the server. The proxy buffers without bound: it is for tests, not for load.
+/// A fault applies to every byte read after the call that sets it returns. Chunks correspond to the proxy's reads,
+/// not to the server's replies. The proxy buffers without limit, so do not use it for load tests.
 public actor FaultProxy {
     private let eventLoop: any EventLoop
     private let target: SocketAddress
@@ -30,27 +30,29 @@ public actor FaultProxy {
     private var connectionCount = 0
     private var isStopped = false
 
-    /// The loop that carries the connections is also the executor of the actor, so that both share one thread and a
-    /// change is in force when the call returns.
+    /// The actor's executor, which is the event loop of the connections.
     public nonisolated var unownedExecutor: UnownedSerialExecutor {
         eventLoop.executor.asUnownedSerialExecutor()
     }
 
-    /// The port on 127.0.0.1 where clients connect; the same for the life of the proxy.
+    /// The port on 127.0.0.1 that clients connect to, which never changes.
     public nonisolated var port: Int {
         reservation.port
     }
 
-    /// What went through the proxy so far.
+    /// A snapshot of the proxy's connection and byte counts.
     public nonisolated var statistics: Statistics {
         observed.value
     }
 
-    /// Starts a proxy in front of `target`; it has to be ended with ``stop()``, even when it is no longer referenced.
+    /// Starts a proxy in front of a server.
     ///
-    /// `seed` decides the jitter of delays. The target need not be reachable yet: the proxy connects to it for every
-    /// client, and closes the client if that fails. Throws `FaultProxyError`, or the error of the system if there
-    /// is no port to listen on.
+    /// Call ``stop()`` when you are done; releasing the proxy does not stop it.
+    ///
+    /// - Parameters:
+    ///   - target: The server, which need not be reachable yet. The proxy disconnects a client if it cannot reach it.
+    ///   - seed: The seed for the jitter of delays. Defaults to 0.
+    /// - Throws: ``FaultProxyError``, or the system error if the proxy cannot listen on a port.
     public static func start(target: Target, seed: UInt64 = 0) async throws -> FaultProxy {
         let proxy = try FaultProxy(target: target, seed: seed)
         do {
@@ -69,7 +71,7 @@ public actor FaultProxy {
         self.random = SeededRandom(seed: seed)
     }
 
-    /// Puts a fault in force for one direction of all connections, open and to come.
+    /// Applies a fault to one direction of all current and future connections.
     public func set(_ fault: Fault, direction: FaultDirection) {
         faults[direction] = fault
         for number in connections.keys.sorted() {
@@ -77,17 +79,18 @@ public actor FaultProxy {
         }
     }
 
-    /// Puts a fault in force for both directions of all connections, open and to come.
+    /// Applies a fault to both directions of all current and future connections.
     public func set(_ fault: Fault) {
         for direction in FaultDirection.allCases {
             set(fault, direction: direction)
         }
     }
 
-    /// Decides what becomes of clients that connect from now on; open connections stay.
+    /// Sets the policy for new connections, without affecting open ones.
     ///
-    /// Clients that the system accepted for the proxy, and that the proxy has not seen yet, are reset by `.refused`.
-    /// Throws `FaultProxyError.stopped`, or the error of the system if the port cannot be listened on again.
+    /// `.refused` resets connections that the kernel has accepted but the proxy has not yet seen.
+    ///
+    /// - Throws: ``FaultProxyError/stopped``, or the system error if the proxy cannot listen on its port again.
     public func setNewConnections(_ newConnections: NewConnections) async throws {
         self.newConnections = newConnections
         if newConnections == .refused {
@@ -99,10 +102,10 @@ public actor FaultProxy {
         }
     }
 
-    /// Closes all open connections on both sides, and returns when they are closed; what was held is lost.
+    /// Closes both sides of all open connections, discarding held bytes, and waits until they are closed.
     ///
-    /// With `reset`, clients and server see a reset (`ECONNRESET`), as from a peer whose host came back without
-    /// memory of the connection; otherwise the end of the stream, as from a process that died.
+    /// - Parameter reset: Whether peers see `ECONNRESET`, as after a host reboot. By default they see the end of the
+    ///   stream, as after a process exit.
     public func closeConnections(reset: Bool = false) async {
         let closing = connections.values.map(\.closed.futureResult)
         for number in connections.keys.sorted() {
@@ -113,25 +116,27 @@ public actor FaultProxy {
         }
     }
 
-    /// Takes the server away: new clients are refused (or as `newConnections` says), open connections are closed.
+    /// Simulates a server outage by closing open connections and, by default, refusing new ones.
     ///
-    /// Throws as ``setNewConnections(_:)``.
+    /// - Throws: The same errors as ``setNewConnections(_:)``.
     public func cut(newConnections: NewConnections = .refused, reset: Bool = false) async throws {
         try await setNewConnections(newConnections)
         await closeConnections(reset: reset)
     }
 
-    /// Ends all faults: bytes that were held are released in order, clients are accepted again.
+    /// Clears all faults, forwards held bytes in order, and accepts connections again.
     ///
-    /// Throws as ``setNewConnections(_:)``.
+    /// - Throws: The same errors as ``setNewConnections(_:)``.
     public func heal() async throws {
         set(.pass)
         try await setNewConnections(.accepted)
     }
 
-    /// Writes bytes into every established connection, at once and ahead of the held bytes; returns into how many.
+    /// Writes bytes to every established connection immediately, ahead of any held bytes.
     ///
-    /// Towards the client, this is a reply without a request.
+    /// In the default direction, towards the client, this simulates an unsolicited reply.
+    ///
+    /// - Returns: The number of connections written to.
     @discardableResult
     public func inject(_ bytes: [UInt8], direction: FaultDirection = .toClient) -> Int {
         var count = 0
@@ -144,9 +149,9 @@ public actor FaultProxy {
         return count
     }
 
-    /// Returns the first statistics that satisfy the condition, such as `{ $0.toClient.held >= 5 }`.
+    /// Waits until the statistics satisfy a condition, such as `{ $0.toClient.held >= 5 }`, and returns them.
     ///
-    /// Throws `WaitTimedOut` after `timeout`, and `CancellationError` when the task is cancelled.
+    /// - Throws: ``WaitTimedOut`` after `timeout` (10 seconds by default), or `CancellationError`.
     @discardableResult
     public nonisolated func wait(
         timeout: Duration = .seconds(10),
@@ -155,7 +160,7 @@ public actor FaultProxy {
         try await observed.wait(timeout: timeout, until: isSatisfied)
     }
 
-    /// Closes everything for good, and returns when it is closed.
+    /// Stops the proxy permanently, and waits until all connections are closed.
     public func stop() async {
         guard !isStopped else { return }
         isStopped = true
@@ -165,9 +170,9 @@ public actor FaultProxy {
     }
 }
 
-/// Runs `body` with a proxy in front of `target`, and stops the proxy whatever `body` does.
+/// Runs a closure with a proxy in front of a server, and stops the proxy when the closure returns or throws.
 ///
-/// Throws what ``FaultProxy/start(target:seed:)`` and `body` throw.
+/// - Throws: Any error from ``FaultProxy/start(target:seed:)`` or `body`.
 public func withFaultProxy<Result>(
     target: FaultProxy.Target,
     seed: UInt64 = 0,

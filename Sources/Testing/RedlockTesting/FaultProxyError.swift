@@ -3,14 +3,14 @@
 import FoundationSubset
 public import RedlockSupport
 
-/// Why a ``FaultProxy`` could not be started or healed.
+/// An error thrown when a ``FaultProxy`` cannot be started or healed.
 @nonexhaustive(warn) public enum FaultProxyError: DescribedError, Hashable {
-    /// The target is not an IP address: host names are not resolved, a test should know where its server is.
+    /// The target's host is neither an IP address nor `localhost`; the proxy does not resolve host names.
     case hostIsNotAnAddress(String)
     /// The proxy has been stopped.
     case stopped
 
-    /// One line: what happened, and what to do.
+    /// A one-line description of the error and its remedy.
     public var description: String {
         switch self {
         case .hostIsNotAnAddress(let host):

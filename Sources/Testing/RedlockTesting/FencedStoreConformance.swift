@@ -5,9 +5,9 @@ import FoundationSubset
 import Redlock
 public import RedlockSupport
 
-/// Tries whether a store keeps what `FencedStore` promises.
+/// A test suite that verifies that a store meets the requirements of `FencedStore`.
 ///
-/// The store is used as a log: the suite gives entries to append, and reads them all again. For a store of one's own:
+/// The suite uses the store as a log, appending entries and reading them back:
 ///
 /// ```swift
 /// let suite = FencedStoreConformance(
@@ -18,20 +18,20 @@ public import RedlockSupport
 /// try await suite.check()
 /// ```
 ///
-/// Nothing else may write to the log meanwhile. What a crash leaves, only a crash can tell.
+/// Nothing else may write to the log during the check. The suite does not test crashes.
 public struct FencedStoreConformance<Store: FencedStore>: Sendable {
     private let store: Store
     private let appending: @Sendable (FencedStoreEntry) -> Store.Write
     private let reading: @Sendable () async throws -> [FencedStoreEntry]
     private let failing: Store.Write?
 
-    /// A suite for a store.
+    /// Creates a suite for a store.
     ///
     /// - Parameters:
-    ///   - store: what is tried.
-    ///   - appending: the write that appends an entry to the log.
-    ///   - reading: all entries, in the order in which they were appended.
-    ///   - failing: a write that fails; nil if the store has none.
+    ///   - store: The store under test.
+    ///   - appending: Returns a write that appends the entry to the log.
+    ///   - reading: Returns all entries in the order in which they were appended.
+    ///   - failing: A write that throws, to verify that it leaves nothing behind. The default, `nil`, skips that check.
     public init(
         _ store: Store,
         appending: @escaping @Sendable (FencedStoreEntry) -> Store.Write,
@@ -44,13 +44,13 @@ public struct FencedStoreConformance<Store: FencedStore>: Sendable {
         self.failing = failing
     }
 
-    /// Tries everything.
+    /// Runs all checks.
     ///
     /// - Parameters:
-    ///   - writeCount: how many writes to make while many are under way; three of ten are stale.
-    ///   - concurrency: how many are under way at a time.
-    ///   - seed: what the random choices come from.
-    /// - Throws: ``FencedStoreViolation`` for the first promise that is broken; what the store throws otherwise.
+    ///   - writeCount: The approximate number of concurrent writes, about 30% of them stale. Defaults to 1,000.
+    ///   - concurrency: The number of writes in flight at a time, which must be positive. Defaults to 32.
+    ///   - seed: The seed for random choices. Defaults to 1.
+    /// - Throws: ``FencedStoreViolation`` for the first violated requirement, or any error from the store.
     public func check(writeCount: Int = 1_000, concurrency: Int = 32, seed: UInt64 = 1) async throws {
         precondition(concurrency > 0, "one write at a time is the least")
         var random = SeededRandom(seed: seed)
@@ -297,20 +297,20 @@ private struct SeveralResources: FencedGrant {
     let fencingToken: FencingToken
 }
 
-/// One entry of the log that a store is tried with.
+/// An entry in the log that ``FencedStoreConformance`` writes to a store.
 public struct FencedStoreEntry: Hashable, Sendable {
-    /// The token that it was written with.
+    /// The fencing token of the write.
     public let token: FencingToken
-    /// What tells it from others of the same token.
+    /// A number that distinguishes entries with the same token.
     public let number: Int
 
-    /// An entry.
+    /// Creates an entry.
     public init(token: FencingToken, number: Int) {
         self.token = token
         self.number = number
     }
 
-    /// The entry that was written as text; nil for any other text.
+    /// Parses an entry from its ``text``, or returns `nil` if the text is not an entry.
     public init?(_ text: String) {
         let parts = text.split(separator: " ")
         guard parts.count == 2, let token = FencingToken(String(parts[0])), let number = Int(parts[1]) else {
@@ -319,13 +319,13 @@ public struct FencedStoreEntry: Hashable, Sendable {
         self.init(token: token, number: number)
     }
 
-    /// The entry as text without a line end.
+    /// The token and the number, separated by a space.
     public var text: String { "\(token) \(number)" }
 }
 
-/// A promise that a store did not keep.
+/// An error that reports a violated `FencedStore` requirement.
 public struct FencedStoreViolation: DescribedError {
-    /// What happened.
+    /// A description of the violation.
     public let description: String
 
     init(_ description: String) {

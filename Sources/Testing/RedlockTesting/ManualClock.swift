@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A clock that stands still until the test moves it.
+/// A clock that advances only when the test moves it.
 ///
-/// Code that takes a `Clock` from outside sleeps on it for hours, and the test takes microseconds:
+/// It affects only your own code that takes a `Clock`; use ``InMemoryLocks`` to move the time of lock clients.
 ///
 /// ```swift
 /// let clock = ManualClock()
@@ -15,27 +15,27 @@
 /// sleep. Which of the resumed tasks then *runs* first is up to the executor: a test that needs the order moves the
 /// clock from one sleeper to the next with ``advanceToNextDeadline()``.
 public final class ManualClock: Clock, Sendable {
-    /// A point on the clock: the time since its start.
+    /// A point in time on a manual clock.
     public struct Instant: InstantProtocol, CustomStringConvertible {
-        /// The time since the clock was made.
+        /// The time since the clock's start.
         public var offset: Duration
 
-        /// The point that is `offset` after the start of the clock.
+        /// Creates an instant at an offset from the clock's start.
         public init(offset: Duration = .zero) {
             self.offset = offset
         }
 
-        /// The point `duration` later.
+        /// Returns the instant that is `duration` later.
         public func advanced(by duration: Duration) -> Instant {
             Instant(offset: offset + duration)
         }
 
-        /// The time from here to `other`.
+        /// Returns the duration from this instant to another.
         public func duration(to other: Instant) -> Duration {
             other.offset - offset
         }
 
-        /// Whether the left point is before the right one.
+        /// Returns whether the first instant is earlier than the second.
         public static func < (left: Instant, right: Instant) -> Bool {
             left.offset < right.offset
         }
@@ -71,32 +71,32 @@ public final class ManualClock: Clock, Sendable {
 
     private let state = Observed(State())
 
-    /// A clock that shows zero.
+    /// Creates a clock at offset zero.
     public init() {}
 
-    /// Where the clock stands.
+    /// The current instant.
     public var now: Instant {
         state.value.now
     }
 
-    /// One nanosecond.
+    /// The clock's resolution, which is one nanosecond.
     public var minimumResolution: Duration {
         .nanoseconds(1)
     }
 
-    /// How many tasks sleep on this clock now.
+    /// The number of tasks currently sleeping on this clock.
     public var sleeperCount: Int {
         state.value.sleepers.count
     }
 
-    /// When the next sleeper wakes, or nil if no task sleeps.
+    /// The earliest deadline of the sleeping tasks, or `nil` if there are none.
     public var nextDeadline: Instant? {
         state.value.sleepers.first?.deadline
     }
 
-    /// Suspends the task until the test has moved the clock to `deadline`; returns at once if it is there already.
+    /// Suspends the task until the clock reaches a deadline, ignoring the tolerance.
     ///
-    /// Throws `CancellationError` when the task is cancelled. The tolerance is ignored.
+    /// - Throws: `CancellationError` if the task is cancelled.
     public func sleep(until deadline: Instant, tolerance: Duration? = nil) async throws {
         let number = state.update { state in
             state.nextNumber += 1
@@ -114,10 +114,9 @@ public final class ManualClock: Clock, Sendable {
         }
     }
 
-    /// Moves the clock forward, and resumes every task whose deadline it passed.
+    /// Advances the clock, and resumes every task whose deadline is reached.
     ///
-    /// A task that sleeps again after it woke sees the clock where this call has put it. `duration` must not be
-    /// negative.
+    /// Resumed tasks see the clock's new time, not their own deadline. `duration` must not be negative.
     public func advance(by duration: Duration) {
         precondition(duration >= .zero, "a manual clock never goes back")
         let due = state.update { state in
@@ -129,7 +128,9 @@ public final class ManualClock: Clock, Sendable {
         }
     }
 
-    /// Moves the clock to the next deadline and resumes the tasks that sleep until then; false if no task sleeps.
+    /// Advances the clock to the next deadline, and resumes the tasks that are due.
+    ///
+    /// - Returns: `false` if no task is sleeping.
     @discardableResult
     public func advanceToNextDeadline() -> Bool {
         let due = state.update { state in
@@ -143,9 +144,9 @@ public final class ManualClock: Clock, Sendable {
         return !due.isEmpty
     }
 
-    /// Returns once at least `count` tasks sleep on this clock.
+    /// Waits until at least `count` tasks are sleeping on this clock.
     ///
-    /// Throws `WaitTimedOut` after `timeout` of real time, and `CancellationError` when the task is cancelled.
+    /// - Throws: ``WaitTimedOut`` after `timeout` of real time (10 seconds by default), or `CancellationError`.
     public func waitForSleepers(_ count: Int, timeout: Duration = .seconds(10)) async throws {
         try await state.wait(timeout: timeout) { $0.sleepers.count >= count }
     }

@@ -5,26 +5,26 @@ import FoundationSubset
 import Redlock
 public import RedlockSupport
 
-/// Tries whether a database keeps what `SQLDatabase` promises.
+/// A test suite that verifies that a database meets the requirements of `SQLDatabase`.
 ///
-/// It makes tables whose names begin with `conformance_`, and leaves nothing in them that disturbs the next run.
+/// It creates tables whose names begin with `conformance_`, and can run repeatedly on the same database.
 public struct SQLDatabaseConformance: Sendable {
     private let database: any SQLDatabase
     private let name: String
 
-    /// A suite for a database.
+    /// Creates a suite for a database.
     public init(_ database: any SQLDatabase) {
         self.database = database
         name = "conformance/\(UInt64.random(in: 0 ... .max))"
     }
 
-    /// Tries everything.
+    /// Runs all checks.
     ///
     /// - Parameters:
-    ///   - writeCount: how many guarded writes to make while many are under way.
-    ///   - concurrency: how many are under way at a time.
-    /// - Throws: ``SQLDatabaseViolation`` or ``FencedStoreViolation`` for the first promise that is broken; what the database
-    ///   throws otherwise.
+    ///   - writeCount: The approximate number of concurrent fenced writes. Defaults to 400.
+    ///   - concurrency: The number of writes in flight at a time, which must be positive. Defaults to 16.
+    /// - Throws: ``SQLDatabaseViolation`` or ``FencedStoreViolation`` for the first violated requirement, or any error
+    ///   from the database.
     public func check(writeCount: Int = 400, concurrency: Int = 16) async throws {
         try await checkMigrations()
         try await checkValues()
@@ -366,9 +366,9 @@ public struct SQLDatabaseConformance: Sendable {
     }
 }
 
-/// A promise that a database broke.
+/// An error that reports a violated `SQLDatabase` requirement.
 public struct SQLDatabaseViolation: DescribedError, Hashable {
-    /// What should have been, or what was.
+    /// A description of the expected or the observed behaviour.
     public let description: String
 
     init(_ description: String) {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What a ``ScriptedServer`` does with a client.
+/// The way a ``ScriptedServer`` responds to a client.
 ///
-/// The connection is closed when the behaviour ends, unless it has closed it before.
+/// The connection closes when the behaviour ends.
 public struct ScriptedBehaviour: Sendable {
     let play: @Sendable (ScriptedConnection) async throws -> Void
 
@@ -72,7 +72,7 @@ extension ScriptedBehaviour {
     /// Sends the beginning of a reply to the first command, then closes: a server that died in the middle of a reply.
     package static let closesMidReply = script(.receive, .send("$40\r\n0123456789"))
 
-    /// Answers the first command in another protocol: the port belongs to a web server.
+    /// A behaviour that responds to the first command with HTTP 400, like a web server on the wrong port.
     public static let answersHTTP = ScriptedBehaviour { connection in
         // The commands of a client are not HTTP either, but a web server answers whatever it reads.
         _ = try? await connection.receive()
@@ -127,10 +127,10 @@ extension ScriptedBehaviour {
         answering { _ in reply }
     }
 
-    /// Loads its data set after a start, and refuses everything until it has.
+    /// A behaviour that rejects every command with `LOADING`, like a server that is loading its data set.
     public static let loading = always(.error("LOADING Redis is loading the dataset in memory"))
 
-    /// Has another password than the client believes.
+    /// A behaviour that rejects `AUTH` and `HELLO` with `WRONGPASS`, and all other commands with `NOAUTH`.
     public static let wrongPassword = answering { command in
         switch command.first?.uppercased() {
         case "AUTH", "HELLO": .error("WRONGPASS invalid username-password pair or user is disabled.")
@@ -138,7 +138,7 @@ extension ScriptedBehaviour {
         }
     }
 
-    /// Answers like a healthy server with a memory of its own; several servers may share one node.
+    /// Returns a behaviour that serves commands from a fake node, which several servers can share.
     public static func healthyNode(_ node: FakeRedisNode = FakeRedisNode()) -> ScriptedBehaviour {
         ScriptedBehaviour { connection in
             var session = FakeRedisNode.Session()

@@ -4,7 +4,7 @@ import NIOCore
 import NIOPosix
 import RedlockSupport
 
-/// A server on loopback that plays a script to every client, and remembers what clients said.
+/// A loopback server that runs a scripted behaviour for every client and records the commands it receives.
 ///
 /// ```swift
 /// try await withScriptedServer(.loading) { server in
@@ -13,18 +13,18 @@ import RedlockSupport
 /// }
 /// ```
 public actor ScriptedServer {
-    /// What happened on the server since its start.
+    /// A record of the server's activity since it started.
     public struct Log: Sendable, CustomStringConvertible {
-        /// How many clients connected.
+        /// The number of connections accepted.
         public internal(set) var acceptedConnections = 0
-        /// How many connections are open now.
+        /// The number of connections currently open.
         public internal(set) var openConnections = 0
-        /// All commands of all clients, in the order of their arrival, whether or not the script received them.
+        /// The commands of all clients in order of arrival, including those that the behaviour did not read.
         public internal(set) var commands: [[String]] = []
-        /// What scripts threw, other than that the connection was closed or the server stopped.
+        /// The errors that behaviours threw, except those caused by a closed connection or a stopped server.
         public internal(set) var failures: [String] = []
 
-        /// All of it, as text.
+        /// A textual representation of the log.
         public var description: String {
             "connections accepted \(acceptedConnections), open \(openConnections); commands \(commands); "
                 + "failures \(failures)"
@@ -40,8 +40,7 @@ public actor ScriptedServer {
     private var scripts: [Int: Task<Void, Never>] = [:]
     private var isStopped = false
 
-    /// The loop that carries the connections is also the executor of the actor, so that a change is in force when the
-    /// call returns.
+    /// The actor's executor, which is the event loop of the connections.
     public nonisolated var unownedExecutor: UnownedSerialExecutor {
         eventLoop.executor.asUnownedSerialExecutor()
     }
@@ -51,15 +50,16 @@ public actor ScriptedServer {
         reservation?.port ?? 0
     }
 
-    /// What happened so far.
+    /// A snapshot of the server's activity so far.
     public nonisolated var log: Log {
         observed.value
     }
 
-    /// Starts a server, on a free port of 127.0.0.1 or on a Unix socket; it has to be ended with ``stop()``.
+    /// Starts a server on a free port of 127.0.0.1, or on a Unix socket if a path is given.
     ///
-    /// Throws the error of the system if it cannot be listened there, for instance because a file is at the path of the
-    /// Unix socket.
+    /// Call ``stop()`` when you no longer need the server.
+    ///
+    /// - Throws: The system error if the server cannot listen, for example because a file exists at the socket path.
     public static func start(
         _ behaviour: ScriptedBehaviour,
         unixSocketPath: String? = nil
@@ -80,14 +80,14 @@ public actor ScriptedServer {
         self.eventLoop = MultiThreadedEventLoopGroup.singleton.next()
     }
 
-    /// Gives another script to clients that connect from now on.
+    /// Sets the behaviour for new connections.
     public func set(_ behaviour: ScriptedBehaviour) {
         self.behaviour = behaviour
     }
 
-    /// Returns the first log that satisfies the condition, such as `{ $0.commands.count >= 2 }`.
+    /// Waits until the log satisfies a condition, such as `{ $0.commands.count >= 2 }`, and returns that log.
     ///
-    /// Throws `WaitTimedOut` after `timeout`, and `CancellationError` when the task is cancelled.
+    /// - Throws: ``WaitTimedOut`` after `timeout` (10 seconds by default), or `CancellationError`.
     @discardableResult
     public nonisolated func wait(
         timeout: Duration = .seconds(10),
@@ -96,9 +96,9 @@ public actor ScriptedServer {
         try await observed.wait(timeout: timeout, until: isSatisfied)
     }
 
-    /// Closes all connections and cancels all scripts for good, and returns when both have ended.
+    /// Stops the server permanently, closing all connections and cancelling their behaviours.
     ///
-    /// A script that does not heed its cancellation is waited for.
+    /// Returns once every behaviour has finished.
     public func stop() async {
         guard !isStopped else { return }
         isStopped = true
@@ -177,9 +177,9 @@ public actor ScriptedServer {
     }
 }
 
-/// Runs `body` with a server that plays `behaviour`, and stops the server whatever `body` does.
+/// Runs a closure with a scripted server, and stops the server when the closure returns or throws.
 ///
-/// Throws what ``ScriptedServer/start(_:unixSocketPath:)`` and `body` throw.
+/// - Throws: Any error from ``ScriptedServer/start(_:unixSocketPath:)`` or `body`.
 public func withScriptedServer<Result>(
     _ behaviour: ScriptedBehaviour,
     unixSocketPath: String? = nil,

@@ -3,15 +3,15 @@
 import FoundationSubset
 public import RedlockSupport
 
-/// What a test waited for did not happen in time.
+/// An error thrown when an awaited condition is not met in time.
 public struct WaitTimedOut: DescribedError {
-    /// How long was waited.
+    /// The timeout that elapsed.
     public let timeout: Duration
 
-    /// The state that was seen last, as text.
+    /// A description of the last observed state.
     public let lastState: String
 
-    /// One line: how long was waited, and what was there instead.
+    /// A one-line description with the timeout and the last observed state.
     public var description: String {
         "the awaited state was not reached within \(timeout); last seen: \(lastState)"
     }

@@ -5,7 +5,9 @@
     import Redlock
 
     extension InMemoryLocks {
-        /// Creates an empty SQLite database on the clock of these locks, so that schedules, holds, sessions and saga timers follow it.
+        /// Creates an empty in-memory SQLite database that uses the clock of these locks.
+        ///
+        /// Schedules, holds, sessions and saga timers in the database follow that clock. Requires the `SQLite` trait.
         public func makeDatabase() async throws -> some SQLDatabase {
             VirtualTimeDatabase(
                 base: try await SQLiteDatabase.inMemory { [loop] in loop.wallMicroseconds / 1_000 },

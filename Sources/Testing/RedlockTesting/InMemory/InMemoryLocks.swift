@@ -5,9 +5,13 @@ public import Logging
 import RedisTransport
 public import Redlock
 
-/// A lock server inside the test process, whose clients are real `RedlockClient`s that need neither Redis nor Lua.
+/// An in-process lock server whose clients are real `RedlockClient`s that need neither Redis nor Lua.
 ///
-/// Its clock runs in real time, and a test can move it forward.
+/// It supports every kind of lock. It is one node that never restarts, and does not support `diagnose()`.
+///
+/// Its clock runs in real time, and a test can move it forward. An `.inMemory()` store follows the clock once a
+/// scheduler or session manager has one of these clients. `Date()`, `Task.sleep` and the timeout of a leader's
+/// eligibility check do not.
 public final class InMemoryLocks: Sendable {
     let loop: VirtualLoop = VirtualLoop()
     private let network: InMemoryNetwork
@@ -15,7 +19,7 @@ public final class InMemoryLocks: Sendable {
 
     /// Creates an enrolled server that grants locks immediately.
     ///
-    /// - Parameter configuration: applies to all clients; the server counts as one node.
+    /// - Parameter configuration: The configuration of all clients. Its quorum and partition settings are ignored.
     public init(configuration: RedlockConfiguration = RedlockConfiguration()) async throws {
         var configuration: RedlockConfiguration = configuration
         (configuration.sendsBatches, configuration.quorum, configuration.partitions) = (false, nil, 1)
@@ -25,7 +29,9 @@ public final class InMemoryLocks: Sendable {
         try await RedlockClient.enrolNewSet(makeClient().core)
     }
 
-    /// Creates a client, which contends with the others as a separate process would.
+    /// Creates a client that contends with the others as a separate process would.
+    ///
+    /// By default, the client uses the label of the configuration and does not log.
     public func makeClient(label: String? = nil, logger: Logger? = nil) -> RedlockClient {
         var configuration: RedlockConfiguration = configuration
         if let label { configuration.label = RedlockConfiguration.label(fitting: label) }
@@ -47,7 +53,7 @@ public final class InMemoryLocks: Sendable {
 
     // MARK: Faults
 
-    /// Takes a name from all its holders, and returns when their leases are invalid and their bodies are cancelled.
+    /// Revokes all leases on a resource, and returns once they are invalid and their bodies are cancelled.
     ///
     /// A disconnected holder detects the loss only when it reconnects or its lease expires.
     public func loseLease(on resource: String) async {
@@ -58,10 +64,12 @@ public final class InMemoryLocks: Sendable {
         for client in clients { await client.verifyLeases(of: resource) }
     }
 
-    /// Disconnects one client, or all; acquires then fail with `quorumUnavailable`, and leases expire.
+    /// Disconnects a client, or all clients by default.
+    ///
+    /// Acquisitions then fail with `quorumUnavailable`, and leases expire.
     public func dropQuorum(for client: RedlockClient? = nil) async { await setReachable(false, client) }
 
-    /// Reconnects one client, or all.
+    /// Reconnects a client, or all clients by default.
     public func restoreQuorum(for client: RedlockClient? = nil) async { await setReachable(true, client) }
 
     private func setReachable(_ isReachable: Bool, _ client: RedlockClient?) async {
@@ -76,15 +84,16 @@ public final class InMemoryLocks: Sendable {
 
     // MARK: Time
 
-    /// The time of the clients, for comparisons with `Lease.validUntil`.
+    /// The current instant on the clients' clock, for comparison with `Lease.validUntil`.
     public var now: ContinuousClock.Instant { .now + loop.lead }
 
     /// The date of the clients and their stores; use it in place of `Date()` after moving the clock.
     public var date: Date { Date(timeIntervalSince1970: Double(loop.wallMicroseconds) / 1e6) }
 
-    /// Moves the clock forward timer by timer, so that automatic renewals keep their leases.
+    /// Advances the clock and fires every timer in order, so that automatic renewals keep their leases.
     ///
-    /// Your own tasks run concurrently, so wait for their effects. The cost grows with the duration: use ``jump(by:)`` for hours.
+    /// Your own tasks run concurrently, so wait for their effects. The cost grows with the duration; use ``jump(by:)``
+    /// to skip hours.
     public func advance(by duration: Duration) async { await loop.advance(by: duration) }
 
     /// Moves the clock forward in one step, as if all processes had been suspended, so that leases expire.
