@@ -6,22 +6,23 @@
     import FoundationSubset
     public import MicroservicesCoordination
 
-    /// Runs a saga of yours in memory with a fault at every point, and with every pair of faults.
+    /// Runs a saga in memory with a fault injected at every point, and with every pair of faults.
     ///
-    /// Each transaction of the log and of the participants fails in four ways. Each call is doubled, delayed, refused and left without
-    /// an answer. Its coordinator dies before it and after it, or stands still and comes back. At the end, all calls arrive once more,
-    /// before and after a purge. The log, the barriers and the decisions are the real code; no time passes, and no server is needed.
+    /// Each transaction of the log and the participants fails in four ways. Each call is duplicated, delayed, refused
+    /// and left unanswered, and its coordinator crashes or stalls. Timers are skipped; cancellations, outages and
+    /// migrations are tried. Finally, all calls are redelivered, before and after a purge. No server is needed.
     ///
-    /// It tries one saga at a time, and calls parallel steps one after the other. It does not find what sagas do to each other.
-    /// It counts the effects of transactions behind its barriers; external effects are judged by your check alone.
+    /// It runs one saga at a time, and parallel steps in sequence, so it finds no interference between sagas. It
+    /// detects duplicate, leftover, late and stale effects behind its barriers; only your check covers external
+    /// effects.
     public enum SagaCrashTester {
-        /// Tries all faults, the single ones first.
+        /// Runs the saga under every fault, single faults first.
         ///
         /// - Parameters:
-        ///   - isInPairs: whether two faults in one run are tried as well: thousands of runs in place of about a hundred.
-        ///   - setUp: makes new participants and the saga, for each run. The same faults must lead to the same run.
-        /// - Returns: how many runs there were.
-        /// - Throws: ``SagaCrashStory``: of the runs that fail with the fewest faults, the shortest. What `setUp` throws.
+        ///   - isInPairs: Whether to try pairs too, the default: thousands of runs instead of about a hundred.
+        ///   - setUp: Creates new participants and the saga for each run. The same faults must lead to the same run.
+        /// - Returns: The number of runs.
+        /// - Throws: The shortest ``SagaCrashStory`` among those with the fewest faults, or the error of `setUp`.
         @discardableResult
         public static func exhaust(
             isInPairs: Bool = true,
@@ -53,7 +54,7 @@
         }
     }
 
-    /// A saga to try, and what must be true when it is over.
+    /// A saga to test, and the invariant that must hold when it ends.
     public struct SagaTestCase: Sendable {
         let definition: AnySagaDefinition
         let start: @Sendable (SagaLog, SagaID) async throws -> Void
@@ -62,13 +63,13 @@
 
         static let deadline = Duration.seconds(3_600)
 
-        /// A test case.
+        /// Creates a test case.
         ///
         /// - Parameters:
-        ///   - definition: with steps that use the barriers of the site.
-        ///   - input: what the saga is started with.
-        ///   - check: throws if the data do not fit the result. Faults make any saga turn back in some runs. It is stuck only at a pivot
-        ///     that asks an operator; stuck at any other step, the run fails.
+        ///   - definition: A definition whose steps use the barriers of the ``SagaTestSite``.
+        ///   - input: The input of the saga.
+        ///   - check: Throws if the data does not match the result. Faults compensate any saga in some runs. It may be
+        ///     stuck only at a pivot with `askOperator`; stuck at any other step, the run fails.
         public init<Input>(
             _ definition: SagaDefinition<Input>,
             _ input: Input,
@@ -86,9 +87,9 @@
         }
     }
 
-    /// A run in which a saga went wrong.
+    /// A failed run of ``SagaCrashTester``, with the sequence that led to the failure.
     public struct SagaCrashStory: DescribedError {
-        /// What is wrong in the end.
+        /// A description of the failure.
         public let problem: String
         /// The calls and the faults, in their order.
         public let events: [String]

@@ -56,12 +56,11 @@
 
         init(_ faults: [PlannedFault]) { self.faults = faults }
 
-        /// The barrier of a participant, in a new SQLite database in memory whose transactions fail.
+        /// Creates a participant's barrier in a new in-memory SQLite database with fault injection.
         ///
         /// - Parameters:
-        ///   - name: of the participant; another one for each.
-        ///   - prepare: makes its tables and its data, without faults.
-        /// - Throws: what `prepare` throws.
+        ///   - name: A name that is unique among the participants.
+        ///   - prepare: Creates the tables and initial data, without faults. Its errors are rethrown.
         public func barrier(
             _ name: String,
             prepare: @escaping @Sendable (any SQLTransaction) throws -> Void = { _ in }

@@ -2,27 +2,27 @@
 
 import FencedStorage
 
-/// What a step has answered, as JSON.
+/// The result of a step, encoded as JSON.
 public struct SagaAnswer: Hashable, Sendable, Codable {
-    /// The most that an answer or the input of a saga may have: 256 KiB of JSON.
+    /// The maximum size of a step's result or a saga's input: 256 KiB of JSON.
     public static let maximumByteCount = 256 * 1_024
 
-    /// The answer of a step that has nothing to tell.
+    /// The result of a step that returns no value, JSON `null`.
     public static let empty = SagaAnswer(stored: "null")
 
-    /// The text.
+    /// The JSON text.
     public let json: String
 
-    /// The answer that tells a value.
+    /// Creates a result by encoding a value.
     ///
-    /// - Throws: ``SagaError`` with `tooLarge`, or with `invalidArgument` if the value has no JSON.
+    /// - Throws: ``SagaError`` with `tooLarge`, or with `invalidArgument` if the value cannot be encoded.
     public init(_ value: some Encodable) throws(SagaError) {
         json = if let answer = value as? SagaAnswer { answer.json } else { try SagaJSON.text(of: value, "the answer") }
     }
 
-    /// The answer that a participant or an operator has sent.
+    /// Creates a result from JSON text.
     ///
-    /// - Throws: ``SagaError`` with `tooLarge`, or with `undecodable` if the text is no JSON.
+    /// - Throws: ``SagaError`` with `tooLarge`, or with `undecodable` if the text is not valid JSON.
     public init(json: String) throws(SagaError) {
         struct AnyValue: Decodable {
             init(from decoder: any Decoder) {}
@@ -34,7 +34,7 @@ public struct SagaAnswer: Hashable, Sendable, Codable {
 
     init(stored json: String) { self.json = json }
 
-    /// The value that it tells.
+    /// Decodes the result.
     ///
     /// - Throws: ``SagaError`` with `undecodable`.
     public func value<Value: Decodable>(as type: Value.Type = Value.self) throws(SagaError) -> Value {
@@ -42,20 +42,22 @@ public struct SagaAnswer: Hashable, Sendable, Codable {
     }
 }
 
-/// The answers that the log has of the steps of one saga.
+/// The logged results of a saga's steps, by step name.
 public struct SagaAnswers: Hashable, Sendable, CustomStringConvertible {
     var byStep: [String: SagaAnswer]
 
     /// Each step with its JSON, by name.
     public var description: String { byStep.map { "\($0): \($1.json)" }.sorted().joined(separator: ", ") }
 
-    /// The answer of a step; nil if the log has none, though the step may have had its effect.
+    /// The result of a step, or nil if the log has none, even though the step may have taken effect.
     public subscript(step: String) -> SagaAnswer? { byStep[step] }
 
-    /// The value that a step has answered.
+    /// Decodes the result of a step, or the payload of an event.
     ///
-    /// - Throws: ``SagaError`` with `undecodable`, also if there is no answer. In a step, that makes the saga stuck, but a
-    ///   compensation that lacks the answer of its own action is repeated after an inquiry.
+    /// A crash can lose the result that a compensation needs from its own action. Let the error escape: the coordinator
+    /// calls the action as an inquiry, and repeats the compensation. Without a barrier, that runs the action again.
+    ///
+    /// - Throws: ``SagaError`` with `undecodable`, also if there is no result. Otherwise this makes the step stuck.
     public func value<Value: Decodable>(of step: String, as type: Value.Type = Value.self) throws(SagaError) -> Value {
         guard let answer = byStep[step] else { throw .noAnswer(of: step) }
         do { return try SagaJSON.value(type, of: answer.json, "the answer of \(step)") } catch {

@@ -3,41 +3,42 @@
 public import FoundationSubset
 public import Redlock
 
-/// What a coordinator tells a participant with each request, and what the barrier decides by.
+/// The metadata that a coordinator sends with each request, and that the participant's barrier checks.
 ///
-/// It is `Codable`, for transports other than HTTP. It is no proof of who calls: let only coordinators reach the participant.
+/// It is `Codable`, for transports other than HTTP. It does not authenticate the caller: let only coordinators reach
+/// the participant.
 public struct SagaCall: Hashable, Sendable, Codable {
-    /// What the participant is to do.
+    /// The operations that a coordinator can request.
     @nonexhaustive public enum Operation: String, Hashable, Sendable, Codable {
-        /// Do the step, or refuse it for good.
+        /// Runs the step, or refuses it permanently.
         case action
-        /// Do a step that must succeed. A refusal is not kept, so that a later attempt can succeed.
+        /// Runs a step that must succeed; a refusal is not stored, so a later attempt can succeed.
         case retriableAction
-        /// Undo the step.
+        /// Reverses the step.
         case compensation
-        /// Tell the answer of the action; if it has not come, never let it pass.
+        /// Returns the result of the action, or blocks the action permanently if it has not arrived.
         case inquiry
     }
 
-    /// The saga.
+    /// The ID of the saga.
     public let saga: SagaID
     /// The name of the step.
     public let step: String
-    /// What the participant is to do.
+    /// The requested operation.
     public let operation: Operation
     /// The name of the lock under which the coordinator drives the saga.
     public let shard: String
-    /// The token of that lock.
+    /// The fencing token of the shard's lock.
     public let fencingToken: FencingToken
     /// The deadline of the saga, by the clock of its log.
     public let deadline: Date
 
-    /// A key for services that know repeats by a key of their own: the same for each attempt, and for each coordinator.
+    /// An idempotency key for other services, which is the same for every attempt and coordinator.
     ///
     /// An inquiry has the key of the action that it asks about.
     public var idempotencyKey: String { "\(saga)/\(step)" + (operation == .compensation ? "/compensation" : "") }
 
-    /// A call that was received, or is made up by a test.
+    /// Creates a call, for a custom transport or a test.
     public init(
         saga: SagaID,
         step: String,

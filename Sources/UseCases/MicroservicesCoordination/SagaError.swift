@@ -4,55 +4,62 @@ package import FencedStorage
 import FoundationSubset
 public import RedlockSupport
 
-/// Why a saga was not started or changed, or why a call of it was not carried out.
+/// An error from starting or changing a saga, or from one of its calls.
 public struct SagaError: CodedError, Hashable {
-    /// The kinds of errors; more may come.
+    /// The kinds of saga errors.
     @nonexhaustive public enum Code: String, ErrorCode {
-        /// The ID belongs to a saga with another input, or of another definition.
+        /// The ID, key or event was already used with other data; repeat the original, or use a new ID or key.
         case repeatedWithOtherInput
-        /// The log has no saga with that ID.
+        /// The saga was never started in this log, or was purged; check the ID and the database.
         case unknownSaga
-        /// The log knows that version of the definition with other steps.
+        /// The log has this version with a different plan; give the changed definition a new version.
         case unknownVersion
-        /// A saga cannot go on in a newer version, as it has begun a step that was removed, moved or changed.
+        /// A migration found a reached step removed, moved or changed; run the old version, and retry the saga.
         case stepRemoved
-        /// An operator wants to decide about a step that is not stuck.
+        /// The step to retry or resolve is not stuck; check the saga's status.
         case notStuck
-        /// An operator wants a retry, and has not named the step, which may then have its effect twice.
+        /// A retry could repeat the pivot's effect; check the participant, then resolve the step or retry it by name.
         case unrepeatable
-        /// The action came after its compensation (a hanging action), and was not carried out.
+        /// The action arrived after its compensation and did not run; return the error to the coordinator.
         case blockedByCompensation
-        /// The call is from a coordinator whose successor has been here.
+        /// The barrier has seen a newer fencing token, and did not run the call; the newer coordinator continues.
+        ///
+        /// If a current coordinator keeps receiving this, a token was forged. Block its sender, and delete the shard's
+        /// row from `saga_barrier_shards`.
         case staleCoordinator
-        /// The saga is from before the last purge, so that a repeat cannot be told from a first call.
+        /// The saga predates the last purge, so a repeat is undetectable; check the data, and resolve any stuck step.
         case tooOld
-        /// The ID is of a time that the clock of the log has not reached.
+        /// The ID's timestamp is too far ahead of the log's clock; synchronize the clocks.
         case clocksApart
-        /// The participant has answered, but not through a barrier.
+        /// The participant responded without a barrier; resolve the step if it took effect, or fix the route and retry.
         case barrierMissing
-        /// A script has failed in Redis, which undoes nothing: a part of its effect may be there.
+        /// A Redis script failed and may have written partially; check the data, and resolve the step.
         case partialEffect
-        /// An input or an answer is missing, or not of the type that was asked for.
+        /// An input, result or payload is missing or has the wrong type.
+        ///
+        /// Fix the code and retry, or signal a corrected payload. If the bad result is stored, resolve the step.
         case undecodable
-        /// An input or an answer has more than ``SagaAnswer/maximumByteCount`` bytes.
+        /// An input or result exceeds ``SagaAnswer/maximumByteCount``; pass a reference to the data instead.
         case tooLarge
-        /// A call had no answer in time, or none that tells what became of it.
+        /// A call timed out or had an inconclusive response, and may have taken effect; the coordinator handles it.
         case unanswered
-        /// The tables were made by a newer version of this package.
+        /// A newer version of this package created the tables; upgrade this process.
         case newerSchema
-        /// The database cannot be used.
+        /// The database is unavailable; retry later.
         case storeUnavailable
-        /// The database did not answer, and may have made the change: make the same request again.
+        /// The database did not respond and may have committed the change; repeat the same request.
         case outcomeUnknown
-        /// An argument cannot be used.
+        /// An argument is invalid; correct it as the message describes.
         case invalidArgument
         /// The store rejected the request, and a retry cannot help: a constraint, an encoding, a privilege or a full disk.
         case storeRejected
-        /// The saga has reached its pivot, or has completed.
+        /// The saga has reached its pivot or completed, so it cannot be cancelled; wait for its result.
         case notCancellable
-        /// The saga has stopped waiting for the event.
+        /// The event arrived after its timeout, or after the saga was aborted or ended; check the saga's status.
         case notWaiting
-        /// A mark has expired before the saga could hold it, and another saga has marked the resource since.
+        /// A mark expired before it was held, and another saga has marked the resource since.
+        ///
+        /// The saga is compensated. From its pivot on, it is stuck instead: check the resource, and resolve the step.
         case markLost
     }
 
@@ -62,19 +69,19 @@ public struct SagaError: CodedError, Hashable {
     /// Whether a retry can help.
     public var isTransient: Bool { [.storeUnavailable, .outcomeUnknown, .unanswered].contains(code) }
 
-    /// What happened, and what to do.
+    /// A description of the failure and its remedy.
     public let message: String
-    /// For `undecodable` and `invalidArgument`: the event, or other step, whose answer cannot be used.
+    /// The event or step whose payload or result is unusable, for `undecodable` and `invalidArgument`.
     public let event: String?
     /// The step whose answer the log lacks.
     var unansweredStep: String?
     /// The delay that the participant has requested before the next attempt.
     package var retryAfter: Duration?
 
-    /// What happened, and what to do.
+    /// The error's message.
     public var description: String { message }
 
-    /// An error; for a transport of your own, which carries the errors of a barrier back to the coordinator.
+    /// Creates an error, for a custom transport that returns a barrier's errors to the coordinator.
     public init(_ code: Code, _ message: String, event: String? = nil) {
         (self.code, self.message, self.event) = (code, message, event)
     }

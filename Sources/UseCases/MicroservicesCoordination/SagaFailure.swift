@@ -2,13 +2,14 @@
 
 public import FoundationSubset
 
-/// What a step throws to tell its decision.
+/// An error that a step throws to refuse or postpone a call that had no effect.
 ///
-/// After any other error, the coordinator does not know whether the step had its effect, and calls again.
+/// Other errors leave the effect unknown and are retried, except that a permanent ``SagaError``, such as `undecodable`,
+/// makes the step stuck.
 @nonexhaustive public enum SagaFailure: LocalizedError, Hashable, Sendable {
-    /// Nothing was done; call again by the ``SagaRetryPolicy``, but not before that time (a day at most).
+    /// Requests another attempt under the ``SagaRetryPolicy``, no sooner than `after`, which is capped at a day.
     case retry(after: Duration? = nil, reason: String = "the participant asks for another attempt")
-    /// The participant refuses, and nothing was done.
+    /// Refuses the step.
     ///
     /// Up to the pivot, the earlier steps are then compensated. A retriable step or a compensation that refuses is stuck.
     case abort(reason: String)

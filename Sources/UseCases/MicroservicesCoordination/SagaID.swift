@@ -4,26 +4,25 @@ public import FencedStorage
 public import FoundationSubset
 import Redlock
 
-/// What tells a saga from all others: a UUID of version 7 (RFC 9562), which begins with the time when it was made.
+/// The unique ID of a saga, a version 7 UUID (RFC 9562) that begins with its creation time.
 ///
-/// It is the key of idempotency. Make it once, keep it with the order, and use it for each attempt to start the saga. By its time,
-/// the log and the barriers refuse a saga that they may have forgotten. Never use one ID in two logs: barriers would see a repeat.
+/// It is the saga's idempotency key: create it once, store it, and use it for every attempt to start the saga. The log
+/// and the barriers use its time to reject sagas that they may have purged. Never use one ID in two logs, because
+/// barriers would see a repeat.
 public struct SagaID: Hashable, Sendable, LosslessStringConvertible {
     /// Not a `UInt128`: on x86-64, Swift 6.3 corrupts the stack when it passes several of those to an async closure.
     private let high: UInt64
     private let low: UInt64
     private var bits: UInt128 { UInt128(high) << 64 | UInt128(low) }
-    /// The 36 characters of the UUID, in lower case.
-    ///
-    /// These texts are in the order of their times.
+    /// The 36 lowercase characters of the UUID, which sort by creation time.
     public let description: String
 
-    /// A new ID, of this moment.
+    /// Creates a random ID with the current time.
     public init() {
         self.init(at: UnixTime(Date()), randomBits: .random(in: 0...(.max)))
     }
 
-    /// Reads the text of a UUID; nil if it is none, or not of version 7.
+    /// Parses a UUID string, and returns nil unless it is a valid version 7 UUID.
     public init?(_ description: String) {
         let groups = description.utf8.split(separator: UInt8(ascii: "-"), omittingEmptySubsequences: false)
         guard groups.map(\.count) == [8, 4, 4, 4, 12], !description.hasPrefix("+"),
@@ -45,7 +44,7 @@ public struct SagaID: Hashable, Sendable, LosslessStringConvertible {
     /// The ID that is lower than all others of that time.
     static func first(at time: UnixTime) -> SagaID { SagaID(at: time, randomBits: 0) }
 
-    /// When it was made, by the clock of the process that made it.
+    /// The creation time, by the clock of the process that created the ID.
     public var created: Date { time.date }
 
     var time: UnixTime { UnixTime(milliseconds: Int64(bits >> 80)) }
@@ -58,12 +57,12 @@ public struct SagaID: Hashable, Sendable, LosslessStringConvertible {
 }
 
 extension SagaID: Comparable {
-    /// Whether the first ID was made earlier; within one millisecond, the order means nothing.
+    /// Returns whether the first ID was created earlier; within one millisecond, the order is arbitrary.
     public static func < (one: SagaID, other: SagaID) -> Bool { one.bits < other.bits }
 }
 
 extension SagaID: Codable {
-    /// Reads the text.
+    /// Decodes an ID from its UUID string.
     public init(from decoder: any Decoder) throws {
         let container = try decoder.singleValueContainer()
         guard let id = SagaID(try container.decode(String.self)) else {
@@ -72,15 +71,15 @@ extension SagaID: Codable {
         self = id
     }
 
-    /// Writes the text.
+    /// Encodes the ID as its UUID string.
     public func encode(to encoder: any Encoder) throws { try description.encode(to: encoder) }
 }
 
 extension SagaID: SQLConvertible {
-    /// The text.
+    /// The UUID string as an SQL text value.
     public var sqlValue: SQLValue { .text(description) }
 
-    /// Reads the text.
+    /// Creates an ID from an SQL text value, or returns nil if it is not a version 7 UUID.
     public init?(_ value: SQLValue) {
         guard case .text(let text) = value else { return nil }
         self.init(text)

@@ -18,7 +18,7 @@
             }
         }
 
-        /// What it is called in time lines, statistics and traces.
+        /// The participant's name in timelines, statistics and traces.
         public let name: String
         private let url: String
         private let acceptsEmptyReplies: Bool
@@ -28,12 +28,14 @@
         /// Creates a participant whose successes must have the header `Saga-Result` or the status 204.
         ///
         /// - Parameters:
-        ///   - name: such as `payments`.
-        ///   - url: what stands before each path, such as `https://payments.internal/v1`.
-        ///   - acceptsEmptyReplies: also counts an empty 200 or 201 as a success, although a proxy may have sent it.
-        ///   - client: keeps the connections.
-        ///   - headers: answers further headers for each request, such as `Authorization`. They are never logged.
-        /// - Throws: `SagaError` with `invalidArgument` if the URL is not one of HTTP.
+        ///   - name: A name such as `payments`.
+        ///   - url: The base URL of all paths, such as `https://payments.internal/v1`.
+        ///   - acceptsEmptyReplies: Whether an empty 200 or 201 also counts as a success. It is false by default,
+        ///     because a proxy can return one for an unknown route.
+        ///   - client: The HTTP client that sends the requests.
+        ///   - headers: Returns additional headers for each request, such as `Authorization`. They are never logged.
+        /// - Throws: `SagaError` with `invalidArgument` unless the scheme is `http` or `https`, optionally with
+        ///   `+unix`.
         public init(
             name: String,
             url: String,
@@ -49,16 +51,16 @@
             self.url = url.hasSuffix("/") ? url : url + "/"
         }
 
-        /// Sends a call, and waits until it is answered or the task is cancelled.
+        /// Sends a call, and waits for the response or for cancellation of the task.
         ///
         /// - Parameters:
-        ///   - call: goes into the headers.
-        ///   - method: such as `DELETE`.
-        ///   - path: behind the URL of the participant.
-        ///   - body: is sent as JSON.
-        /// - Returns: what the barrier of the participant has returned.
-        /// - Throws: what that barrier has thrown. `SagaError` with `barrierMissing` for a success that came through no barrier, with
-        ///   `unanswered` for any other status, with `tooLarge` or `undecodable` for a body; errors of the connection.
+        ///   - call: The call, which is sent in headers.
+        ///   - method: The HTTP method.
+        ///   - path: The path relative to the participant's URL.
+        ///   - body: A value to send as JSON.
+        /// - Returns: The outcome of the participant's barrier.
+        /// - Throws: The barrier's error, or a connection error. `SagaError` with `barrierMissing` for a success
+        ///   without a barrier, `unanswered` for any other status, or `tooLarge` or `undecodable` for an unusable body.
         public func send(
             _ call: SagaCall,
             method: String = "POST",
@@ -124,7 +126,7 @@
     }
 
     extension SagaAction {
-        /// A request with a body of JSON.
+        /// Creates an action that sends a POST request with a JSON body.
         ///
         /// For other methods, call ``HTTPParticipant/send(_:method:_:body:)`` in `.call`.
         public static func post(
@@ -135,7 +137,7 @@
             SagaAction(participant: participant.name) { try await participant.send($0.call, path, body: body($0)) }
         }
 
-        /// A request whose body is the input of the saga.
+        /// Creates an action that sends a POST request with the saga's input as its JSON body.
         public static func post(_ path: String, to participant: HTTPParticipant) -> SagaAction where Input: Encodable {
             post(path, to: participant) { $0.input }
         }

@@ -8,7 +8,7 @@
     import NIOCore
     import Tracing
 
-    /// Stands before the routes of a participant: it lets only calls of sagas in, and tells coordinators what the barrier has thrown.
+    /// Middleware that admits only saga calls to a participant's routes, and turns barrier errors into responses.
     ///
     /// ```swift
     /// router.group("payments").add(middleware: SagaMiddleware()).post("charge") { request, context in
@@ -17,8 +17,8 @@
     /// }
     /// ```
     ///
-    /// The route calls the barrier itself, as the barrier must be in the transaction of the effect. The route runs in the trace of the
-    /// saga. The headers are no proof of who calls: put your authentication before this middleware.
+    /// Each route must call the barrier itself and return its outcome, and runs in the saga's trace. The headers do not
+    /// authenticate the caller, so put your authentication before this middleware.
     public struct SagaMiddleware<Context: RequestContext>: RouterMiddleware {
         private struct Headers: Extractor {
             func extract(key: String, from headers: HTTPFields) -> String? {
@@ -26,12 +26,12 @@
             }
         }
 
-        /// The middleware.
+        /// Creates the middleware.
         public init() {}
 
-        /// Hands on a request that has the headers of a saga; any other gets 400.
+        /// Forwards a request that has valid saga headers, and responds to any other with status 400.
         ///
-        /// - Throws: what the route throws, but for `SagaFailure` and `SagaError`, which become answers.
+        /// - Throws: The route's errors, except `SagaFailure` and `SagaError`, which become responses.
         public func handle(
             _ request: Request,
             context: Context,
@@ -59,7 +59,7 @@
     }
 
     extension Request {
-        /// The call that the headers tell.
+        /// The saga call parsed from the request's headers.
         ///
         /// - Throws: `SagaError` with `invalidArgument`, which names the header that is missing or wrong.
         public var sagaCall: SagaCall {
@@ -68,7 +68,7 @@
     }
 
     extension BarrierOutcome: ResponseGenerator {
-        /// The status 200, with the kind in the header `Saga-Result`, and the answer as the body.
+        /// Returns a 200 response with the kind in the `Saga-Result` header and the step's result as the body.
         public func response(from request: Request, context: some RequestContext) -> Response {
             SagaReply(self).response(of: "application/json")
         }

@@ -2,21 +2,21 @@
 
 import Redlock
 
-/// What a barrier answers to a call that has succeeded.
+/// The response of a barrier to a successful call.
 public struct BarrierOutcome: Hashable, Sendable, Codable {
-    /// What became of the call.
+    /// The ways in which a barrier handles a successful call.
     @nonexhaustive public enum Kind: String, Hashable, Sendable, Codable {
-        /// It was carried out now.
+        /// The code ran in this call.
         case performed
-        /// It was carried out before; the answer is the first one.
+        /// The code ran in an earlier call, whose result is returned.
         case duplicate
-        /// There was nothing to undo, and the action cannot pass any more.
+        /// The compensation had nothing to undo, and the action is blocked from now on.
         case emptyCompensation
     }
 
-    /// What became of the call.
+    /// The way in which the barrier handled the call.
     public let kind: Kind
-    /// What the code of the step has answered.
+    /// The value that the step's code returned.
     public let answer: SagaAnswer
     /// Nil unless the step has marks, as in the encoding of an older barrier.
     package let hasMarks: Bool?

@@ -4,19 +4,20 @@ import FencedStorage
 import Hiredis
 import Redlock
 
-/// A ``SagaBarrier`` for effects in one Redis server: one script decides about the call, has the effect, and keeps the answer.
+/// A barrier like ``SagaBarrier`` for effects in one Redis server.
 ///
-/// It is as durable as that server. Redis undoes nothing: a script checks first, and writes last.
+/// One script checks the call, applies the effect and stores the result, as durably as that server stores data. Redis
+/// does not roll back, so your script must check first and write last.
 public final class RedisSagaBarrier: Sendable {
     private let server: RedisDataServer
     /// Tokens by shard, records by step, the steps in the order of their sagas, and the epoch.
     private let ownKeys: [String]
 
-    /// The barrier of a server.
+    /// Creates a barrier on the Redis server that holds the data.
     ///
     /// - Parameters:
-    ///   - url: where the server with the data is: `redis://`, `rediss://` or `redis+unix://`.
-    ///   - keyPrefix: what the four keys of the barrier begin with.
+    ///   - url: A `redis://`, `rediss://` or `redis+unix://` URL.
+    ///   - keyPrefix: The prefix of the barrier's four keys.
     /// - Throws: ``SagaError`` with `storeUnavailable`, also if the server may evict these keys.
     public init(_ url: String, keyPrefix: String = "saga-barrier:") async throws {
         ownKeys = ["tokens", "steps", "order", "epoch"].map { keyPrefix + $0 }
@@ -33,17 +34,17 @@ public final class RedisSagaBarrier: Sendable {
         }
     }
 
-    /// Runs the script of an action, unless the call is a repeat or comes too late.
+    /// Runs the script of an action, unless the call is a duplicate or arrives too late.
     ///
     /// - Parameters:
-    ///   - call: what the coordinator has sent.
-    ///   - script: Lua, as for `EVAL`; what it returns is the answer, as JSON. Before its first write, it may end with
-    ///     `return abort('why')` or `return retry('why')`, which are the cases of ``SagaFailure``.
-    ///     Return IDs as texts: Redis rounds a number in JSON to 14 digits, and writes an empty list as `{}`.
-    ///   - keys: its `KEYS`.
-    ///   - arguments: its `ARGV`.
-    /// - Returns: what to send back to the coordinator.
-    /// - Throws: ``SagaFailure``; ``SagaError``. After an error in the script, all calls of the step get `partialEffect`.
+    ///   - call: The call from the coordinator.
+    ///   - script: Lua, as for `EVAL`; its return value becomes the step's JSON result. Before its first write, it may
+    ///     `return abort('why')` or `return retry('why')`, the cases of ``SagaFailure``. Return IDs as strings: Redis
+    ///     rounds JSON numbers to 14 digits, and encodes an empty list as `{}`.
+    ///   - keys: The script's `KEYS`.
+    ///   - arguments: The script's `ARGV`.
+    /// - Returns: The outcome to return to the coordinator.
+    /// - Throws: ``SagaFailure`` or ``SagaError``. After a script error, all calls of the step throw `partialEffect`.
     public func run(
         _ call: SagaCall,
         script: String,
@@ -54,9 +55,9 @@ public final class RedisSagaBarrier: Sendable {
         return try await carryOut(call, script, keys, arguments)
     }
 
-    /// Runs the script of a compensation, if its action has had an effect that is not undone yet.
+    /// Runs the script of a compensation, if its action took effect and has not been compensated.
     ///
-    /// All else is as for ``run(_:script:keys:arguments:)``.
+    /// The parameters and errors are those of ``run(_:script:keys:arguments:)``.
     public func compensate(
         _ call: SagaCall,
         script: String,
@@ -106,7 +107,7 @@ public final class RedisSagaBarrier: Sendable {
         }
     }
 
-    /// Forgets old sagas, and refuses their calls from then on; see ``SagaBarrier/purge(olderThan:)``.
+    /// Deletes the records of old sagas and rejects their later calls, like ``SagaBarrier/purge(olderThan:)``.
     @discardableResult
     public func purge(olderThan age: Duration) async throws -> Int {
         try await SagaError.translating {

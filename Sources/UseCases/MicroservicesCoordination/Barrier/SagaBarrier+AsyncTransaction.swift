@@ -18,7 +18,7 @@ extension SagaBarrier {
         return try await carryOut(call, in: transaction) { try await SagaAnswer(body()) }
     }
 
-    /// Runs an action without an answer; commit before you call `get()`.
+    /// Runs an action that returns no value; commit before you call `get()`.
     public static func run(
         _ call: SagaCall,
         in transaction: any AsyncSQLTransaction,

@@ -1,23 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension SagaBarrier {
-    /// Carries out a call whose effect is outside of the database: in another store, in a file, at another company.
+    /// Runs an action or compensation whose effect is outside the database, such as in a file or another service.
     ///
-    /// The intent is committed before the action runs. From then on no compensation is empty, and a refusal is told only after
-    /// the compensation has run.
-    /// Both may run again after a crash, so both must be idempotent, and the compensation must accept that there is nothing to undo.
+    /// The intent is committed before the action runs. From then on no compensation is skipped, and a refusal is
+    /// reported only after the compensation has run. Both closures may run again after a crash, so both must be
+    /// idempotent, and the compensation must tolerate having nothing to undo.
     ///
-    /// Other calls of the step are told to come back while one is at work; after a crash or an error, until twice its time limit is
-    /// over. An action that returns even later, and finds the step compensated, is undone at once; if that fails for a minute, the
-    /// logger gets an error. Any other effect that comes so late stays: only the other system could refuse it.
+    /// While one call runs, other calls of the step are postponed; after a crash or an error, until twice the time
+    /// limit has passed. An action that returns later still, and finds the step compensated, is undone immediately; if
+    /// that fails for a minute, an error is logged. Any other effect that arrives so late remains.
     ///
     /// - Parameters:
-    ///   - call: what the coordinator has sent; its operation says which closure runs.
-    ///   - timeLimit: after which the code is cancelled; at most an hour.
-    ///   - action: has the effect.
-    ///   - compensation: undoes it.
-    /// - Returns: what to send back to the coordinator.
-    /// - Throws: ``SagaError``; ``SagaFailure``; what the closures throw.
+    ///   - call: The call from the coordinator; its operation selects the closure.
+    ///   - timeLimit: The time after which a closure is cancelled, from 1 ms to an hour; 10 s by default.
+    ///   - action: Applies the effect.
+    ///   - compensation: Reverses the effect.
+    /// - Returns: The outcome to return to the coordinator.
+    /// - Throws: ``SagaError``, ``SagaFailure``, or the error of a closure.
     public func runExternal<Answer: Encodable & SendableMetatype>(
         _ call: SagaCall,
         within timeLimit: Duration = .seconds(10),
@@ -37,7 +37,7 @@ extension SagaBarrier {
         return try await external.run()
     }
 
-    /// Carries out an external call that has no answer.
+    /// Runs an external action that returns no value, or its compensation.
     public func runExternal(
         _ call: SagaCall,
         within timeLimit: Duration = .seconds(10),

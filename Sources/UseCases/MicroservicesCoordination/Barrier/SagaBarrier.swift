@@ -4,7 +4,7 @@ public import FencedStorage
 public import Logging
 import Redlock
 
-/// Gives each step of a saga one effect in the database of a participant, however often and in whatever order it is called.
+/// A guard in a participant's database that makes saga steps idempotent, whatever the order of their calls.
 ///
 /// ```swift
 /// try await barrier.run(call) { transaction in
@@ -12,47 +12,47 @@ import Redlock
 /// }
 /// ```
 ///
-/// | The call is | It gets |
+/// | Call | Outcome |
 /// | --- | --- |
 /// | the first | `performed` |
-/// | a repeat | `duplicate` with the first answer, or the first refusal |
+/// | a repeat | `duplicate` with the first result, or the first refusal |
 /// | a compensation of an action that had no effect | `emptyCompensation` |
 /// | an action after its compensation | the error `blockedByCompensation` |
-/// | from a coordinator whose successor has been here | the error `staleCoordinator` |
-/// | of a saga from before the last purge | the error `tooOld` |
+/// | from a coordinator whose successor has already called | the error `staleCoordinator` |
+/// | of a saga that predates the last purge | the error `tooOld` |
 ///
 /// The code runs only in the first case. A participant needs no lock servers, and no access to the log.
 public struct SagaBarrier: Sendable {
     /// The database of the participant.
     public let database: any SQLDatabase
-    /// What the participant is called in statistics and traces.
+    /// The participant's name in statistics and traces.
     public let name: String
     let logger: Logger?
     package var runtime = Runtime.system
     /// Runs in the transaction of each effect, so that a test can count the effects that stay.
     package var witness: (@Sendable (SagaCall, any SQLTransaction) throws -> Void)?
 
-    /// The barrier of a database; its tables are made if they are not there, and their names begin with `saga_`.
+    /// Creates a barrier, and its `saga_` tables if they do not exist.
     ///
     /// - Parameters:
-    ///   - database: where the effects are.
-    ///   - name: what the participant is called, if a coordinator runs transactions in it itself.
-    ///   - logger: is told when an external step may have left an effect behind.
-    /// - Throws: ``SagaError``, with `newerSchema` if a newer version of this package has made the tables.
+    ///   - database: The database that the steps change.
+    ///   - name: The participant's name, used when a coordinator runs `.transaction` steps in it directly.
+    ///   - logger: Receives an error when an external step may have left an effect behind.
+    /// - Throws: ``SagaError``, with `newerSchema` if a newer version of this package created the tables.
     public init(_ database: any SQLDatabase, name: String = "database", logger: Logger? = nil) async throws {
         (self.database, self.name, self.logger) = (database, name, logger)
         try await SagaError.translating { try await database.migrate(Self.schema) }
     }
 
-    /// Carries out an action in one transaction with the row of its step, unless it is a repeat or comes too late.
+    /// Runs an action and records it in one transaction, unless the call is a duplicate or arrives too late.
     ///
     /// - Parameters:
-    ///   - call: what the coordinator has sent.
-    ///   - body: the action; what it returns is the answer. It must change nothing outside of the transaction: for that, there is
-    ///     `runExternal`. If it throws, nothing of it stays.
-    /// - Returns: what to send back to the coordinator.
-    /// - Throws: ``SagaError``, with `invalidArgument` if the call is a compensation; what the body throws. Up to the pivot,
-    ///   ``SagaFailure/abort(reason:)`` is kept, and thrown for each repeat.
+    ///   - call: The call from the coordinator.
+    ///   - body: The action, which returns the step's result and is rolled back if it throws. Violating an immediate
+    ///     constraint counts as a refusal. For effects outside the transaction, use `runExternal`.
+    /// - Returns: The outcome to return to the coordinator.
+    /// - Throws: ``SagaError``, with `invalidArgument` if the call is a compensation, or the error of `body`. Up to the
+    ///   pivot, ``SagaFailure/abort(reason:)`` is stored and thrown for each repeat.
     public func run<Answer: Encodable & SendableMetatype>(
         _ call: SagaCall,
         _ body: @escaping @Sendable (any SQLTransaction) throws -> Answer
@@ -61,7 +61,7 @@ public struct SagaBarrier: Sendable {
         return try await carryOut(call, body)
     }
 
-    /// Carries out an action that has no answer.
+    /// Runs an action that returns no value.
     public func run(
         _ call: SagaCall,
         _ body: @escaping @Sendable (any SQLTransaction) throws -> Void
@@ -70,10 +70,10 @@ public struct SagaBarrier: Sendable {
         return try await carryOut(call, body)
     }
 
-    /// Carries out a compensation in one transaction, if its action has had an effect that is not undone yet.
+    /// Runs a compensation in one transaction, if its action took effect and has not been compensated.
     ///
-    /// - Returns: what to send back to the coordinator.
-    /// - Throws: ``SagaError``, with `invalidArgument` if the call is no compensation; what the body throws.
+    /// - Returns: The outcome to return to the coordinator.
+    /// - Throws: ``SagaError``, with `invalidArgument` if the call is not a compensation, or the error of `body`.
     public func compensate(
         _ call: SagaCall,
         _ body: @escaping @Sendable (any SQLTransaction) throws -> Void
@@ -138,13 +138,13 @@ public struct SagaBarrier: Sendable {
         return try verdict.notingRefusal().get()
     }
 
-    /// Forgets the sagas whose IDs are older than a time, and refuses their calls with `tooOld` from then on.
+    /// Deletes the records and marks of old sagas, and rejects their later calls with `tooOld`.
     ///
-    /// Call it once a day, from any process of the participant. New calls wait for a moment, until those under way have ended.
+    /// Call it daily from any process of the participant. New calls wait briefly for those in flight to end.
     ///
-    /// - Parameter age: longer than from the making of any ID to the end of its saga, stuck sagas included. An older saga has
-    ///   to be resolved by hand.
-    /// - Returns: how many steps were forgotten.
+    /// - Parameter age: A positive age, longer than any saga takes from the creation of its ID to its end, including
+    ///   time spent waiting or stuck. An older open saga must be resolved manually.
+    /// - Returns: The number of step records deleted.
     /// - Throws: ``SagaError``.
     @discardableResult
     public func purge(olderThan age: Duration) async throws -> Int {

@@ -4,26 +4,29 @@ public import FencedStorage
 public import FoundationSubset
 import Redlock
 
-/// Says that a saga has changed something and may still undo that: a semantic lock, in the database of a participant.
+/// A durable semantic lock in a participant's database, on a resource that a saga may still change back.
 ///
-/// A mark ends with the compensation of its step, or when a later step removes it. Otherwise it ends with a saga that has waits,
-/// and five minutes after the deadline of any other.
+/// A mark is removed by its step's compensation or by a later step. Otherwise it expires five minutes after the
+/// deadline or, in a saga with timers or events, lasts until the saga ends. For that, the coordinator sends the action
+/// two inquiries, to hold and to release it, so the action must return its barrier's outcome and cannot be a pivot with
+/// `whenUnanswered`. A rejected inquiry is logged and the saga continues, but it is not purged until the release
+/// succeeds or is resolved.
 public struct SagaMark: Hashable, Sendable {
-    /// What a saga does that finds the mark of another.
+    /// The behavior of a step that finds another saga's mark.
     @nonexhaustive public enum Rule: Hashable, Sendable {
-        /// Its step is called again later. Sagas that wait for each other do so until the first deadline: mark in one order.
+        /// Retries the step later; sagas that mark in opposite orders block until the first deadline.
         case wait
-        /// Its step is refused.
+        /// Refuses the step.
         case refuse
-        /// It goes on, and is shown the other marks.
+        /// Sets the mark anyway, and returns the other marks.
         case show
     }
 
-    /// The saga that has set it.
+    /// The saga that set the mark.
     public let saga: SagaID
-    /// The step that has set it.
+    /// The step that set the mark.
     public let step: String
-    /// When it ends by itself.
+    /// The time at which the mark expires.
     public let expiry: Date
 
     /// At the deadline, the compensation only begins.
@@ -33,14 +36,14 @@ public struct SagaMark: Hashable, Sendable {
 }
 
 extension SQLTransaction {
-    /// Marks a resource for the saga of a call; for the body of a barrier.
+    /// Marks a resource for a saga, from within the body of a barrier.
     ///
     /// - Parameters:
-    ///   - resource: a name that the participant chooses, such as `accounts/42`: 1 to 512 bytes.
-    ///   - call: that of the barrier.
-    ///   - rule: what to do if another saga has marked it.
-    /// - Returns: the marks of other sagas; there are none unless the rule is `show`.
-    /// - Throws: ``SagaFailure`` as the rule says: let it end the body. ``SagaError``; `StorageError`.
+    ///   - resource: A name of 1 to 512 bytes without control characters, such as `accounts/42`.
+    ///   - call: The call that was passed to the barrier.
+    ///   - rule: The behavior if another saga has marked the resource.
+    /// - Returns: The marks of other sagas, which is empty unless the rule is `show`.
+    /// - Throws: ``SagaFailure`` according to `rule`, which must escape the body; ``SagaError``; `StorageError`.
     @discardableResult
     public func mark(_ resource: String, for call: SagaCall, ifMarked rule: SagaMark.Rule) throws -> [SagaMark] {
         guard (1...512).contains(resource.utf8.count), !resource.containsControlCharacters else {
@@ -76,7 +79,7 @@ extension SQLTransaction {
         return others
     }
 
-    /// The marks on a resource that have not expired, oldest saga first; for readers too.
+    /// Returns the unexpired marks on a resource, oldest saga first; it also works outside a barrier.
     ///
     /// - Throws: `StorageError`.
     public func marks(on resource: String) throws -> [SagaMark] { try marks(on: resource, at: dialect.clock) }
@@ -89,7 +92,7 @@ extension SQLTransaction {
         }
     }
 
-    /// Removes all marks of a saga in this database; for a retriable step, when the saga cannot turn back any more.
+    /// Removes all marks of a saga in this database, typically in a retriable step after the pivot.
     ///
     /// - Throws: `StorageError`.
     public func removeMarks(of saga: SagaID) throws {

@@ -6,31 +6,42 @@ public import Redlock
 public import ServiceLifecycle
 import Synchronization
 
-/// Drives the sagas of a log to their end.
+/// A service that runs the steps and compensations of the sagas in a log.
 ///
-/// Run one in each of several processes: they share the work, and take over from each other.
+/// Run one in each of several processes: they share the work and take over from each other.
 ///
-/// The sagas of each version are divided into shards, and each shard has a lock. A coordinator waits for the shards of the versions
-/// that it has. While the log or a quorum of the lock servers cannot be reached, sagas come to wait, and none is lost.
+/// The sagas of each version are divided into shards, each with a lock. While the log or a quorum of the lock servers
+/// is unreachable, sagas wait and none is lost.
 public final class SagaCoordinator: Service {
-    /// The times and limits of a coordinator.
+    /// The timeouts and limits of a coordinator.
     public struct Configuration: Hashable, Sendable {
-        /// For how long sagas wait after their coordinator has died; 10 s by default.
+        /// The TTL of the shard locks, and so roughly the time that sagas wait after their coordinator dies.
+        ///
+        /// The default is 10 s. It must be from 1 ms to a day, and valid for the lock client. A lower value speeds up
+        /// failover, but renews more often and tolerates shorter stalls.
         public var lockTTL: Duration = .seconds(10)
-        /// After which time a call is cancelled and counts as unanswered; 30 s by default.
+        /// The time after which a call is cancelled and counts as unanswered.
+        ///
+        /// The default is 30 s; the range is 1 ms to a day. A call that times out may still take effect. A higher value
+        /// lets a hung participant delay retries and draining for longer.
         public var callTimeout: Duration = .seconds(30)
-        /// For how many sagas of each version this process has calls under way; 128 by default.
+        /// The maximum number of sagas per version with calls in flight in this process.
         ///
-        /// A saga that waits for a retry does not count.
+        /// The default is 128; it must be positive. A saga that waits for a retry does not count. A higher value puts
+        /// more load on the participants and the log.
         public var concurrency = 128
-        /// For how long the log keeps a saga after its end; 30 days by default, nil for ever.
+        /// The retention of a saga in the log after it ends, or nil to keep it forever.
         ///
-        /// Older IDs cannot be started. It is for the whole log: the shortest time of all its coordinators counts.
+        /// The default is 30 days; it must be positive. Older IDs cannot be started, and the keys of purged sagas can
+        /// start new ones. Each coordinator purges the whole log hourly, so the shortest retention applies.
         public var sagaLife: Duration? = .seconds(30 * 86_400)
-        /// The shards are given up if no task of the process progresses for this time; nil means a quarter of ``lockTTL``.
+        /// The time without progress in any task of the process after which the coordinator releases its shards.
+        ///
+        /// The default, nil, means a quarter of ``lockTTL``; it must be positive. A lower value hands over sooner, but
+        /// also after harmless stalls.
         public var stallTimeout: Duration?
 
-        /// The defaults.
+        /// Creates the default configuration.
         public init() {}
 
         /// Creates settings in which each omitted argument keeps its default.
@@ -66,15 +77,16 @@ public final class SagaCoordinator: Service {
     var definitions: [AnySagaDefinition] { dispatchers.map(\.definition) }
     var heldShards: [HeldShard] { dispatchers.flatMap(\.shards) }
 
-    /// A coordinator that does nothing until it is run.
+    /// Creates a coordinator and registers its definitions; call ``run()`` to start it.
     ///
     /// - Parameters:
-    ///   - log: where the sagas are.
-    ///   - redlock: grants the shards; its label names the coordinator in time lines.
-    ///   - definitions: all versions that this process can drive.
-    ///   - configuration: times and limits.
-    ///   - logger: takes what operators should know: stuck steps and orphaned versions are errors.
-    /// - Throws: ``SagaError``, with `unknownVersion` if the steps of a definition have changed and its version has not.
+    ///   - log: The log that stores the sagas.
+    ///   - redlock: The client that locks the shards; its label names the coordinator in timelines.
+    ///   - definitions: The versions that this process runs: at least one, without duplicates.
+    ///   - configuration: The timeouts and limits.
+    ///   - logger: Receives stuck steps and orphaned versions as errors. By default, nothing is logged.
+    /// - Throws: ``SagaError``, with `unknownVersion` if a definition changed without a new version, or
+    ///   `invalidArgument` for invalid `definitions` or `configuration`.
     public init(
         _ log: SagaLog,
         redlock: RedlockClient,
@@ -117,11 +129,11 @@ public final class SagaCoordinator: Service {
         for plan in plans { SagaMetrics.register(plan.version) }
     }
 
-    /// Drives sagas until the graceful shutdown of the application, until ``drain()``, or until the task is cancelled.
+    /// Runs sagas until graceful shutdown, ``drain()``, or cancellation of the task.
     ///
-    /// A cancellation ends the calls that are under way; the successor repeats them.
+    /// Cancellation interrupts the calls in flight, and the next coordinator repeats them.
     ///
-    /// - Throws: `RedlockError` if the client is shut down; ``SagaError`` if it has run before.
+    /// - Throws: `RedlockError` if the client is shut down; ``SagaError`` if the coordinator has run before.
     public func run() async throws {
         try await withGracefulShutdownHandler {
             try await coordinate()
@@ -130,7 +142,7 @@ public final class SagaCoordinator: Service {
         }
     }
 
-    /// Begins no more calls.
+    /// Stops starting new calls.
     ///
     /// The shards go to other coordinators immediately, and ``run()`` returns when the calls in flight are logged.
     public func drain() {

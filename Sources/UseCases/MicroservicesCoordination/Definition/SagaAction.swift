@@ -3,24 +3,24 @@
 public import FencedStorage
 import Redlock
 
-/// What the code of a step is given.
+/// The values passed to the code of a step.
 public struct SagaContext<Input: Sendable>: Sendable {
-    /// What the saga was started with.
+    /// The input of the saga.
     public let input: Input
-    /// What the barrier of the participant needs.
+    /// The call to pass to the participant's barrier.
     public let call: SagaCall
-    /// What the steps of earlier stages have answered.
+    /// The results and event payloads of earlier stages.
     public let answers: SagaAnswers
     /// The grant of the locks of this stage; nil without ``SagaStage/locking(_:)``.
     public let grant: (any FencedGrant)?
 
-    /// The saga.
+    /// The ID of the saga.
     public var id: SagaID { call.saga }
 }
 
-/// One request to one participant: the action of a step, its compensation, or an inquiry.
+/// A request to a participant: the action of a step, its compensation, or an inquiry.
 ///
-/// It may be made several times, by several coordinators, and at the same moment. A barrier gives it one effect.
+/// It may run repeatedly and concurrently, from several coordinators. A barrier limits it to one effect.
 public struct SagaAction<Input: Sendable>: Sendable {
     let participant: String
     let perform: @Sendable (SagaContext<Input>) async throws -> BarrierOutcome
@@ -32,14 +32,14 @@ public struct SagaAction<Input: Sendable>: Sendable {
         (self.participant, self.perform) = (participant, perform)
     }
 
-    /// Any code, which answers a value.
+    /// Creates an action that runs arbitrary code and returns a value.
     ///
-    /// Nothing here stops a repeat. Hand ``SagaContext/call`` to a barrier and return its outcome, or give
-    /// ``SagaCall/idempotencyKey`` to a service that knows such keys.
+    /// The code may be repeated, so it must be idempotent. Pass ``SagaContext/call`` to a barrier and return its
+    /// outcome, or pass ``SagaCall/idempotencyKey`` to a service that supports such keys.
     ///
     /// - Parameters:
-    ///   - participant: the name of the service, for statistics and traces.
-    ///   - body: throws ``SagaFailure`` to tell a decision.
+    ///   - participant: The name of the service, for statistics and traces.
+    ///   - body: The code, which throws ``SagaFailure`` to refuse or postpone the step.
     public static func call<Answer: Encodable>(
         _ participant: String,
         _ body: @escaping @Sendable (SagaContext<Input>) async throws -> Answer
@@ -50,7 +50,7 @@ public struct SagaAction<Input: Sendable>: Sendable {
         }
     }
 
-    /// Any code, without an answer.
+    /// Creates an action that runs arbitrary idempotent code and returns no value.
     public static func call(
         _ participant: String,
         _ body: @escaping @Sendable (SagaContext<Input>) async throws -> Void
@@ -61,7 +61,7 @@ public struct SagaAction<Input: Sendable>: Sendable {
         }
     }
 
-    /// A transaction behind a barrier, in a database that the coordinator reaches itself; it answers a value.
+    /// Creates an action that returns a value from a transaction behind a barrier, run by the coordinator itself.
     public static func transaction<Answer: Encodable>(
         in barrier: SagaBarrier,
         _ body: @escaping @Sendable (SagaContext<Input>, any SQLTransaction) throws -> Answer
@@ -69,7 +69,7 @@ public struct SagaAction<Input: Sendable>: Sendable {
         SagaAction(participant: barrier.name) { saga in try await barrier.carryOut(saga.call) { try body(saga, $0) } }
     }
 
-    /// A transaction behind a barrier, without an answer.
+    /// Creates an action that runs a transaction behind a barrier and returns no value.
     public static func transaction(
         in barrier: SagaBarrier,
         _ body: @escaping @Sendable (SagaContext<Input>, any SQLTransaction) throws -> Void

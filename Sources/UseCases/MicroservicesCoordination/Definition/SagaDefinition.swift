@@ -3,24 +3,28 @@
 import FencedStorage
 import Redlock
 
-/// The steps of one kind of saga, in one version.
+/// The steps of one version of a saga.
 ///
-/// A saga ends in the version in which it was started. When names, order or kinds of steps change, give the definition a new version,
-/// and keep the old one or add ``migrating(from:_:)``. The code inside of a step may change within a version.
+/// Changing the names, order or kinds of steps, the shard count or the compensation order needs a new version, as does
+/// a type change other than a new optional field. Step code, URLs and the retry policy may change freely.
+///
+/// Keep the old version deployed until it has no open sagas, or add ``migrating(from:_:)``. Sagas without a coordinator
+/// for their version are orphaned, and wait beyond their deadline.
 public struct SagaDefinition<Input: Codable & Equatable & Sendable>: SagaDefining {
     /// The definition without the type of its input.
     public private(set) var erased: AnySagaDefinition
 
-    /// A definition.
+    /// Creates and validates a definition.
     ///
     /// - Parameters:
-    ///   - name: such as `place-order`.
-    ///   - version: from 1.
-    ///   - shards: into how many parts its sagas are divided, each with a lock; at most so many processes share the work.
-    ///   - compensationOrder: whether earlier steps wait for a compensation that is stuck.
-    ///   - retryPolicy: when failed calls are made again; it may change within a version.
-    ///   - stages: the steps, in their order.
-    /// - Throws: ``SagaError`` with `invalidArgument`, which tells the rule that is broken.
+    ///   - name: 1 to 100 ASCII letters, digits, `-`, `_` or `.`; the same rule applies to steps and participants.
+    ///   - version: A number from 1.
+    ///   - shards: The number of partitions of its sagas, from 1 to 1,024; 32 by default. Each costs one long-held
+    ///     lock, and at most this many processes share the work.
+    ///   - compensationOrder: Whether earlier steps wait for a stuck compensation; by default they do not.
+    ///   - retryPolicy: The backoff and attempt limit for failed calls.
+    ///   - stages: The steps in order: at least one, with unique names.
+    /// - Throws: ``SagaError`` with `invalidArgument`, whose message names the violated rule.
     public init(
         _ name: String,
         version: Int,
@@ -76,14 +80,15 @@ public struct SagaDefinition<Input: Codable & Equatable & Sendable>: SagaDefinin
         }
     }
 
-    /// Takes over the open sagas of an older version, once no running coordinator has had that version for one lock TTL.
+    /// Returns a definition that takes over the open sagas of an older version.
     ///
-    /// The stages that a saga has reached must be the same in both versions. If they are not, or `convert` throws, the saga is stuck
-    /// with the reason.
+    /// Sagas move irreversibly, once no coordinator has run that version for one lock TTL; a stuck saga moves when it
+    /// is retried. Only the input is converted, and migrations do not chain. Stages already reached must keep their
+    /// names, positions, kinds and barriers. If their plan differs, or `convert` throws, the saga becomes stuck.
     ///
     /// - Parameters:
-    ///   - version: the older version.
-    ///   - convert: makes the input of this version; it may be called several times.
+    ///   - version: The older version.
+    ///   - convert: Converts the old input; it may be called several times.
     /// - Throws: ``SagaError`` with `invalidArgument` if that version is not older.
     public func migrating<Former: Decodable & Sendable>(
         from version: Int,
@@ -103,13 +108,13 @@ public struct SagaDefinition<Input: Codable & Equatable & Sendable>: SagaDefinin
     }
 }
 
-/// A ``SagaDefinition`` of any input, so that a coordinator can be given several.
+/// A ``SagaDefinition`` with any input type, so that a coordinator can accept several.
 public protocol SagaDefining: Sendable {
     /// The definition without the type of its input.
     var erased: AnySagaDefinition { get }
 }
 
-/// A definition whose input is JSON, as a coordinator finds it in the log.
+/// A type-erased ``SagaDefinition``, whose input is the JSON stored in the log.
 public struct AnySagaDefinition: Sendable {
     package fileprivate(set) var plan: SagaPlan
     /// The plan as the log stores it.

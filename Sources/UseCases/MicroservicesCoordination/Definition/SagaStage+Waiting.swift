@@ -4,11 +4,11 @@ public import FoundationSubset
 import Redlock
 
 extension SagaStage {
-    /// What a saga does if an event does not arrive in time.
+    /// The behavior of a saga when an event does not arrive in time.
     @nonexhaustive public enum TimeoutPolicy: Sendable {
-        /// It is compensated; after the pivot, it is stuck.
+        /// Compensates the saga; after the pivot, it is stuck until a signal arrives or a retry restarts the wait.
         case abort
-        /// It continues, and the answer of the step is JSON `null`.
+        /// Continues the saga, with JSON `null` as the result of the step.
         case proceed
     }
 
@@ -17,19 +17,20 @@ extension SagaStage {
         let duration: @Sendable (Input, _ now: UnixTime) -> Duration
     }
 
-    /// A durable timer, which uses no attempts and does not count towards the deadline.
+    /// Creates a durable timer, which uses no attempts and does not count towards the deadline.
     public static func sleep(_ name: String, for duration: Duration) -> SagaStage {
         waiting(name, Wait(kind: .timer) { _, _ in duration })
     }
 
-    /// A durable timer that ends at a time from the input, by the clock of the log.
+    /// Creates a durable timer that ends at a date from the input, by the clock of the log.
     public static func sleep(_ name: String, until time: @escaping @Sendable (Input) -> Date) -> SagaStage {
         waiting(name, Wait(kind: .timer) { input, now in UnixTime(time(input)) - now })
     }
 
-    /// Waits for ``SagaLog/signal(_:event:payload:by:)``, whose payload becomes the answer of this step.
+    /// Creates a stage that waits for ``SagaLog/signal(_:event:payload:by:)``, whose payload becomes its result.
     ///
-    /// The signal may arrive before the saga reaches this stage. The wait does not count towards the deadline.
+    /// The signal may arrive before the saga reaches this stage. The wait does not count towards the deadline. Like a
+    /// timer, it must be alone in its stage and cannot hold locks. By default, a timeout aborts the saga.
     public static func event(_ name: String, timeout: Duration, onTimeout policy: TimeoutPolicy = .abort) -> SagaStage {
         waiting(name, Wait(kind: policy == .abort ? .event : .optionalEvent) { _, _ in timeout })
     }

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// One step of a saga, or several that are called side by side.
+/// One step of a saga, or several that run concurrently.
 ///
-/// First come the steps that can be undone, then at most one pivot, then the steps that must succeed.
+/// Steps with a compensation come first, then at most one pivot, then the retriable steps.
 public struct SagaStage<Input: Sendable>: Sendable {
-    /// How a coordinator finds out what became of a pivot whose answer was lost.
+    /// The strategy for determining the outcome of a pivot whose response was lost.
     @nonexhaustive public enum Recovery: Sendable {
-        /// It calls again: for a participant with a barrier, or with keys of idempotency.
+        /// Repeats the call, which requires a barrier or idempotency keys; this is the default.
         case callAgain
-        /// It asks; it calls again only after ``SagaFailure/retry(after:reason:)``.
+        /// Sends an inquiry; the pivot itself is repeated only after ``SagaFailure/retry(after:reason:)``.
         ///
-        /// The inquiry returns the answer if the pivot has happened. It throws ``SagaFailure/abort(reason:)`` if the pivot has not
-        /// happened **and cannot happen any more**: the call may still be on its way. After any other error, it is asked again.
+        /// The inquiry returns the result if the pivot took effect. It throws ``SagaFailure/abort(reason:)`` only if
+        /// the pivot has not **and never can**: the call may still be in flight. After any other error, it is repeated.
         case ask(SagaAction<Input>)
-        /// The saga is stuck until an operator resolves the step.
+        /// Leaves the saga stuck until an operator resolves the step, or retries it by name.
         case askOperator
     }
 
@@ -27,23 +27,26 @@ public struct SagaStage<Input: Sendable>: Sendable {
     let steps: [Step]
     var lockNames: [@Sendable (Input) -> [String]] = []
 
-    /// A step that can be undone.
+    /// Creates a step that can be compensated.
+    ///
+    /// Compensations run in reverse order, must not refuse, and should reverse the change instead of restoring an old
+    /// value.
     ///
     /// - Parameters:
-    ///   - name: what the log and the barrier know it by.
-    ///   - action: does it.
-    ///   - compensation: undoes it. It is called if the action succeeded, or an attempt of it went unanswered; without a barrier, it must
-    ///     then check that there is something to undo.
+    ///   - name: The step's unique name in the log and the barrier.
+    ///   - action: Applies the effect; it is retried until the deadline.
+    ///   - compensation: Reverses the effect, behind the same barrier. It also runs after an unanswered attempt, so
+    ///     without a barrier it must check that there is something to undo.
     public static func step(_ name: String, _ action: SagaAction<Input>, compensation: SagaAction<Input>) -> SagaStage {
         SagaStage(steps: [
             Step(name: name, role: .compensable, actions: [.action: action, .compensation: compensation])
         ])
     }
 
-    /// The step that decides: if it is refused, the saga is compensated; if it succeeds, the saga only goes forward.
+    /// Creates the last step that may refuse: a refusal compensates the saga, and a success commits it.
     ///
-    /// Once the saga has reached it, the deadline does not turn the saga back. Its refusal must hold for all attempts, as that of a
-    /// barrier does.
+    /// The deadline does not abort a saga that has reached its pivot. A refusal must hold for all attempts, as that of
+    /// a barrier does.
     public static func pivot(
         _ name: String,
         _ action: SagaAction<Input>,
@@ -59,22 +62,22 @@ public struct SagaStage<Input: Sendable>: Sendable {
         return SagaStage(steps: [step])
     }
 
-    /// A step that must succeed: it is called until it does, or is stuck.
+    /// Creates a step that must succeed, and becomes stuck if it refuses or exhausts its attempts.
     public static func retriable(_ name: String, _ action: SagaAction<Input>) -> SagaStage {
         SagaStage(steps: [Step(name: name, role: .retriable, actions: [.retriableAction: action])])
     }
 
-    /// Steps that are called side by side: all with a compensation, or all retriable.
+    /// Creates a stage of concurrent steps, which must all have a compensation or all be retriable.
     public static func parallel(_ stages: [SagaStage]) -> SagaStage {
         SagaStage(steps: stages.flatMap(\.steps), lockNames: stages.flatMap(\.lockNames))
     }
 
-    /// Holds locks while the steps of this stage are called, or their compensations.
+    /// Returns a stage that holds locks while its steps or their compensations run.
     ///
-    /// All are taken together, so their order does not matter, and a repeated name counts once. They are held for one attempt, and
-    /// not between attempts or stages: for that, set a ``SagaMark``. The steps find the token in ``SagaContext/grant``.
+    /// The locks are acquired together, so order and duplicates do not matter. They are held for one attempt; to span
+    /// attempts or stages, set a ``SagaMark``. Fence writes with ``SagaContext/grant``.
     ///
-    /// - Parameter names: the names of the locks of a saga, 64 at most.
+    /// - Parameter names: Returns the names of at most 64 locks for an input.
     public func locking(_ names: @escaping @Sendable (Input) -> [String]) -> SagaStage {
         SagaStage(steps: steps, lockNames: lockNames + [names])
     }

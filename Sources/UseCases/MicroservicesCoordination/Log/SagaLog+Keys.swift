@@ -5,17 +5,17 @@ import Redlock
 
 /// Sagas that are identified by a key of the application, such as an order number.
 extension SagaLog {
-    /// Starts a saga for a business key, unless the definition has one for it.
+    /// Starts a saga for a business key, unless the definition already has one for that key.
     ///
-    /// The log remembers the key as long as the saga: by default, for 30 days after its end.
+    /// The log keeps the key as long as the saga: by default, for 30 days after its end.
     ///
     /// - Parameters:
-    ///   - definition: the steps. A repeat may name another version; the first one counts.
+    ///   - definition: The steps. If a repeat names another version, the first one applies.
     ///   - key: 1 to 200 bytes without control characters, such as `order-42`.
-    ///   - input: what the steps are given; the same in each repeat.
-    ///   - deadline: when the saga is compensated, unless it has reached its pivot or is stuck; an hour by default.
-    /// - Returns: the ID of the new or the earlier saga.
-    /// - Throws: as ``start(_:id:_:deadline:)``; after a transient error, call it again with the same key.
+    ///   - input: The input of the steps, which must be equal in each repeat.
+    ///   - deadline: The time until the saga is compensated, unless at its pivot or stuck; an hour by default.
+    /// - Returns: The ID of the new or existing saga.
+    /// - Throws: The errors of ``start(_:id:_:deadline:)``. After a transient error, retry with the same key.
     @discardableResult
     public func start<Input>(
         _ definition: SagaDefinition<Input>,

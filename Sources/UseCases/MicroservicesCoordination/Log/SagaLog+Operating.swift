@@ -6,18 +6,18 @@ import Redlock
 // MARK: Looking
 
 extension SagaLog {
-    /// Where a saga stands.
+    /// Returns the current status of a saga.
     ///
     /// - Throws: ``SagaError``, with `unknownSaga`.
     public func status(of id: SagaID) async throws -> SagaStatus {
         try await database.readSagas { try Self.status(of: id, in: $0) }
     }
 
-    /// Sagas: first those that are stuck, then the other open sagas, each oldest first; then those that have ended, newest first.
+    /// Lists stuck sagas and then other open sagas, each oldest first, followed by ended sagas, newest first.
     ///
     /// - Parameters:
-    ///   - states: which to tell.
-    ///   - limit: how many at most.
+    ///   - states: The states to include; all by default.
+    ///   - limit: The maximum number of sagas, 0 or more; 100 by default.
     /// - Throws: ``SagaError``.
     public func sagas(
         in states: Set<SagaState> = Set(SagaState.allCases),
@@ -41,9 +41,9 @@ extension SagaLog {
         }
     }
 
-    /// All that the log has of a saga since its start, in order.
+    /// Returns the logged events of a saga, in order.
     ///
-    /// A call is logged with its result. If its coordinator died before that, only the `duplicate` of the successor tells of it.
+    /// A call is logged with its result. If its coordinator died first, only the successor's `duplicate` shows it.
     ///
     /// - Throws: ``SagaError``, with `unknownSaga`.
     public func timeline(of id: SagaID) async throws -> [SagaTimelineEntry] {
@@ -57,7 +57,7 @@ extension SagaLog {
         }
     }
 
-    /// The input that a saga was started with, as JSON.
+    /// Returns the input of a saga as JSON.
     ///
     /// - Throws: ``SagaError``, with `unknownSaga`.
     public func input(of id: SagaID) async throws -> String {
@@ -95,15 +95,15 @@ extension SagaLog {
 // MARK: Deciding about stuck sagas
 
 extension SagaLog {
-    /// Gives stuck steps all their attempts again, after the cause was mended.
+    /// Retries stuck steps with a fresh set of attempts, after you have fixed the cause.
     ///
     /// - Parameters:
-    ///   - id: the saga.
-    ///   - step: which step; nil for all. A pivot that must not be repeated is called again only if it is named.
-    ///   - person: the operator, for the time line.
-    ///   - note: why, for the time line.
-    /// - Returns: where the saga stands now.
-    /// - Throws: ``SagaError``, with `notStuck` or `unknownSaga`.
+    ///   - id: The ID of the saga.
+    ///   - step: The step, or nil for all stuck steps. An unanswered pivot with `askOperator` must be named.
+    ///   - person: The operator's name for the timeline; it must not be blank.
+    ///   - note: The reason, for the timeline.
+    /// - Returns: The updated status.
+    /// - Throws: ``SagaError``, with `notStuck`, `unrepeatable` or `unknownSaga`.
     @discardableResult
     public func retry(
         _ id: SagaID,
@@ -114,18 +114,20 @@ extension SagaLog {
         try await intervene(in: id, by: person) { saga, _ in try saga.retry(step, note: note) }
     }
 
-    /// Takes the word of an operator for what became of a stuck step.
+    /// Records an operator's decision on the outcome of a stuck step.
     ///
-    /// The decision is not verified with the participant.
+    /// The decision is not verified with the participant, so make sure that no call is in flight. Prefer
+    /// ``retry(_:step:by:note:)``, which is safe behind a barrier.
     ///
     /// - Parameters:
-    ///   - id: the saga.
-    ///   - step: which step.
-    ///   - resolution: whether its effect is there.
-    ///   - person: the operator, for the time line.
-    ///   - note: how the operator knows, for the time line.
-    /// - Returns: where the saga stands now.
-    /// - Throws: ``SagaError``, with `notStuck` or `unknownSaga`; with `invalidArgument` if the saga cannot go that way any more.
+    ///   - id: The ID of the saga.
+    ///   - step: The name of the stuck step.
+    ///   - resolution: Whether the step's effect exists.
+    ///   - person: The operator's name for the timeline; it must not be blank.
+    ///   - note: The evidence, for the timeline; it must not be blank.
+    /// - Returns: The updated status.
+    /// - Throws: ``SagaError``, with `notStuck` or `unknownSaga`; with `invalidArgument` for `done` during compensation
+    ///   or `undone` after the pivot.
     @discardableResult
     public func resolve(
         _ id: SagaID,
@@ -137,10 +139,11 @@ extension SagaLog {
         try await resolve(id, step: step, as: resolution, hasMarks: false, by: person, note: note)
     }
 
-    /// Resolves a stuck step, like ``resolve(_:step:as:by:note:)``, whose action may have set marks before its result was lost.
+    /// Resolves a stuck step that may have set marks, like ``resolve(_:step:as:by:note:)``.
     ///
-    /// With `hasMarks`, the coordinator holds and releases them by sending inquiries to the action. The action must be behind a
-    /// barrier, or the inquiries would repeat it.
+    /// With `hasMarks`, the coordinator holds and releases them by sending inquiries to the action, which must be
+    /// behind a barrier or it would run again. Without it, marks already held are still released, but others expire
+    /// after the deadline, all waits and five minutes. Resolving a stuck hold or release as `done` skips it.
     @discardableResult
     public func resolve(
         _ id: SagaID,

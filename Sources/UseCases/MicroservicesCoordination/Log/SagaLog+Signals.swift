@@ -3,16 +3,20 @@
 extension SagaLog {
     /// Delivers an event to a saga, which need not have reached it yet.
     ///
-    /// A repeat with the same payload changes nothing, so retry after `outcomeUnknown`. Another payload replaces the first only
-    /// while a step is stuck on it; that step is then retried.
+    /// A repeat with the same JSON changes nothing, so retry after `outcomeUnknown`. A different payload replaces the
+    /// first only while a step or compensation is stuck because it cannot read it; that step is then retried. Other
+    /// steps already reached keep the earlier payload: if one becomes stuck on it, repeat the correction. A pivot with
+    /// `whenUnanswered` is called again only if it reported the event as unreadable, as ``SagaAnswers/value(of:as:)``
+    /// does, so read payloads before any effect.
     ///
     /// - Parameters:
-    ///   - id: a saga that has been started.
-    ///   - event: the name given to ``SagaStage/event(_:timeout:onTimeout:)``.
-    ///   - payload: what later steps read as the answer of that step; `true` by default.
-    ///   - author: the sender, for the timeline.
-    /// - Returns: the status of the saga.
-    /// - Throws: ``SagaError``, with `notWaiting` after the timeout or an abort, and `repeatedWithOtherInput` for another payload.
+    ///   - id: The ID of a started saga.
+    ///   - event: The name given to ``SagaStage/event(_:timeout:onTimeout:)``.
+    ///   - payload: The value that later steps read as the result of that step; `true` by default.
+    ///   - author: The sender, for the timeline.
+    /// - Returns: The updated status.
+    /// - Throws: ``SagaError``, with `notWaiting` after the timeout or an abort, `repeatedWithOtherInput` for a
+    ///   different payload, or `invalidArgument` for an unknown event.
     @discardableResult
     public func signal(_ id: SagaID, event: String, payload: some Encodable = true, by author: String = "application")
         async throws -> SagaStatus
@@ -21,7 +25,9 @@ extension SagaLog {
         return try await intervene(in: id, by: author) { saga, now in try saga.signal(event, answer, at: now) }
     }
 
-    /// Has a saga compensated, after any call in flight has ended; a repeat changes nothing.
+    /// Cancels a saga, which is compensated once any call in flight has ended.
+    ///
+    /// A repeat changes nothing. Stuck steps are compensated too, except after `barrierMissing` or `partialEffect`.
     ///
     /// - Throws: ``SagaError``, with `notCancellable` if the saga has reached its pivot or has completed.
     @discardableResult

@@ -3,9 +3,9 @@
 public import FencedStorage
 import Redlock
 
-/// The sagas of an application, in a database: it starts them, tells what became of them, and takes the decisions of operators.
+/// The database store that starts sagas, reports their progress and records the decisions of operators.
 ///
-/// It needs no lock servers. A ``SagaCoordinator`` drives the sagas, in this process or in others.
+/// It needs no lock servers. A ``SagaCoordinator`` runs the sagas, in this process or in others.
 public final class SagaLog: Sendable {
     let database: any SQLDatabase
     let runtime: Runtime
@@ -20,10 +20,10 @@ public final class SagaLog: Sendable {
     let writes: GroupCommit<Never, SagaWrite, Bool>
     let results: ResultWatcher
 
-    /// The log in a database; its tables are made if they are not there, and their names begin with `saga`.
+    /// Creates a log, and its tables with the prefix `saga` if they do not exist.
     ///
-    /// - Parameter database: PostgreSQL; SQLite for the processes of one machine, or in memory for tests.
-    /// - Throws: ``SagaError``, with `newerSchema` if a newer version of this package has made the tables.
+    /// - Parameter database: PostgreSQL, or SQLite for the processes of one machine and for tests.
+    /// - Throws: ``SagaError``, with `newerSchema` if a newer version of this package created the tables.
     public convenience init(_ database: any SQLDatabase) async throws {
         try await self.init(database, runtime: .system)
     }
@@ -66,18 +66,19 @@ public final class SagaLog: Sendable {
         )
     }
 
-    /// Starts a saga, unless it was started before.
+    /// Starts a saga, unless one with this ID already exists.
     ///
-    /// Once this has returned, the saga is in the log, and a coordinator that has its version brings it to an end.
+    /// When this returns, the saga is stored, and any coordinator with its version runs it.
     ///
     /// - Parameters:
-    ///   - definition: its steps. A repeat may name another version of the definition; the first one counts.
-    ///   - id: the same at each attempt.
-    ///   - input: what the steps are given.
-    ///   - deadline: after which time it is compensated, unless it has reached its pivot or is stuck; at most a year.
-    /// - Returns: true for a new saga, false for a repeat.
-    /// - Throws: ``SagaError``: `repeatedWithOtherInput`, `unknownVersion`, `tooLarge`, `tooOld`, `clocksApart`. After
-    ///   `outcomeUnknown` and `storeUnavailable`, call it again with the same ID.
+    ///   - definition: The steps. If a repeat names another version, the first one applies.
+    ///   - id: The idempotency key, which must be the same in each attempt.
+    ///   - input: The input of the steps, at most 256 KiB as JSON.
+    ///   - deadline: The time until the saga is compensated, unless it has reached its pivot or is stuck: 1 ms to 366
+    ///     days, an hour by default. It is checked between calls by the log's clock, and excludes waits.
+    /// - Returns: True for a new saga, false for a repeat.
+    /// - Throws: ``SagaError``, with `repeatedWithOtherInput`, `unknownVersion`, `tooLarge`, `tooOld`, `clocksApart` or
+    ///   `invalidArgument`. After `outcomeUnknown` or `storeUnavailable`, retry with the same ID.
     @discardableResult
     public func start<Input>(
         _ definition: SagaDefinition<Input>,
@@ -98,11 +99,11 @@ public final class SagaLog: Sendable {
         }
     }
 
-    /// Starts a saga in a transaction of the caller: the saga runs if, and only if, that transaction is committed.
+    /// Starts a saga in your transaction, so that it runs if and only if the transaction commits.
     ///
-    /// The transaction must be of the database of this log, and its errors stay `StorageError`.
-    /// Keep it short: starts with the same ID, or of a version that is new to the log, wait for it.
-    /// All else is as for ``start(_:id:_:deadline:)``.
+    /// The transaction must be on this log's database, and its errors remain `StorageError`. Keep it short: starts with
+    /// the same ID, or of a version that is new to the log, wait for it. Otherwise it behaves like
+    /// ``start(_:id:_:deadline:)``.
     @discardableResult
     public func enqueue<Input>(
         _ definition: SagaDefinition<Input>,
@@ -130,17 +131,18 @@ public final class SagaLog: Sendable {
         return try await transaction.replay { try SagaStart.insert([start], intoLog: identity, $0)[0].get() } == nil
     }
 
-    /// Waits until a saga has ended or is stuck, whichever process drives it.
+    /// Waits until a saga has ended or is stuck, whichever process runs it.
     ///
-    /// - Throws: ``SagaError`` with `unknownSaga`, or `storeUnavailable` after an outage of 30 s; `CancellationError`. The saga goes on in any case.
+    /// - Throws: ``SagaError`` with `unknownSaga`, or with `storeUnavailable` after an outage of 30 s;
+    ///   `CancellationError`. The saga continues in either case.
     public func result(of id: SagaID) async throws -> SagaResult {
         try await results.result(of: id)
     }
 
     /// Waits for a limited time until a saga has ended or is stuck.
     ///
-    /// - Returns: nil if the saga is still going on after the timeout; it is not cancelled.
-    /// - Throws: as ``result(of:)``.
+    /// - Returns: The result, or nil if the saga is still in progress after the timeout; it is not cancelled.
+    /// - Throws: The errors of ``result(of:)``.
     public func result(of id: SagaID, timeout: Duration) async throws -> SagaResult? {
         struct TimedOut: Error {}
         do {
@@ -151,12 +153,12 @@ public final class SagaLog: Sendable {
         }
     }
 
-    /// Forgets the sagas that have ended and whose IDs are older than a time, and refuses to start such IDs from then on.
+    /// Deletes the sagas that ended more than `age` ago, and refuses to start IDs older than that from then on.
     ///
-    /// Coordinators do that by themselves; see ``SagaCoordinator/Configuration/sagaLife``.
+    /// Coordinators call this hourly; see ``SagaCoordinator/Configuration/sagaLife``.
     ///
-    /// - Returns: how many sagas were forgotten.
-    /// - Throws: ``SagaError``.
+    /// - Returns: The number of sagas deleted.
+    /// - Throws: ``SagaError``, with `invalidArgument` unless `age` is positive.
     @discardableResult
     public func purge(olderThan age: Duration) async throws -> Int {
         let epoch = try await runtime.purgeEpoch(age: age, storeTime: database.readSagas { try $0.time() })

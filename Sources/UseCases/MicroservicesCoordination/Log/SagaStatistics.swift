@@ -3,19 +3,19 @@
 import FencedStorage
 import Redlock
 
-/// The sagas of a log in numbers.
+/// Aggregate counts of the sagas in a log.
 public struct SagaStatistics: Hashable, Sendable {
-    /// The sagas of one version of a definition.
+    /// The statistics of one version of a definition.
     public struct Definition: Hashable, Sendable {
-        /// The version.
+        /// The name and version of the definition.
         public let version: SagaVersion
-        /// How many sagas are in each state; a state without sagas is missing.
+        /// The number of sagas in each state, omitting states without sagas.
         public let counts: [SagaState: Int]
-        /// How many are open after their deadline.
+        /// The number of sagas that are open past their deadline.
         public let overdueCount: Int
         /// The age of the oldest open saga.
         public let oldestOpen: Duration?
-        /// Into how many shards they are divided.
+        /// The number of shards of this version.
         public let shardCount: Int
         /// The running coordinators that have this version.
         public let coordinators: [Coordinator]
@@ -26,17 +26,17 @@ public struct SagaStatistics: Hashable, Sendable {
 
     /// A running coordinator.
     public struct Coordinator: Hashable, Sendable {
-        /// Its name, as in the time lines.
+        /// The coordinator's name, as shown in timelines.
         public let name: String
-        /// Of how many shards of the version it is the last holder.
+        /// The number of this version's shards of which it is the latest holder.
         public let shardCount: Int
     }
 
-    /// The calls to one participant in the last hour, for sagas that are open or of that hour.
+    /// The calls to one participant in the last hour, for sagas that are open or were created in that hour.
     public struct Participant: Hashable, Sendable {
-        /// Its name.
+        /// The participant's name.
         public let name: String
-        /// How many calls have ended in each way.
+        /// The number of calls by outcome.
         public let calls: [SagaEvent.Kind: Int]
     }
 
@@ -47,9 +47,7 @@ public struct SagaStatistics: Hashable, Sendable {
 }
 
 extension SagaLog {
-    /// Counts the sagas.
-    ///
-    /// That reads all rows of the log.
+    /// Returns statistics for all sagas, which reads every row of the log.
     ///
     /// - Throws: ``SagaError``.
     public func statistics() async throws -> SagaStatistics {

@@ -4,67 +4,65 @@ import FencedStorage
 public import FoundationSubset
 public import Redlock
 
-/// Where one saga stands.
-///
-/// Its times are those of the database.
+/// A snapshot of a saga's progress, with times from the database clock.
 public struct SagaStatus: Hashable, Sendable {
-    /// Where one step stands.
+    /// A snapshot of one step's progress.
     public struct Step: Hashable, Sendable {
-        /// The states of a step; more may come.
+        /// The states of a step.
         @nonexhaustive public enum State: String, Hashable, Sendable {
-            /// The saga has not come to it.
+            /// The saga has not reached the step.
             case notReached
-            /// It is being called, or waits for its next attempt.
+            /// The step is being called, or waits for its next attempt.
             case running
-            /// Its effect is there.
+            /// The step took effect.
             case done
-            /// It is the pivot, and has turned the saga back.
+            /// The step is the pivot, and the saga was aborted at it.
             case refused
-            /// Its compensation is being called, or waits for its turn.
+            /// The step's compensation is running, or waits for its turn.
             case compensating
-            /// Its effect is not there, or not any more.
+            /// The step had no effect, or was compensated.
             case undone
-            /// It waits for an operator.
+            /// The step waits for an operator.
             case stuck
-            /// It waits for its timer or its event, until ``SagaStatus/Step/nextAttempt``.
+            /// The step waits for its timer or event, until ``SagaStatus/Step/nextAttempt``.
             case waiting
         }
 
-        /// Its name.
+        /// The name of the step.
         public let name: String
-        /// The number of its stage, from 1.
+        /// The number of the step's stage, from 1.
         public let stage: Int
-        /// Where it stands.
+        /// The state of the step.
         public let state: State
-        /// Why it is stuck, or why its last call has failed.
+        /// The reason that the step is stuck, or that its last call failed.
         public let problem: String?
-        /// When it is called again after that failure.
+        /// The time of the next attempt after a failure, or the end of a wait.
         public let nextAttempt: Date?
     }
 
-    /// The saga.
+    /// The ID of the saga.
     public let id: SagaID
-    /// The definition that it runs by.
+    /// The name and version of the saga's definition.
     public let version: SagaVersion
-    /// Where it stands.
+    /// The state of the saga.
     public let state: SagaState
-    /// What it has come to; nil while it goes on.
+    /// The result, or nil while the saga is running or compensating.
     public let result: SagaResult?
-    /// Why it has turned back; nil while it goes forward.
+    /// The reason for compensation, or nil if the saga has not been aborted.
     public let abortReason: String?
-    /// Whether it has reached its retriable steps, and only goes forward.
+    /// Whether the saga has reached its retriable steps, and can no longer be compensated.
     public let isPastPivot: Bool
     /// All steps, in the order of their stages.
     public let steps: [Step]
-    /// When it was started.
+    /// The time at which the saga was started.
     public let started: Date
-    /// When it turns back, if it has not reached its pivot.
+    /// The time at which the saga is aborted, unless it has reached its pivot.
     public let deadline: Date
-    /// When it has ended, and its marks were released.
+    /// The time at which the saga ended and its marks were released, or nil while it is open.
     public let ended: Date?
-    /// How long it has taken, or has been open.
+    /// The time from the start to the end, or to now while the saga is open.
     public let duration: Duration
-    /// Whether it is open, and no running coordinator has its version.
+    /// Whether the saga is open and no running coordinator has its version.
     public let isOrphaned: Bool
 
     init(_ saga: Saga, ended: UnixTime?, now: UnixTime, hasCoordinator: Bool) {
@@ -100,15 +98,15 @@ extension Saga {
     }
 }
 
-/// An event of a saga, as the log has it.
+/// An event in a saga's timeline, with its time and author.
 public struct SagaTimelineEntry: Hashable, Sendable {
-    /// What has happened.
+    /// The logged event.
     public let event: SagaEvent
-    /// When it was logged.
+    /// The time at which the event was logged.
     public let time: Date
     /// The participant that was called.
     public let participant: String?
-    /// The coordinator or the operator.
+    /// The name of the coordinator, operator or sender that caused the event.
     public let author: String
     /// The token of the coordinator; nil for an operator and for a migration.
     public let fencingToken: FencingToken?

@@ -2,11 +2,11 @@
 
 import Redlock
 
-/// What an operator has found out about a stuck step, or has brought about by hand.
+/// The outcome of a stuck step, as an operator has verified it or produced it manually.
 @nonexhaustive public enum StepResolution: Hashable, Sendable {
-    /// Its effect is there: the saga goes on, and later steps get that answer.
+    /// The step took effect, so the saga continues and later steps receive this result.
     case done(SagaAnswer = .empty)
-    /// Its effect is not there, and will not come: the other steps are compensated, and this one is not called any more.
+    /// The step has no effect and never will, so it is not called again and the other steps are compensated.
     case undone
 }
 

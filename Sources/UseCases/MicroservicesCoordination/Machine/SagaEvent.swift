@@ -1,34 +1,34 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Something that has happened to a saga.
+/// An event in the history of a saga.
 public struct SagaEvent: Hashable, Sendable {
-    /// The kinds of events; more may come.
+    /// The kinds of events.
     @nonexhaustive public enum Kind: String, Hashable, Sendable {
-        /// The participant has carried out a call.
+        /// The participant executed a call.
         case performed
-        /// It had done so before, and has repeated its first answer.
+        /// The participant had already executed the call, and returned its first result.
         case duplicate
-        /// A compensation has found nothing to undo.
+        /// A compensation found nothing to undo.
         case emptyCompensation
-        /// The participant has refused.
+        /// The participant refused the call.
         case refused
-        /// The participant has asked for a later attempt.
+        /// The participant requested a later attempt.
         case postponed
-        /// A call has ended with an error.
+        /// A call ended with an error.
         case failed
         /// A pivot that must not be repeated is about to be called.
         case announced
-        /// The saga is compensated from now on.
+        /// Compensation of the saga began.
         case aborted
         /// A step waits for an operator.
         case stuck
-        /// An operator has asked for new attempts.
+        /// An operator requested new attempts.
         case retried
-        /// An operator has said that the effect of a step is there.
+        /// An operator declared that a step took effect.
         case resolvedAsDone
-        /// An operator has said that the effect of a step is not there.
+        /// An operator declared that a step has no effect.
         case resolvedAsUndone
-        /// The saga goes on in a newer version.
+        /// The saga was migrated to a newer version.
         case migrated
         /// A timer, or the wait for an event, has begun.
         case waiting
@@ -46,11 +46,11 @@ public struct SagaEvent: Hashable, Sendable {
         case marksFailed
     }
 
-    /// What has happened.
+    /// The kind of event.
     public let kind: Kind
-    /// The step; nil if it is about the whole saga.
+    /// The name of the step, or nil if the event concerns the whole saga.
     public let step: String?
-    /// What was asked for; nil if it is about no call.
+    /// The requested operation, or nil if the event does not concern a call.
     public let operation: SagaCall.Operation?
     /// The reason, or the note of the operator.
     public let detail: String?

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// One version of one definition.
+/// The name and version number of a saga definition.
 public struct SagaVersion: Hashable, Sendable, CustomStringConvertible {
     /// The name of the definition.
     public let name: String
     /// The number of the version, from 1.
     public let number: Int
 
-    /// Such as `place-order@3`.
+    /// The name and number, such as `place-order@3`.
     public var description: String { "\(name)@\(number)" }
 }
 
@@ -90,10 +90,10 @@ package struct SagaPlan: Hashable, Sendable, Codable {
     }
 }
 
-/// What becomes of the earlier steps while a compensation is stuck.
+/// The handling of earlier steps while a compensation is stuck.
 @nonexhaustive public enum CompensationOrder: String, Hashable, Sendable, Codable {
-    /// They are compensated, so that as little as possible waits for the operator.
+    /// Compensates earlier steps anyway, so that as little as possible waits for an operator; this is the default.
     case skippingStuckSteps
-    /// They wait: no step is ever undone before the steps that came after it.
+    /// Makes earlier steps wait, so that no step is compensated before the steps that followed it.
     case strict
 }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What a saga has come to.
+/// The outcome of a saga that has ended or is stuck.
 @nonexhaustive public enum SagaResult: Hashable, Sendable {
-    /// All steps are done, with these answers.
+    /// All steps succeeded, with these results.
     case completed(SagaAnswers)
-    /// Every effect that it may have had is undone.
+    /// The saga was aborted, and all its effects were compensated.
     case compensated(reason: String)
-    /// It waits for an operator, and may still be completed or compensated.
+    /// The saga waits for an operator, and may still complete or be compensated.
     case stuck(step: String, reason: String)
 }
 

@@ -1,17 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// When a call that has failed is made again.
+/// The exponential backoff and attempt limit for failed calls.
 public struct SagaRetryPolicy: Hashable, Sendable {
-    /// The pause after the first failure; it doubles with each further one, and is shortened by up to a half by chance.
-    public var firstPause: Duration
-    /// What no pause exceeds, unless the step asks for it.
-    public var longestPause: Duration
-    /// After how many failed calls a pivot, a retriable step or a compensation is stuck.
+    /// The backoff delay after the first failure, from 1 ms to ``longestPause``; 100 ms by default.
     ///
-    /// An action that has a compensation is tried until the deadline of the saga.
+    /// It doubles with each further failure, and jitter shortens each delay by up to half.
+    public var firstPause: Duration
+    /// The maximum backoff delay, from ``firstPause`` to a day; 60 s by default.
+    ///
+    /// A step can request a longer delay. A lower value resumes sooner after an outage, but uses up attempts faster.
+    public var longestPause: Duration
+    /// The number of failed calls after which a pivot, a retriable step or a compensation is stuck.
+    ///
+    /// The default is 100; the minimum is 1. An action with a compensation is instead retried until the deadline.
     public var attempts: Int
 
-    /// A policy; the defaults bridge an outage of about an hour.
+    /// Creates a policy, whose defaults outlast an outage of about an hour.
     public init(firstPause: Duration = .milliseconds(100), longestPause: Duration = .seconds(60), attempts: Int = 100) {
         (self.firstPause, self.longestPause, self.attempts) = (firstPause, longestPause, attempts)
     }

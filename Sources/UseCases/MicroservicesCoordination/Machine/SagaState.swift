@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Where a saga stands.
+/// The state of a saga.
 @nonexhaustive public enum SagaState: String, Hashable, Sendable, CaseIterable {
-    /// Nothing more happens until an operator decides.
+    /// The saga makes no progress until an operator intervenes.
     case stuck
-    /// It goes forward.
+    /// The saga is running its steps, or waiting for a timer or event.
     case running
-    /// Its steps are being undone.
+    /// The saga is running its compensations.
     case compensating
-    /// All steps are done.
+    /// All steps succeeded.
     case completed
-    /// Every effect that it may have had is undone.
+    /// The saga was aborted, and all its effects were compensated.
     case compensated
 
-    /// Whether it has ended, and never changes again.
+    /// Whether the saga has ended, so that its state never changes again.
     public var isFinal: Bool { self == .completed || self == .compensated }
 }
