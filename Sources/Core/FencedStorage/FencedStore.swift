@@ -2,36 +2,31 @@
 
 public import RedlockSupport
 
-/// A store that remembers the highest fencing token of every resource, and refuses a lower one in the same step as the
-/// write.
+/// A store that records the highest fencing token of each resource and atomically rejects writes with a lower one.
 ///
-/// That is what makes a lock safe to write under. The holder of a lease may be paused between its last look at the clock and
-/// its write, and go on when a successor has the lock. With the token where the data is, such a write changes nothing and fails
-/// with `StaleGrantError`.
+/// A holder can be paused before a write and resume after its successor has written. That late write changes nothing
+/// and throws `StaleGrantError`. Send every write through the store, and read the data that it depends on inside it.
 ///
-/// What all stores promise:
-/// - A write with a token as high as the highest that was written with, or higher, is carried out, and its token is the
-///   highest from then on. So one holder may write as often as it likes.
-/// - A write with a lower token changes nothing.
-/// - The comparison, the write and the new highest token are one step: nothing comes between them, and a crash leaves all
-///   of it or nothing. Where a store cannot undo the write, the token is kept first: then a crash leaves the token of a
-///   write that did not happen, which refuses only stale holders.
+/// An implementation must meet these requirements, which `FencedStoreConformance` in `RedlockTesting` tests:
+/// - Accept a token equal to or higher than the highest, and record it. One holder can write many times.
+/// - Reject a lower token without changing anything.
+/// - Compare, write and record atomically. A store that cannot roll back records the token first, so that a crash
+///   leaves at most the token of a failed write, which rejects only stale holders.
+/// - Compare the `storageKey` of resources byte by byte.
 ///
-/// A store that loses data, for example because it was restored from an old copy, loses the tokens along with the data.
-///
-/// `RedlockTesting` has a suite, `FencedStoreConformance`, that tries all this on a store.
+/// Tokens are lost or restored together with the data.
 public protocol FencedStore: Sendable {
-    /// What is carried out in one step with the comparison: statements, a command, the contents of a file.
+    /// The operation that the store runs atomically with the token check, such as statements or a command.
     associatedtype Write: Sendable
 
-    /// Carries out a write, unless a holder with a higher token wrote before.
+    /// Applies a write unless a holder with a higher token has already written.
     ///
-    /// - Throws: `StaleGrantError` if so; what the store throws otherwise.
+    /// - Throws: `StaleGrantError` if the token is stale, or an error of the store.
     func apply(_ write: Write, under grant: some FencedGrant) async throws
 
-    /// The highest token that was written with; nil if nothing was written under a grant of the resource.
+    /// Returns the highest token recorded for a resource, or `nil` if there is none.
     ///
-    /// - Parameter resource: one of `FencedGrant.fencedResources`.
+    /// - Parameter resource: An element of `FencedGrant.fencedResources`.
     func highestToken(of resource: FencedResource) async throws -> FencingToken?
 
 }

@@ -85,7 +85,7 @@ public struct StoreAddress: Sendable {
 }
 
 extension StoreAddress: CustomStringConvertible {
-    /// Where the store is, for people.
+    /// The location of the store, without credentials.
     public var description: String {
         if let file { return file }
         if let pairs = PostgreSQLConnectionString.pairs(in: text) {

@@ -2,34 +2,34 @@
 
 import Redlock
 
-/// Who can lead.
+/// A participant in an election.
 public struct Candidate: Hashable, Sendable {
-    /// What tells candidates apart.
+    /// The name that distinguishes this candidate from the others.
     public let identity: String
-    /// What else a candidate tells of itself, such as where it can be reached; nil if nothing.
+    /// Optional information that the candidate publishes, such as its address.
     public let metadata: String?
 
     /// What stands for the identity of a holder of the lock that is no candidate, and has no label.
     static let unknownIdentity = "a client of another kind"
 
-    /// A candidate of the given identity.
+    /// Creates a candidate.
     public init(identity: String, metadata: String? = nil) {
         self.identity = identity
         self.metadata = metadata
     }
 }
 
-/// A candidate that campaigns now, as the nodes show it.
+/// A candidate that is currently campaigning, as reported by the nodes.
 public struct LiveCandidate: Hashable, Sendable {
-    /// Who it is.
+    /// The candidate's identity and metadata.
     public let candidate: Candidate
-    /// Of the waiting candidates, the one with the highest priority leads next.
+    /// The candidate's priority; the waiting candidate with the highest leads next.
     public let priority: Int
-    /// Where it runs.
+    /// The host on which the candidate runs.
     public let host: String?
-    /// The id of its process there.
+    /// The candidate's process ID.
     public let process: Int32?
-    /// Since when it campaigns, since 1970 (Unix time), by its own wall clock.
+    /// The Unix time at which the campaign began, by the candidate's wall clock.
     public let since: Duration?
 
     /// The client by which a leader names this candidate as its successor.

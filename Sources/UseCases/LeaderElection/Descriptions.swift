@@ -5,12 +5,12 @@ import Redlock
 // What is told of an election, as people read it.
 
 extension Candidate: CustomStringConvertible {
-    /// The identity, and what else the candidate tells of itself.
+    /// The identity and metadata.
     public var description: String { identity + (metadata.map { ", \"\($0)\"" } ?? "") }
 }
 
 extension LiveCandidate: CustomStringConvertible {
-    /// Who it is, its priority, where it runs, and since when it campaigns (UTC).
+    /// The candidate, its priority, host and process, and the start of its campaign in UTC.
     public var description: String {
         ["\(candidate)", "priority \(priority)", place(host, process), since.map { "since \($0.timeText)" }]
             .compactMap { $0 }.joined(separator: ", ")
@@ -18,7 +18,7 @@ extension LiveCandidate: CustomStringConvertible {
 }
 
 extension Leadership.Leader: CustomStringConvertible {
-    /// Who it is, the number of the term, and since when it leads (UTC).
+    /// The candidate, the term number and the start of the term in UTC.
     public var description: String {
         ["\(candidate)", term.map { "term \($0)" }, since.map { "since \($0.timeText)" }]
             .compactMap { $0 }.joined(separator: ", ")
@@ -26,7 +26,7 @@ extension Leadership.Leader: CustomStringConvertible {
 }
 
 extension Leadership: CustomStringConvertible {
-    /// Who leads, in one line.
+    /// A one-line summary of the leadership.
     public var description: String {
         switch self {
         case .led(let leader): "led by \(leader)"
@@ -37,7 +37,7 @@ extension Leadership: CustomStringConvertible {
 }
 
 extension Term: CustomStringConvertible {
-    /// The election, the number of the term, the leader, and how long it leads alone, as far as is proved.
+    /// The term number, election, leader and remaining validity.
     public var description: String {
         let remaining = remaining
         let end = remaining > .zero ? "\(remaining.briefText) left unless renewed" : "ended"
@@ -46,7 +46,7 @@ extension Term: CustomStringConvertible {
 }
 
 extension PastTerm: CustomStringConvertible {
-    /// The number of the term, who led from when to when (UTC), and why it ended.
+    /// The term number, the leader, the start and end in UTC, and the reason for the end.
     public var description: String {
         let parts = [
             "\(leader)", place(host, process), began.map { "from \($0.timeText)" }, ended.map { "to \($0.timeText)" },
@@ -56,7 +56,7 @@ extension PastTerm: CustomStringConvertible {
 }
 
 extension ElectionEvent: CustomStringConvertible {
-    /// What happened to the candidate, in one line.
+    /// A one-line summary of the event.
     public var description: String {
         switch self {
         case .campaigning: "campaigns"
@@ -69,7 +69,7 @@ extension ElectionEvent: CustomStringConvertible {
 }
 
 extension LeaderElector.Status: CustomStringConvertible {
-    /// What the candidate does, in a few words.
+    /// A short summary of the status.
     public var description: String {
         switch self {
         case .idle: "does not campaign"

@@ -1,37 +1,42 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The times of an election; the defaults are those of the Kubernetes client for Go.
+/// The timing settings of an election, with the defaults of the Kubernetes Go client.
 ///
-/// All candidates of one election should agree on them. They must stand in this order, which is checked when an elector is
-/// made: `leaseDuration` > `renewDeadline` > `retryPeriod` with its jitter.
+/// Give all candidates the same values. Creating an elector throws ``ElectionError`` with `invalidConfiguration` unless
+/// `leaseDuration` > `renewDeadline` > 1.2 × `retryPeriod`.
 public struct ElectionConfiguration: Hashable, Sendable {
-    /// For how long others wait after the last renewal of a leader that died; 15 s by default.
+    /// The lifetime of the leader's lease, which is the failover time after a crash.
     ///
-    /// No longer than the maximum TTL of the client.
+    /// Defaults to 15 seconds. It must exceed ``renewDeadline`` and be at most the client's `maximumTTL`. The lease is
+    /// renewed every third of it, so a lower value fails over sooner but needs more frequent renewals.
     public var leaseDuration: Duration = .seconds(15)
 
-    /// How long a leader leads without a renewal, from the start of its last successful one; 10 s by default.
+    /// The time after the start of the last successful renewal by which the leader's work is cancelled.
     ///
-    /// By then, less the drift that the client allows clocks, the body is cancelled. What is left of the lease, 5 s by
-    /// default, is the time that the body has to stop. At least half of the lease duration.
+    /// Defaults to 10 seconds. It must be at least half of ``leaseDuration`` and less than all of it; the client's
+    /// clock drift allowance is subtracted. A higher value tolerates longer outages, but leaves the work less time to
+    /// stop.
     public var renewDeadline: Duration = .seconds(10)
 
-    /// How long a candidate waits before it campaigns again, where waiting for the end of another's term is not possible:
-    /// after an outage of the nodes, and after a term of its own; 2 s by default.
+    /// The delay before campaigning again after an outage or the candidate's own term.
     ///
-    /// Up to a fifth is added at random, so that candidates do not come all at once.
+    /// Defaults to 2 seconds, plus up to 20% jitter. It must be positive and, with jitter, less than ``renewDeadline``.
+    /// It is also the interval and timeout of the eligibility check.
     public var retryPeriod: Duration = .seconds(2)
 
-    /// Whether the process is ended if the body still runs when its term is about to end; false by default.
+    /// Whether to abort the process if the leader's work is still running when its term is about to expire.
     ///
-    /// A last resort, for leaders whose late work no store refuses: this process calls `abort` a fiftieth of the lease
-    /// duration before another candidate can lead. On Linux the kernel ends it (`SIGKILL`) a hundredth before, if the
-    /// process is stopped or gets no processor time. Nothing helps when the whole machine stands still at that time.
+    /// Defaults to `false`. Use it as a last resort if your store cannot fence. The process calls `abort` a fiftieth of
+    /// the lease duration before expiry. On Linux, the kernel sends `SIGKILL` a hundredth before expiry, even to a
+    /// stopped or starved process. Neither helps if the whole machine is paused.
     public var abortOnOverrun = false
-    /// How long the thread pool of a leader may be blocked before it stops renewing; nil means a quarter of the lease duration.
+    /// The time for which the leader's thread pool may be blocked before the lease stops being renewed.
+    ///
+    /// Defaults to `nil`, which means a quarter of ``leaseDuration``, and must be positive. A higher value tolerates
+    /// longer stalls, but delays the replacement of a frozen leader.
     public var stallTimeout: Duration?
 
-    /// The defaults.
+    /// Creates the default configuration.
     public init() {}
 
     /// Creates settings in which each omitted argument keeps its default.

@@ -3,32 +3,34 @@
 import FoundationSubset
 public import Redlock
 
-/// Why a candidate does not lead, or not any more.
+/// An error from an election, or the reason that a term ended early.
 public struct ElectionError: CodedError, Hashable {
-    /// The kinds of errors; more may come.
+    /// The kind of an election error, to which later versions may add values.
     public struct Code: ErrorCode, CustomStringConvertible {
         /// The name of the code.
         public let description: String
 
         private init(_ name: String) { description = name }
 
-        /// The times of the election contradict each other, or a name cannot be used.
+        /// A timing setting, name, identity, metadata or priority is invalid; correct the value that the message names.
         public static let invalidConfiguration = Code("invalidConfiguration")
-        /// What was to be done does not fit into what is left of the term.
+        /// The term has ended or has too little time left for the step; do not start the step.
         public static let termEnds = Code("termEnds")
-        /// The term was ended by ``LeaderElector/resign()``.
+        /// ``LeaderElector/resign()`` ended the term; campaign again if the candidate should still lead.
         public static let resigned = Code("resigned")
-        /// The elector campaigns already; it does so once at a time.
+        /// The elector is already campaigning; wait for that call to return, or use another elector.
         public static let campaignsAlready = Code("campaignsAlready")
-        /// The term was ended to let another candidate lead.
+        /// The term was handed over to another candidate; campaign again to stand by.
         public static let handedOver = Code("handedOver")
-        /// The candidate was not fit to lead any more.
+        /// The eligibility check failed or timed out, which ended the term; campaign again to wait until it passes.
         public static let notEligible = Code("notEligible")
-        /// No candidate of that identity campaigns.
+        /// No candidate with that identity is campaigning; check it against ``LeaderElector/candidates()``.
         public static let noSuchCandidate = Code("noSuchCandidate")
-        /// The leader did not hand over in time.
+        /// The named candidate did not take over, or another handover is in progress.
+        ///
+        /// Check that the candidate is alive and that the leader's work stops when cancelled, then retry.
         public static let handoverFailed = Code("handoverFailed")
-        /// Too few nodes answered to say who leads.
+        /// Too few nodes responded; check ``ElectionError/nodes`` and retry.
         public static let outOfTouch = Code("outOfTouch")
     }
 
@@ -38,12 +40,12 @@ public struct ElectionError: CodedError, Hashable {
     /// Whether a retry can help.
     public var isTransient: Bool { [.resigned, .handedOver, .notEligible, .termEnds, .outOfTouch].contains(code) }
 
-    /// What happened, and what to do, without the nodes' reasons.
+    /// The error message, without the per-node reports.
     public let message: String
-    /// What each node answered, or why it did not, where nodes were asked.
+    /// The response or failure of each node, or an empty array if no nodes were queried.
     public let nodes: [RedlockError.NodeReport]
 
-    /// What happened, with each node's reason.
+    /// The message, followed by the per-node reports.
     public var description: String {
         nodes.isEmpty ? message : message + " (" + nodes.map(\.description).joined(separator: "; ") + ")"
     }

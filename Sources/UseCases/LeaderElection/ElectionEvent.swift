@@ -2,16 +2,16 @@
 
 public import Redlock
 
-/// Something that happened to a candidate.
+/// An event in a candidate's campaign.
 @nonexhaustive(warn) public enum ElectionEvent: Sendable {
-    /// It campaigns.
+    /// The candidate started campaigning.
     case campaigning
-    /// It leads from now on.
+    /// The candidate became the leader.
     case leading(Term)
-    /// It leads no more, for this reason.
+    /// The candidate's term ended for the given reason.
     case ended(term: FencingToken, reason: String)
-    /// The term has ended, or is about to if the process is to be ended for that, and what leads is still at work.
+    /// The leader's work is still running after its term ended, or just before `abortOnOverrun` aborts the process.
     case overrun(term: FencingToken)
-    /// Too few nodes answer to lead or to learn who does.
+    /// Too few nodes respond to lead or to determine the leader.
     case outOfTouch(reason: String)
 }

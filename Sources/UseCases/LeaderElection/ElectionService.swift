@@ -2,10 +2,10 @@
 
 public import ServiceLifecycle
 
-/// A candidate as one of the services of an application: it campaigns until the application shuts down.
+/// A service that campaigns for leadership until the application shuts down.
 ///
-/// On graceful shutdown the body is cancelled. As soon as it has returned, the candidate gives the leadership up, so
-/// that another candidate can lead without a lease duration in between.
+/// Graceful shutdown cancels the leader's work. The lock is released as soon as the work returns, so the next leader
+/// does not have to wait for the lease to expire.
 ///
 /// ```swift
 /// let election = elector.service { term in try await schedule(under: term) }
@@ -37,9 +37,9 @@ public struct ElectionService: Service {
 }
 
 extension LeaderElector {
-    /// This candidate as one of the services of an application.
+    /// Returns a service that runs this elector in a `ServiceGroup`.
     ///
-    /// - Parameter lead: what to do as the leader; see ``run(_:)``.
+    /// - Parameter lead: The leader's work; see ``run(_:)``.
     public func service(_ lead: @escaping @Sendable (Term) async throws -> Void) -> ElectionService {
         ElectionService(elector: self, lead: lead)
     }

@@ -4,21 +4,19 @@ import Redlock
 
 /// Handing over to a candidate that is named.
 extension LeaderElector {
-    /// Lets another candidate lead.
+    /// Transfers the leadership to the named candidate, and waits until it leads.
     ///
-    /// The current leader ends its term. Its release wakes the named candidate, which has the first turn. If that
-    /// candidate does not wait just then, another candidate may lead before it, and hands over as well.
-    ///
-    /// There is never more than one leader. There is none while the body ends, and then for two round trips to the
-    /// nodes: the release, and the attempt of the successor. This elector need not campaign: a leader elsewhere sees
-    /// the request within half a retry period.
+    /// The leader ends its term, and the named candidate goes first. If it is not waiting at that moment, another
+    /// candidate may lead briefly and hand over in turn. There are never two leaders; there is none while the work
+    /// stops and for two more round trips. This elector need not campaign: a remote leader sees the request within half
+    /// a retry period.
     ///
     /// - Parameters:
-    ///   - identity: the candidate that is to lead.
-    ///   - patience: how long to wait for that; 15 s by default.
-    /// - Throws: ``ElectionError`` with `noSuchCandidate` if no candidate of that identity campaigns, with
-    ///   `handoverFailed` if it does not lead when the time is over, more than two others have led meanwhile, or
-    ///   another request is under way, and with `outOfTouch` if too few nodes answer; `CancellationError`.
+    ///   - identity: The identity of the next leader.
+    ///   - patience: The maximum wait for it to lead. Defaults to 15 seconds.
+    /// - Throws: ``ElectionError`` with `noSuchCandidate` if it is not campaigning, `outOfTouch` if too few nodes
+    ///   respond, or `handoverFailed` if the wait times out, more than two other candidates lead first, or another
+    ///   handover is in progress; `CancellationError`.
     public func handOver(to identity: String, within patience: Duration = .seconds(15)) async throws {
         if try await currentLeader()?.candidate.identity == identity { return }
         let successor = try await candidateAfterItsPause(identity)

@@ -7,9 +7,9 @@ extension LeaderElector {
     /// How many of the last terms the nodes keep a record of.
     static let termsInHistory = 32
 
-    /// The current leader, as a quorum of nodes shows it; nil if there is none.
+    /// Returns the current leader according to a quorum of nodes, or `nil` if there is none.
     ///
-    /// - Throws: ``ElectionError`` with `outOfTouch` if too few nodes answer.
+    /// - Throws: ``ElectionError`` with `outOfTouch` if too few nodes respond.
     public func currentLeader() async throws -> Leadership.Leader? {
         let status = try await redlock.inspect(name)
         guard status.isQuorumReachable else {
@@ -22,7 +22,9 @@ extension LeaderElector {
         return Leadership(status).leader
     }
 
-    /// Who leads, from the first look on, and whenever it changes; the elector need not campaign.
+    /// Returns a sequence of the current leadership and each change to it.
+    ///
+    /// The elector need not campaign. It polls every quarter of the retry period, clamped to between 0.1 and 1 second.
     public func observe() -> LeadershipChanges {
         LeadershipChanges(
             elector: self,
@@ -30,13 +32,12 @@ extension LeaderElector {
         )
     }
 
-    /// The candidates that campaign now, and the leader, by priority and then by time; the first that does not lead is
-    /// the successor.
+    /// Returns the campaigning candidates, including the leader, by descending priority and then by campaign start.
     ///
-    /// A candidate that is gone is shown for as long as a lease lasts. The nodes search all their keys for this list:
-    /// it is for people, not for a loop.
+    /// The first that is not leading is the successor. A crashed candidate stays listed for up to a lease duration.
+    /// This scans all keys on the nodes, so do not poll it.
     ///
-    /// - Throws: `RedlockError` with `quorumUnavailable` if too few nodes answered, or let their keys be read.
+    /// - Throws: `RedlockError` with `quorumUnavailable` if too few nodes respond or allow the scan.
     public func candidates() async throws -> [LiveCandidate] {
         let statuses = try await redlock.locks(matching: names.candidacies)
         return statuses.flatMap(\.sharers).compactMap(LiveCandidate.init).sorted(by: Self.isBefore)
@@ -61,11 +62,11 @@ extension LeaderElector {
         return one.candidate.identity < other.candidate.identity
     }
 
-    /// The last 32 terms in the order of their numbers, as far as their leaders had them written down.
+    /// Returns the last 32 recorded terms, ordered by term number.
     ///
-    /// For people, after something went wrong: a leader that was cut off from all nodes left no trace of its end.
+    /// Use it for diagnosis only: a leader that was cut off from all nodes could not record the end of its term.
     ///
-    /// - Throws: `RedlockError` with `quorumUnavailable` if too few nodes answered.
+    /// - Throws: `RedlockError` with `quorumUnavailable` if too few nodes respond.
     public func history() async throws -> [PastTerm] {
         try await redlock.recordedGrants(of: name).map(PastTerm.init)
     }

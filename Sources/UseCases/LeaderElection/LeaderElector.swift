@@ -4,7 +4,7 @@ public import Logging
 public import Redlock
 internal import Synchronization
 
-/// A candidate for the leadership of one election: at most one of all candidates leads at a time.
+/// A candidate in an election, in which at most one candidate leads at a time.
 ///
 /// ```swift
 /// let elector = try LeaderElector(redlock, name: "scheduler", identity: "scheduler-1.example.com")
@@ -16,34 +16,34 @@ internal import Synchronization
 /// }
 /// ```
 ///
-/// An election is a lock, with a fencing token that is the number of the term. A leader renews it at a third of the lease
-/// duration. If it cannot, what leads is cancelled by the renew deadline, which counts from the start of the last renewal
-/// that succeeded, even if every connection hangs; the lock is released only after it has returned.
+/// An election is a lock, and the term number is its fencing token. The leader renews it every third of the lease
+/// duration. If renewals fail, its work is cancelled by ``ElectionConfiguration/renewDeadline``, even if every
+/// connection hangs. The lock is released only after the work returns.
 ///
-/// What is not promised: nothing can stop a process that was paused and goes on when its term has ended. Give the term to
-/// the guards of `FencedStorage`, or to any store that compares its number.
+/// A paused process, or work that ignores cancellation, can outlive its term and overlap the next leader. Fence its
+/// writes by passing the term to a `FencedStorage` guard, or to any store that compares the term number.
 public final class LeaderElector: Sendable {
-    /// What a candidate does.
+    /// The state of a candidate.
     @nonexhaustive(warn) public enum Status: Sendable {
-        /// It does not campaign: neither `run` nor `withLeadership` is under way.
+        /// The candidate is not campaigning, because neither `run` nor `withLeadership` is in progress.
         case idle
-        /// It is to campaign, and is not fit to lead now.
+        /// The candidate is waiting for its eligibility check to pass.
         case notEligible
-        /// It campaigns and does not lead: another candidate leads, or none does yet.
+        /// The candidate is campaigning, and another candidate or none is the leader.
         case following
-        /// It leads.
+        /// The candidate is the leader.
         case leading(Term)
-        /// Too few nodes answer: it can neither lead nor learn who does.
+        /// Too few nodes respond to lead or to determine the leader.
         case outOfTouch(reason: String)
     }
 
-    /// What the election is called: the name of its lock.
+    /// The name of the election, which is also the name of its lock.
     public let name: String
-    /// This candidate, as others see it.
+    /// The identity and metadata that this candidate publishes.
     public let candidate: Candidate
-    /// Of the candidates that wait, the one with the highest leads next.
+    /// The candidate's priority; the waiting candidate with the highest leads next.
     public let priority: Int
-    /// The times of the election.
+    /// The timing settings of the election.
     public let configuration: ElectionConfiguration
 
     let redlock: RedlockClient
@@ -62,24 +62,22 @@ public final class LeaderElector: Sendable {
         var endings: AsyncStream<TermEnding>.Continuation?
     }
 
-    /// A candidate that does not campaign yet.
+    /// Creates a candidate without starting its campaign.
     ///
     /// - Parameters:
-    ///   - redlock: the client of the nodes; its maximum TTL must allow the lease duration. Several candidates of one election
-    ///     in one process have one each, by which they are told apart when the leadership is handed over.
-    ///   - name: what the election is called: the name of a lock, at most 256 bytes, without control characters and `*`, `?`,
-    ///     `[` and `\`. Locks whose names begin with it and a slash belong to the election as well.
-    ///   - identity: what tells this candidate apart, at most 128 bytes, without the same characters: host and process, for
-    ///     example.
-    ///   - metadata: what else observers are to know, at most 220 bytes; it is no secret.
-    ///   - priority: -100 to 100; of the waiting candidates, the one with the highest priority leads next. A leader
-    ///     does not have to give up the leadership for a candidate that comes later.
-    ///   - configuration: the times of the election.
-    ///   - logger: what is told of terms.
-    ///   - isEligible: whether this candidate may lead: asked before it campaigns, every retry period while it does,
-    ///     when it has won, and every retry period while it leads. A candidate that is not eligible leaves the
-    ///     leadership to the others until it is eligible again. Without an answer within a retry period, it is not
-    ///     eligible. By default it always is.
+    ///   - redlock: The lock client, whose `maximumTTL` must allow the lease duration. Candidates of one election in
+    ///     the same process need a client each, because a handover addresses the client.
+    ///   - name: The election's lock name: 1 to 256 bytes, without control characters, `*`, `?`, `[` or `\`. The
+    ///     election also uses lock names that start with this name and a slash.
+    ///   - identity: A unique name, such as host and process ID: 1 to 128 bytes, with the same character rules.
+    ///   - metadata: Non-secret information for observers: at most 220 bytes, without control characters.
+    ///   - priority: From -100 to 100, and 0 by default. The waiting candidate with the highest priority leads next, in
+    ///     FIFO order among equals. A leader is never preempted.
+    ///   - configuration: The timing settings of the election.
+    ///   - logger: Receives messages about terms. By default, nothing is logged.
+    ///   - isEligible: Returns whether this candidate may lead; by default it always may. It runs before each campaign,
+    ///     after winning, and every retry period. An ineligible leader resigns. No result within a retry period counts
+    ///     as `false`; a backlog of other tasks extends that limit for up to 50 suspensions of the closure.
     /// - Throws: ``ElectionError`` with `invalidConfiguration`.
     public init(
         _ redlock: RedlockClient,
@@ -138,12 +136,13 @@ public final class LeaderElector: Sendable {
 
     /// Campaigns, leads, and campaigns again after each term, until the task is cancelled.
     ///
-    /// It campaigns again after a term that was lost, handed over or resigned, and after a transient error of the nodes or the body,
-    /// such as a database outage; see `RetryableError`. While the body keeps failing, the pause doubles up to the lease duration.
+    /// It continues after a term is lost, handed over or resigned, and after a transient error of the nodes or the
+    /// body; conform your own errors to `RetryableError`. While the body keeps failing, the delay grows to the lease
+    /// duration.
     ///
-    /// - Parameter body: what to do as the leader. If it returns, the term ends, and others have the retry period to win the
-    ///   next one. It must end when its task is cancelled.
-    /// - Throws: errors of the body or the client that are not transient; ``ElectionError`` with `campaignsAlready`;
+    /// - Parameter body: The leader's work, which must stop when cancelled. If it returns, the term ends, and other
+    ///   candidates have one retry period to win the next.
+    /// - Throws: Non-transient errors of the body or the client; ``ElectionError`` with `campaignsAlready`;
     ///   `CancellationError`.
     public func run(_ body: @escaping @Sendable (Term) async throws -> Void) async throws {
         try beginCampaigning()
@@ -184,18 +183,18 @@ public final class LeaderElector: Sendable {
         }
     }
 
-    /// Campaigns until this candidate leads, and leads once.
+    /// Campaigns until this candidate wins, and leads for one term.
     ///
-    /// An elector campaigns once at a time: neither this nor `run` is called while one of them is under way.
+    /// An elector runs one campaign at a time, so do not call this while it or ``run(_:)`` is in progress.
     ///
     /// - Parameters:
-    ///   - isolation: the actor of the caller, on which the body runs; keep the default.
-    ///   - body: what to do as the leader; it is given the term. It must end when its task is cancelled: it is by the
-    ///     renew deadline if the term could not be renewed, and when the candidate resigns. This waits for it without bound.
-    /// - Returns: what the body returned.
-    /// - Throws: what the body throws; ``ElectionError`` with `resigned`, `handedOver` or `notEligible` if the term was ended by
-    ///   that, and with `campaignsAlready`; `RedlockError` with `lost` if the term was lost, whatever the body returned, and with
-    ///   `quorumUnavailable` if too few nodes answer; `CancellationError`.
+    ///   - isolation: The caller's actor, on which the body runs.
+    ///   - body: The leader's work. It is cancelled when the term ends, and must then stop: this call waits for it
+    ///     indefinitely.
+    /// - Returns: The result of the body.
+    /// - Throws: The body's error; ``ElectionError`` with `resigned`, `handedOver`, `notEligible` or
+    ///   `campaignsAlready`; `RedlockError` with `lost` if the term was lost, even if the body returned, or
+    ///   `quorumUnavailable` if too few nodes respond; `CancellationError`.
     @discardableResult
     public func withLeadership<Result>(
         isolation: isolated (any Actor)? = #isolation,
@@ -231,9 +230,10 @@ public final class LeaderElector: Sendable {
         }
     }
 
-    /// Ends the term under way, if there is one: what leads is cancelled, and the lock is released when it has returned.
+    /// Ends the current term, if any, without waiting for the leader's work to stop.
     ///
-    /// Does not wait for that. In `run`, others have the retry period to win the next term.
+    /// The work is cancelled, and the lease is renewed until it returns. In ``run(_:)``, other candidates then have one
+    /// retry period to win the next term.
     public func resign() {
         end(.resigned)
     }
@@ -248,7 +248,7 @@ public final class LeaderElector: Sendable {
         return true
     }
 
-    /// Whether ``run(_:)`` campaigns again after an error: after the end of a term, and after any transient error.
+    /// Returns whether ``run(_:)`` campaigns again after an error, as it does for any transient `RetryableError`.
     public func mayCampaignAgain(after error: any Error) -> Bool { (error as? any RetryableError)?.isTransient == true }
 
     private func isAboutElection(_ error: any Error) -> Bool {
@@ -274,13 +274,13 @@ public final class LeaderElector: Sendable {
 
     // MARK: Status
 
-    /// What this candidate does now.
+    /// The current state of this candidate.
     public var status: Status { state.withLock { $0.status } }
 
-    /// Whether the candidate leads or follows, and hears enough nodes to do so: for a probe of readiness.
+    /// Whether the candidate is campaigning or leading, and can reach a quorum of nodes.
     ///
-    /// A leader whose term has ended by the clock is not healthy. A candidate that is not eligible is healthy: it works
-    /// as it should.
+    /// Use it for readiness, not liveness, because a restart does not fix an outage. A leader whose term has expired is
+    /// unhealthy; an ineligible candidate is healthy.
     public var isHealthy: Bool {
         switch status {
         case .leading(let term): term.isValid
@@ -289,7 +289,7 @@ public final class LeaderElector: Sendable {
         }
     }
 
-    /// What happens to this candidate from the moment at which an iteration begins, each with a queue of its own.
+    /// The events of this candidate, buffered separately for each iteration from the moment that it begins.
     public var events: EventSequence<ElectionEvent> { EventSequence(eventHub) }
 
     func set(_ status: Status) {

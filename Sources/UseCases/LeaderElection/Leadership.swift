@@ -2,28 +2,28 @@
 
 public import Redlock
 
-/// Who leads, as seen from outside.
+/// The state of an election as an observer sees it.
 @nonexhaustive(warn) public enum Leadership: Hashable, Sendable {
     /// A candidate leads.
     case led(Leader)
     /// No candidate leads.
     case vacant
-    /// Too few nodes answer to say.
+    /// Too few nodes respond to determine the leader.
     case unknown
 
-    /// The leader, as the nodes show it.
+    /// The leader of an election, as reported by the nodes.
     public struct Leader: Hashable, Sendable {
-        /// Who it is.
+        /// The leader's identity and metadata.
         public let candidate: Candidate
-        /// The number of the term; nil if no node told.
+        /// The term number, or `nil` if no node reported it.
         public let term: FencingToken?
-        /// When the campaign was won, since 1970 (Unix time), by the wall clock of the leader; nil if it does not say.
+        /// The Unix time at which the term began, by the leader's wall clock, or `nil` if it was not reported.
         ///
-        /// For people: nothing follows from it.
+        /// Use it for display only.
         public let since: Duration?
     }
 
-    /// The leader; nil if there is none, or if too few nodes answer to say.
+    /// The leader, or `nil` if the leadership is vacant or unknown.
     public var leader: Leader? {
         if case .led(let leader) = self { leader } else { nil }
     }
@@ -44,25 +44,25 @@ public import Redlock
     }
 }
 
-/// Who leads, from the first look on, and whenever it changes.
+/// An asynchronous sequence of the current leadership and each change to it.
 ///
-/// The nodes are looked at now and then: what begins and ends between two looks is not seen. Each iteration looks for itself,
-/// and ends when its task is cancelled or the client is shut down.
+/// Each iteration polls the nodes independently, and can miss a term that begins and ends between two polls. It ends
+/// when its task is cancelled or the client is shut down.
 public struct LeadershipChanges: AsyncSequence, Sendable {
-    /// What is iterated over.
+    /// The state of the election.
     public typealias Element = Leadership
-    /// Never fails.
+    /// The error type, which is `Never` because an outage yields ``Leadership/unknown``.
     public typealias Failure = Never
 
     let elector: LeaderElector
     let interval: Duration
 
-    /// Begins with a first look.
+    /// Creates an iterator whose first element is the current leadership.
     public func makeAsyncIterator() -> Iterator {
         Iterator(elector: elector, interval: interval)
     }
 
-    /// Looks at the nodes for one observer.
+    /// An iterator that polls the nodes for leadership changes.
     public struct Iterator: AsyncIteratorProtocol {
         fileprivate let elector: LeaderElector
         fileprivate let interval: Duration
@@ -73,12 +73,12 @@ public struct LeadershipChanges: AsyncSequence, Sendable {
             self.interval = interval
         }
 
-        /// Who leads now, as soon as that is another than before; nil when the task is cancelled or the client shut down.
+        /// Returns the next leadership change, or `nil` if the task is cancelled or the client is shut down.
         public mutating func next() async -> Leadership? {
             await next(isolation: nil)
         }
 
-        /// Who leads now, as soon as that is another than before; nil when the task is cancelled or the client shut down.
+        /// Returns the next leadership change, or `nil` if the task is cancelled or the client is shut down.
         public mutating func next(isolation actor: isolated (any Actor)?) async -> Leadership? {
             while true {
                 if last != nil, (try? await elector.runtime.sleep(for: interval)) == nil { return nil }

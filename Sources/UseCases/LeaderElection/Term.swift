@@ -2,9 +2,9 @@
 
 public import Redlock
 
-/// One time of leading, from the grant to its end.
+/// One period of leadership.
 ///
-/// It is a grant: stores that compare its number refuse what a former leader writes late.
+/// A term is a `FencedGrant`, so fenced stores use its number to reject the late writes of a previous leader.
 ///
 /// ```swift
 /// try await elector.run { term in
@@ -13,9 +13,9 @@ public import Redlock
 /// }
 /// ```
 public struct Term: FencedGrant {
-    /// What the election is called.
+    /// The name of the election.
     public let election: String
-    /// Who leads.
+    /// The candidate that leads in this term.
     public let leader: Candidate
 
     let lease: Lease<Fenced>
@@ -26,39 +26,39 @@ public struct Term: FencedGrant {
         election = lease.resource
     }
 
-    /// The number of the term: higher than that of every term before.
+    /// The term number, which is higher than that of every earlier term.
     public var number: FencingToken { lease.fencingToken }
 
     /// The number of the term.
     public var fencingToken: FencingToken { number }
 
-    /// The name of the election.
+    /// The election's lock, as the resource that this term fences.
     public var fencedResources: [FencedResource] { lease.fencedResources }
 
-    /// The time until which no other candidate leads, as far as is proved now; every renewal moves it.
+    /// The instant until which no other candidate can lead, which each renewal extends.
     ///
-    /// The body is cancelled before that: see ``ElectionConfiguration/renewDeadline``.
+    /// The leader's work is cancelled earlier; see ``ElectionConfiguration/renewDeadline``.
     public var validUntil: ContinuousClock.Instant { lease.validUntil }
 
-    /// The same, for stores.
+    /// The value of ``validUntil``, which stores use as the deadline for a commit.
     public var endOfValidity: ContinuousClock.Instant? { lease.validUntil }
 
-    /// For how long no other candidate leads, as far as is proved now; zero when the term has ended.
+    /// The time left until ``validUntil``, or zero if the term has ended.
     public var remaining: Duration { lease.remaining }
 
-    /// Whether the term goes on, by the continuous clock.
+    /// Whether the term is still valid, by the continuous clock.
     public var isValid: Bool { lease.isValid }
 
-    /// What came of the release of the lock at the end of the term, once the nodes have answered; nil before that.
+    /// The outcome of releasing the lock at the end of the term, or `nil` until the nodes have responded.
     public var releaseOutcome: ReleaseOutcome? { lease.releaseOutcome }
 
     package var wasIntactAfterLoss: Bool { lease.wasIntactAfterLoss }
 
     package var isAskedToStop: Bool { lease.isAskedToStop }
 
-    /// Throws unless a step of the given length fits into what is proved of the term.
+    /// Checks that the term remains valid for longer than the given duration.
     ///
-    /// It says nothing of a step that takes longer than it was thought to: only a store that compares the number does.
+    /// This does not protect a step that takes longer than expected; only a store that compares the term number does.
     ///
     /// - Throws: ``ElectionError`` with `termEnds`.
     public func requireValid(for duration: Duration = .zero) throws {

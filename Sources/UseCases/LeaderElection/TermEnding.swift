@@ -36,21 +36,21 @@ enum TermEnding: Sendable {
     }
 }
 
-/// One of the last terms of an election.
+/// A record of one of the most recent terms of an election.
 public struct PastTerm: Hashable, Sendable {
     /// The number of the term.
     public let number: FencingToken
-    /// Who led.
+    /// The candidate that led in this term.
     public let leader: Candidate
-    /// Where it ran.
+    /// The host on which the leader ran.
     public let host: String?
-    /// The id of its process there.
+    /// The leader's process ID.
     public let process: Int32?
-    /// When it began, since 1970 (Unix time), by the wall clock of the leader.
+    /// The Unix time at which the term began, by the leader's wall clock.
     public let began: Duration?
-    /// When it ended, by the same clock; nil if the leader has not said so: it leads still, or was gone before it could.
+    /// The Unix time at which the term ended, or `nil` if the leader still leads or could not record it.
     public let ended: Duration?
-    /// Why it ended; nil if the leader has not said so.
+    /// The reason that the term ended, or `nil` if the leader has not recorded it.
     public let ending: String?
 
     init(_ grant: RecordedGrant) {

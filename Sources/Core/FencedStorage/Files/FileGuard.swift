@@ -3,7 +3,7 @@
 import Dispatch
 public import RedlockSupport
 
-/// Guards one file, in any number of processes on one machine.
+/// A fenced store for one file, shared by any number of processes on one machine.
 ///
 /// ```swift
 /// let report = FileGuard(path: "/var/lib/reports/today.json")
@@ -12,49 +12,47 @@ public import RedlockSupport
 /// }
 /// ```
 ///
-/// The file is replaced as a whole: readers see the old contents or the new, never a part, and need no guard. Beside
-/// the file stand `<name>.fence`, which holds the highest token of each resource, and `<name>.fence-lock`, which
-/// writers lock for a moment; leave both where they are for as long as the file is used. `<name>.fence-new` is there
-/// during a write, or after a crash. A file with several names (hard links) keeps only this one.
+/// Each write replaces the whole file, so readers need no guard and never see partial contents. Other hard links to the
+/// file keep the old contents. Keep `<name>.fence` (the highest tokens) and `<name>.fence-lock` (the writers' lock)
+/// beside the file while it is in use. `<name>.fence-new` exists during a write or after a crash.
 ///
-/// Nothing is undone after a failure, so the order is what keeps the promise: the token is on the disk before the data is,
-/// and the data before the call returns. A crash in between leaves the old contents and a token of a write that did not
-/// happen. On a file system in a network it is as good as that system's locks and renames, which are often not.
+/// The token is synced to disk before the data, and the data before the call returns. A crash in between leaves the old
+/// contents with the new token. Network file systems often lack the reliable locks and renames that this requires.
 public final class FileGuard: FencedStore {
-    /// What is given the contents, nil if there is no file, and returns those that are to be.
+    /// A closure that receives the current contents, or `nil` if the file is missing, and returns the new contents.
     public typealias Write = @Sendable (_ contents: [UInt8]?) throws -> [UInt8]
 
-    /// The file.
+    /// The path of the guarded file.
     public let path: String
     private let lockTimeout: Duration
     /// A thread that may wait for files, where one write follows the other in the order of the calls.
     private let queue: DispatchQueue
 
-    /// A guard in front of a file, which need not be there yet; its folder must be.
+    /// Creates a guard for a file.
     ///
     /// - Parameters:
-    ///   - path: the file. Where it is a symbolic link, the guard is that of the file behind it.
-    ///   - lockTimeout: how long a call may wait for others that write, or were stopped while they did.
+    ///   - path: The file, which need not exist yet; its directory must. Symbolic links are followed.
+    ///   - lockTimeout: The maximum wait for other writers, including paused ones. Defaults to 10 seconds.
     public init(path: String, lockTimeout: Duration = .seconds(10)) {
         self.path = path
         self.lockTimeout = lockTimeout
         self.queue = DispatchQueue(label: "redlock.file-guard")
     }
 
-    /// Replaces the contents, or makes the file.
+    /// Replaces the contents of the file, creating it if necessary.
     ///
-    /// - Throws: `StaleGrantError`; ``StorageError`` if the system refuses: then the old contents are there, unless it was
-    ///   the folder that could not be put on the disk; `CancellationError` if the task was cancelled before it had its turn.
+    /// - Throws: `StaleGrantError`; ``StorageError``, after which the old contents remain unless only the sync of the
+    ///   directory failed; `CancellationError` if the task is cancelled before it locks the file.
     public func write(_ grant: some FencedGrant, _ contents: some Sequence<UInt8> & Sendable) async throws {
         try await replaceContents(under: grant) { _ in Array(contents) }
     }
 
-    /// Replaces the contents by what the closure makes of them; no other guard writes meanwhile.
+    /// Replaces the contents of the file with the result of a closure, while excluding other writers.
     ///
     /// - Parameters:
-    ///   - write: gets the old contents. If it throws, they stay. It does not run if the token is stale.
-    ///   - grant: the lease to write under.
-    /// - Throws: as `write`, and what the closure throws.
+    ///   - write: Transforms the contents. It does not run if the token is stale; if it throws, the contents remain.
+    ///   - grant: The lease to write under.
+    /// - Throws: The errors of ``write(_:_:)`` and of the closure.
     public func apply(_ write: @escaping Write, under grant: some FencedGrant) async throws {
         try await replaceContents(under: grant) { file throws in try write(file.contents()) }
     }
@@ -78,7 +76,7 @@ public final class FileGuard: FencedStore {
         }
     }
 
-    /// The highest token that was written with; nil if nothing was written under a grant of the resource.
+    /// Returns the highest token recorded for a resource, or `nil` if there is none.
     public func highestToken(of resource: FencedResource) async throws -> FencingToken? {
         try await onThread(of: queue) { [path] in try KeptTokens(of: try resolvingLinks(path))[resource] }
     }

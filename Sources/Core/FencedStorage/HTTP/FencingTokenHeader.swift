@@ -6,13 +6,12 @@
     public import RedlockSupport
 
     extension HTTPField.Name {
-        /// `Fencing-Token`: the token that a request is made under, in decimal digits; behind it `;slot=` and the number of the
-        /// slot, if it is the token of one.
+        /// The `Fencing-Token` header, which holds a decimal token and an optional slot, as in `42` or `42;slot=3`.
         public static let fencingToken = HTTPField.Name("Fencing-Token").unsafelyUnwrapped
     }
 
     extension HTTPFields {
-        /// Tells the receiver of a request which grant it is made under.
+        /// Sets the `Fencing-Token` header to the token and slot of a grant.
         public mutating func setFencingToken(of grant: some FencedGrant) {
             let slot = grant.fencedResources.first?.slot.map { ";slot=\($0)" } ?? ""
             self[.fencingToken] = "\(grant.fencingToken)\(slot)"

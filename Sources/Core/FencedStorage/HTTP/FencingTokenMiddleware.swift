@@ -7,7 +7,7 @@
     import NIOCore
     public import RedlockSupport
 
-    /// Refuses requests of stale holders: their `Fencing-Token` is lower than a token that has written.
+    /// Hummingbird middleware that rejects requests with a stale `Fencing-Token` header.
     ///
     /// ```swift
     /// struct Context: FencedRequestContext {
@@ -26,26 +26,27 @@
     ///     }
     /// ```
     ///
-    /// The store decides, in one step with the write: the handler writes under the grant of its context. Before that,
-    /// the middleware only saves work that would be refused; afterwards, it tells the caller of the refusal:
+    /// The middleware's own check only saves work. The handler must write under the grant in its context, because only
+    /// the store checks the token atomically with the write.
     ///
-    /// | the request | the answer |
+    /// | Header | Response |
     /// | --- | --- |
-    /// | has no `Fencing-Token` | 428 Precondition Required |
-    /// | has several, or a value that is no number above 0 | 400 Bad Request |
-    /// | is stale, before the handler ran or in its write | 409 Conflict, with both tokens |
+    /// | Missing | 428 Precondition Required |
+    /// | Repeated, malformed or above 2^53 | 400 Bad Request |
+    /// | Stale, before the handler or in its write | 409 Conflict, with `token` and `highestToken` in a JSON body |
     ///
-    /// Callers set the header from their lease, see `setFencingToken(of:)` of `HTTPFields`. It is no secret and no
-    /// proof: any client that may call the service can invent a token, and lock all others out with a high one.
+    /// Callers set the header with `HTTPFields.setFencingToken(of:)`. Authenticate them: a token is not a credential,
+    /// and a client that invents a high one locks out all others.
     public struct FencingTokenMiddleware<Context: FencedRequestContext>: RouterMiddleware {
         private let store: any FencedStore
         private let resource: @Sendable (Request, Context) throws -> String
 
-        /// A middleware in front of handlers that write to a store.
+        /// Creates middleware for handlers that write to a store.
         ///
         /// - Parameters:
-        ///   - store: where the handlers write.
-        ///   - resource: the name that callers lock for a request; which slot of it, the request says itself.
+        ///   - store: The store that the handlers write to.
+        ///   - resource: Returns the lock name for a request; the slot comes from the header. Build it from route
+        ///     parameters, not the raw path, so that `/invoices/42/` shares the token of `/invoices/42`.
         public init(
             _ store: any FencedStore,
             resource: @escaping @Sendable (Request, Context) throws -> String
@@ -54,9 +55,10 @@
             self.resource = resource
         }
 
-        /// Judges the token of a request, and hands it on with its grant.
+        /// Checks the token of a request and passes the request on with its grant in the context.
         ///
-        /// - Throws: what the handler throws, but for a `StaleGrantError`, which becomes an answer.
+        /// - Throws: `HTTPError` for a missing or malformed header, and errors of the store or the handler. A
+        ///   `StaleGrantError` becomes a 409 response instead.
         public func handle(
             _ request: Request,
             context: Context,
@@ -115,14 +117,14 @@
 
     /// A context that carries the grant of a request from the middleware to the handler.
     public protocol FencedRequestContext: RequestContext {
-        /// The grant that the request is made under; nil where no ``FencingTokenMiddleware`` has judged it.
+        /// The grant of the request, or `nil` if no ``FencingTokenMiddleware`` has checked it.
         var fencedGrant: ReceivedGrant? { get set }
     }
 
     extension FencedRequestContext {
-        /// The grant that the request is made under.
+        /// Returns the grant of the request.
         ///
-        /// - Throws: `HTTPError` with 500 if the route has no ``FencingTokenMiddleware``.
+        /// - Throws: `HTTPError` with status 500 if the route has no ``FencingTokenMiddleware``.
         public func requireFencedGrant() throws -> ReceivedGrant {
             guard let fencedGrant else {
                 throw HTTPError(.internalServerError, message: "this route has no middleware that reads fencing tokens")

@@ -4,36 +4,65 @@
     public import Logging
     import RedlockSupport
 
-    /// A PostgreSQL database, through a few connections of libpq.
+    /// A PostgreSQL database (version 12 or later), accessed through a pool of libpq connections.
     ///
-    /// Transactions are `READ COMMITTED`. What the connection string leaves open comes from the environment of libpq: `PGUSER`,
-    /// `PGPASSFILE`, `PGOPTIONS`.
+    /// Transactions are `READ COMMITTED`. Settings that the connection string omits come from libpq's environment, such
+    /// as `PGUSER`, `PGPASSFILE` and `PGOPTIONS`. Fail over only to a synchronous standby, or acknowledged writes are
+    /// lost.
     ///
-    /// A process that is stopped inside a transaction holds the rows that it has locked. The server ends such a transaction after
-    /// ``Configuration/idleTransactionTimeout``, so that the next holder of the lock can write.
+    /// A process that pauses in a transaction keeps its row locks until ``Configuration/idleTransactionTimeout`` ends
+    /// it.
     public final class PostgreSQLDatabase: SQLDatabase {
-        /// What a database is used with.
+        /// The connection pool, timeout and table settings of a PostgreSQL database.
+        ///
+        /// Timeouts above 21 days are treated as 21 days.
         public struct Configuration: Sendable {
-            /// How many connections there are at most; each serves one transaction at a time.
+            /// The maximum number of connections, each of which serves one transaction at a time.
+            ///
+            /// Defaults to 4, and must be at least 1, or opening the database traps. A nested write needs a second
+            /// connection. Higher values allow more concurrent transactions, but use more of the server's
+            /// `max_connections`.
             public var maximumConnections = 4
-            /// How long an attempt to connect may take, unless the connection string has `connect_timeout`.
+            /// The time limit for connecting to each host.
+            ///
+            /// Defaults to 5 seconds. `connect_timeout` in the connection string or a service file overrides it, as
+            /// does `PGCONNECT_TIMEOUT`.
             public var connectTimeout = Duration.seconds(5)
-            /// How long a statement may take, waiting for locks included; then the server ends it.
+            /// The time after which the server cancels a statement, including its waits for locks.
+            ///
+            /// Defaults to 10 seconds; the minimum is 1 millisecond. A commit that has no response 2 seconds after this
+            /// limit throws `outcomeUnknown`.
             public var statementTimeout = Duration.seconds(10)
-            /// How long a transaction may do nothing before the server ends it.
+            /// The time after which the server ends an idle transaction, such as that of a paused process.
+            ///
+            /// Defaults to 5 seconds; the minimum is 1 millisecond. A higher value lets a paused holder block its
+            /// successor for longer. A lower one limits the time between statements, and for uploading one statement's
+            /// parameters.
+            ///
+            /// It does not cover a process that pauses while sending a statement of 8 kB or more, whose rows stay
+            /// locked until it resumes or exits. On PostgreSQL 17 and later, set `transaction_timeout` for the role. On
+            /// older servers, terminate the session that `pg_stat_activity` shows as `active` in `ClientRead`.
             public var idleTransactionTimeout = Duration.seconds(5)
-            /// What the table of tokens is called; a schema may stand before it.
+            /// The name of the token table, optionally qualified with a schema.
+            ///
+            /// Defaults to `fencing_tokens`.
             public var table = "fencing_tokens"
-            /// How long to wait for one of the connections while others use them, or while the server has too many clients.
+            /// The maximum wait for a free connection, or for a server that has too many clients.
+            ///
+            /// Defaults to 10 seconds. Zero fails without waiting.
             public var waitTimeout = Duration.seconds(10)
             /// Whether direct connections keep prepared statements and other session state.
             ///
-            /// Poolers are detected; disable it only for a proxy that passes on the server's process ID.
+            /// Defaults to `true`. Poolers are detected automatically, so set it to `false`, which forces the mode for
+            /// poolers, only for a proxy that passes on the server's process ID.
             public var keepsPreparedStatements = true
-            /// The schema for new tables, which is put first on the search path; `schema=` in the connection string overrides it.
+            /// The schema for new tables, which is put first on the search path.
+            ///
+            /// Defaults to `nil`, which keeps the server's search path. `schema=` in the connection string overrides
+            /// it.
             public var schema: String?
 
-            /// The defaults.
+            /// Creates the default configuration.
             public init() {}
 
             /// Creates settings in which each omitted argument keeps its default.
@@ -63,22 +92,22 @@
         /// Whether opening a module may migrate its tables.
         let mayMigrate: Bool
 
-        /// Where the fencing tokens are kept: the table with its schema, so that no setting of a session leads to another.
+        /// The token table, qualified with its schema so that session settings cannot redirect it.
         public let tokenTable: FencedTokenTable
 
-        /// That of PostgreSQL.
+        /// The PostgreSQL dialect.
         public var dialect: SQLDialect { .postgreSQL }
 
-        /// Connects, and makes the table of tokens if it is not there.
+        /// Connects to a database and creates the token table if it is missing.
         ///
-        /// A user without the right to create tables needs an existing one:
+        /// A role that cannot create tables needs an existing one:
         /// `CREATE TABLE fencing_tokens (resource text COLLATE "C" PRIMARY KEY, token bigint NOT NULL)`.
         ///
         /// - Parameters:
-        ///   - connection: where the database is, as libpq knows it: a URL or words such as `host=db user=orders`. TLS is asked
-        ///     for here, with `sslmode`. A password is better kept in a password file or a service file than here.
-        ///   - configuration: timeouts and more.
-        ///   - logger: receives a warning when the server cannot be reached, and a message when it is back.
+        ///   - connection: A libpq connection string: a URL, or pairs such as `host=db user=orders`. Request TLS with
+        ///     `sslmode`. Prefer a password file or service file for the password.
+        ///   - configuration: The pool, timeout and table settings.
+        ///   - logger: Receives a warning when the server is unreachable, and a message when it recovers.
         /// - Throws: ``StorageError``.
         public init(_ connection: String, configuration: Configuration = Configuration(), logger: Logger? = nil)
             async throws
@@ -107,7 +136,7 @@
             shutdown()
         }
 
-        /// Ends the connections; what is under way ends first.
+        /// Closes the connections, letting running transactions finish first.
         public func shutdown() {
             connections.close()
             changeHub.close()
@@ -134,7 +163,7 @@
 
         // MARK: Changes
 
-        /// Tells when to look again; see ``SQLDatabase``.
+        /// Returns a stream that signals possible changes to a topic; see ``SQLDatabase/changes(of:)``.
         public func changes(of topic: String) -> AsyncStream<Void> { changeHub.listen(to: topic) }
 
         private static func changeHub(on connections: PostgreSQLConnections) -> ChangeHub {

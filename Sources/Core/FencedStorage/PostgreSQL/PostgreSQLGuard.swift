@@ -4,7 +4,7 @@
 
     public import RedlockSupport
 
-    /// Guards the data in a PostgreSQL database, for callers that write its own SQL and wait between the statements.
+    /// A fenced store for PostgreSQL whose transactions take plain SQL and can suspend between statements.
     ///
     /// ```swift
     /// let store = try await PostgreSQLGuard("postgresql://orders@db.example.com/orders?sslmode=verify-full")
@@ -15,48 +15,49 @@
     /// }
     /// ```
     ///
-    /// The tokens are in a table of the same database. The first statements of every transaction compare and keep the token.
-    /// Writers under the same grant do not wait for one another; a newer holder waits for the transactions of the older one.
-    /// A write inside another one of the same guard takes a second connection; under a grant with which nothing was written
-    /// before, it would wait for the outer one in vain, and fails after a while. Where nothing is waited for between the
-    /// statements, ``SQLDatabase`` has one hop of threads for each transaction, and its statements fit SQLite as well.
+    /// Each transaction first checks and records the token in a table of the same database. Writes under one grant run
+    /// concurrently after the first; a newer holder waits for the transactions of the previous one. A nested write
+    /// takes a second connection, and times out waiting for the outer write if that is the first under its grant.
+    ///
+    /// If the body need not suspend, prefer ``SQLDatabase``: it switches threads once per transaction, and supports
+    /// SQLite.
     public final class PostgreSQLGuard: FencedStore {
-        /// Statements of one transaction.
+        /// A closure that runs the statements of one transaction.
         public typealias Write = @Sendable (PostgreSQLTransaction) async throws -> Void
 
-        /// What a guard works with.
+        /// The connection pool, timeout and table settings of a guard.
         public typealias Configuration = PostgreSQLDatabase.Configuration
 
-        /// The same database, for reading, and for writing without a token.
+        /// The underlying database, for reads, unfenced writes and ``SQLDatabase/purgeTokens(olderThan:)``.
         public let database: PostgreSQLDatabase
 
         private var connections: PostgreSQLConnections { database.connections }
 
-        /// A guard in front of a database; connects, and makes the table of tokens if it is not there.
+        /// Connects to a database and creates the token table if it is missing.
         ///
         /// - Parameters:
-        ///   - connection: where the database is, see `PostgreSQLDatabase.init`.
-        ///   - configuration: timeouts and more.
+        ///   - connection: A libpq connection string; see ``PostgreSQLDatabase``.
+        ///   - configuration: The pool, timeout and table settings.
         /// - Throws: ``StorageError``.
         public convenience init(_ connection: String, configuration: Configuration = Configuration()) async throws {
             self.init(try await PostgreSQLDatabase(connection, configuration: configuration))
         }
 
-        /// A guard in front of a database.
+        /// Creates a guard for an open database.
         public init(_ database: PostgreSQLDatabase) {
             self.database = database
         }
 
-        /// Runs statements in one transaction with the comparison of the token.
+        /// Checks the fencing token and runs statements in the same transaction.
         ///
         /// - Parameters:
-        ///   - grant: the lease to write under.
-        ///   - isolation: the actor that the caller runs on; the closure runs where it was written.
-        ///   - body: the statements. If it throws, nothing of the transaction stays.
-        /// - Returns: what the closure returned.
-        /// - Throws: `StaleGrantError`, in which case the closure was not run; ``StorageError``, of which
-        ///   `outcomeUnknown` says that the transaction may have been committed; what the closure throws;
-        ///   `CancellationError` if the task was cancelled, and then nothing was written.
+        ///   - grant: The lease to write under.
+        ///   - isolation: The caller's actor, on which the body runs.
+        ///   - body: The statements. If it throws, the transaction is rolled back.
+        /// - Returns: The result of the body.
+        /// - Throws: `StaleGrantError` before the body runs; ``StorageError``, with `timedOut` if the lease expires
+        ///   before the commit, or `outcomeUnknown` if it may have committed; the body's error; `CancellationError`,
+        ///   after a rollback.
         @discardableResult
         public func write<Result>(
             _ grant: some FencedGrant,
@@ -84,23 +85,23 @@
             }
         }
 
-        /// Carries out a write in one step with the comparison of the token; see ``FencedStore``.
+        /// Checks the fencing token and applies a write atomically; see ``FencedStore``.
         public func apply(_ write: @escaping Write, under grant: some FencedGrant) async throws {
             try await self.write(grant) { try await write($0) }
         }
 
-        /// The highest token that was written with; nil if nothing was written under a grant of the resource.
+        /// Returns the highest token recorded for a resource, or `nil` if there is none.
         public func highestToken(of resource: FencedResource) async throws -> FencingToken? {
             try await database.highestToken(of: resource)
         }
 
-        /// Ends the connections; what is under way ends first.
+        /// Closes the connections, letting running transactions finish first.
         public func shutdown() {
             database.shutdown()
         }
     }
 
-    /// The transaction of one write.
+    /// The open transaction of a ``PostgreSQLGuard`` write.
     public struct PostgreSQLTransaction: Sendable, AsyncSQLTransaction {
         private let connection: PostgreSQLConnection
         private let turn = ConnectionTurn()
@@ -109,20 +110,20 @@
             self.connection = connection
         }
 
-        /// Runs one statement.
+        /// Runs one statement with text parameters.
         ///
         /// - Parameters:
-        ///   - statement: the statement, with `$1`, `$2` and so on for the parameters. It must not end the transaction; what it
-        ///     sets for the session stays for writes after it, so use `SET LOCAL`.
-        ///   - parameters: texts as the server reads them for the type of each parameter; nil for NULL.
-        /// - Returns: the rows, and how many were changed.
+        ///   - statement: SQL with the placeholders `$1`, `$2` and so on. It must not end the transaction. Use `SET
+        ///     LOCAL`, because session settings carry over to later writes.
+        ///   - parameters: The values in PostgreSQL's text format, with `nil` for NULL.
+        /// - Returns: The rows and the number of affected rows.
         /// - Throws: ``StorageError``.
         @discardableResult
         public func query(_ statement: String, _ parameters: [String?] = []) async throws -> PostgreSQLResult {
             PostgreSQLResult(try await connection.run(statement, parameters.map(\.sqlValue), in: turn))
         }
 
-        /// PostgreSQL.
+        /// The PostgreSQL dialect.
         public var dialect: SQLDialect { .postgreSQL }
 
         /// Runs one statement with typed parameters.
@@ -135,13 +136,13 @@
         }
     }
 
-    /// What a statement led to.
+    /// The result of a PostgreSQL statement.
     public struct PostgreSQLResult: Hashable, Sendable {
         /// The names of the columns.
         public let columns: [String]
-        /// The rows: a text for each column, nil for NULL.
+        /// The rows, with each value as text, or `nil` for NULL.
         public let rows: [[String?]]
-        /// How many rows were inserted, updated, deleted or selected.
+        /// The number of rows inserted, updated, deleted or selected.
         public let affectedRowCount: Int
 
         init(_ answer: PostgreSQLAnswer) {

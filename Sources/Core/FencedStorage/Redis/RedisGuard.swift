@@ -7,7 +7,7 @@ public import NIOPosix
 public import RedisTransport
 public import RedlockSupport
 
-/// Guards the data in one Redis server.
+/// A fenced store for the data in one Redis server.
 ///
 /// ```swift
 /// let store = try RedisGuard("redis://data.example.com")
@@ -16,28 +16,32 @@ public import RedlockSupport
 /// }
 /// ```
 ///
-/// One script compares the token, keeps it under a key of its own, and then runs the command or script of the caller.
-/// Redis undoes nothing: if the command fails, the token stays, which refuses only stale holders.
+/// One script checks and records the token, then runs your command or script. Redis does not roll back: a failed
+/// command keeps its token, which rejects only stale holders.
 ///
-/// The server that has the data need not be one of the nodes that grant the lock. It must show that it evicts no keys without
-/// an end (`maxmemory-policy noeviction` or `volatile-…`): the key of a token is one, and stays for as long as the data
-/// may be written. Otherwise, what the server forgets, it forgets with its tokens: with a replica that lags and takes
-/// over, or without an append-only file that is synced always, writes that were confirmed may be gone. In a cluster,
-/// the keys of the tokens must be in the slot of the data; see ``Configuration/tokenPrefix``.
+/// The server need not be a lock node. Token keys never expire, so it must report `maxmemory-policy noeviction` or a
+/// `volatile-` policy. Acknowledged writes and their tokens can be lost in a failover, or without `appendfsync always`.
+/// For a cluster, see ``Configuration/tokenPrefix``.
 public final class RedisGuard: FencedStore {
-    /// What a guard works with.
+    /// The timeouts, key prefix and reply limit of a Redis guard.
     public struct Configuration: Sendable {
-        /// How long an attempt to connect may take.
+        /// The time limit for one connection attempt, 5 seconds by default.
         public var connectTimeout = Duration.seconds(5)
-        /// How long the server may take to answer.
+        /// The time limit for a reply, 5 seconds by default.
+        ///
+        /// A write that exceeds it throws `outcomeUnknown`, so allow for your slowest script.
         public var replyTimeout = Duration.seconds(5)
-        /// What stands before the name of the resource in the key of its token; in a cluster with a hash tag, such as
-        /// `{orders}fencing-token:` for data under `{orders}`.
+        /// The prefix of the keys that hold the tokens, `fencing-token:` by default.
+        ///
+        /// All writers must use the same prefix. In a cluster it must contain the hash tag of the data, such as
+        /// `{orders}fencing-token:`.
         public var tokenPrefix = "fencing-token:"
-        /// The longest reply that is read; at least 64 KiB.
+        /// The maximum size of a reply, 16 MiB by default.
+        ///
+        /// Use at least 64 KiB. It also limits an array to one element for every 16 bytes of this value.
         public var maximumReplyBytes = 16 * 1024 * 1024
 
-        /// The defaults.
+        /// Creates the default configuration.
         public init() {}
 
         fileprivate var connection: RedisDataConnection.Configuration {
@@ -54,14 +58,14 @@ public final class RedisGuard: FencedStore {
     private let connection: RedisDataConnection
     private let tokenPrefix: String
 
-    /// A guard in front of a server; it connects by itself, and again whenever the connection ends.
+    /// Creates a guard that connects, and reconnects, to a server automatically.
     ///
     /// - Parameters:
-    ///   - url: where the server is, as for the nodes of a client: `redis://`, `rediss://` or `redis+unix://`.
-    ///   - configuration: timeouts and more.
-    ///   - eventLoopGroup: where the connection lives.
-    ///   - logger: what is told of connections; nothing secret is.
-    /// - Throws: `RedisEndpointError` for a URL that cannot be used, `NodeFailure` for files of TLS that cannot.
+    ///   - url: The server's URL, in the format of a lock node: `redis://`, `rediss://` or `redis+unix://`.
+    ///   - configuration: The timeouts, key prefix and reply limit.
+    ///   - eventLoopGroup: The group that runs the connection.
+    ///   - logger: Receives connection events, without secrets.
+    /// - Throws: `RedisEndpointError` for an invalid URL; `NodeFailure` for unusable TLS files.
     public convenience init(
         _ url: String,
         configuration: Configuration = Configuration(),
@@ -76,9 +80,9 @@ public final class RedisGuard: FencedStore {
         )
     }
 
-    /// A guard in front of a server; see `init(_:configuration:eventLoopGroup:logger:)`.
+    /// Creates a guard that connects, and reconnects, to an endpoint automatically.
     ///
-    /// - Throws: `NodeFailure` for files of TLS that cannot be used.
+    /// - Throws: `NodeFailure` for unusable TLS files.
     public init(
         _ endpoint: RedisEndpoint,
         configuration: Configuration = Configuration(),
@@ -98,12 +102,12 @@ public final class RedisGuard: FencedStore {
         connection.close()
     }
 
-    /// Runs a command or a script in one step with the comparison of the token.
+    /// Checks the fencing token and runs a command or script atomically.
     ///
-    /// - Returns: what the command or script answered.
-    /// - Throws: `StaleGrantError`; ``StorageError``, of which `outcomeUnknown` says that the server may have carried
-    ///   it out, or may still do so, and `refused` that it answered with an error: a script may have done a part of its work
-    ///   before; `CancellationError` if the task was cancelled before anything was sent.
+    /// - Returns: The reply of the command or script.
+    /// - Throws: `StaleGrantError`; ``StorageError``, with `outcomeUnknown` if the server may have run the write or may
+    ///   still run it, or `refused` for an error reply, after which a script may be partly applied; `CancellationError`
+    ///   if the task is cancelled before the write is sent.
     @discardableResult
     public func write(_ grant: some FencedGrant, _ write: RedisWrite) async throws -> RESPValue {
         try grant.validate()
@@ -115,12 +119,12 @@ public final class RedisGuard: FencedStore {
         throw StorageError(.refused, "\(connection.endpoint) refused the write: \(error.printable())")
     }
 
-    /// Carries out a write in one step with the comparison of the token; see ``FencedStore``.
+    /// Checks the fencing token and applies a write atomically; see ``FencedStore``.
     public func apply(_ write: RedisWrite, under grant: some FencedGrant) async throws {
         try await self.write(grant, write)
     }
 
-    /// The highest token that was written with; nil if nothing was written under a grant of the resource.
+    /// Returns the highest token recorded for a resource, or `nil` if there is none.
     public func highestToken(of resource: FencedResource) async throws -> FencingToken? {
         let reply = try await connection.ask(["GET", tokenKey(of: resource)], isRead: true)
         if case .null = reply { return nil }
@@ -132,20 +136,20 @@ public final class RedisGuard: FencedStore {
 
     private func tokenKey(of resource: FencedResource) -> String { tokenPrefix + resource.storageKey }
 
-    /// Ends the connection; what waits for an answer fails.
+    /// Closes the connection, failing any requests that await a reply.
     public func shutdown() {
         connection.close()
     }
 }
 
-/// What a ``RedisGuard`` runs on its server.
+/// A command or script that a ``RedisGuard`` runs.
 @nonexhaustive(warn) public enum RedisWrite: Sendable {
-    /// One command and its arguments.
+    /// A command and its arguments, at most 7,000 words in total.
     case command([String])
-    /// A script in Lua, with its keys and arguments in `KEYS` and `ARGV` as for `EVAL`.
+    /// A Lua script, which receives `KEYS` and `ARGV` as with `EVAL`.
     case script(String, keys: [String], arguments: [String])
 
-    /// One command and its arguments.
+    /// Creates a write from a command and its arguments.
     public static func command(_ words: String...) -> RedisWrite { .command(words) }
 
     /// Throws for what the server could only refuse after it has kept the token.

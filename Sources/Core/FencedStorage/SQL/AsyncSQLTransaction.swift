@@ -4,9 +4,11 @@ public import RedlockSupport
 
 /// An open transaction of your own database driver, in which fencing checks, saga barriers and saga starts can run.
 ///
-/// You begin and commit the transaction. Errors of the driver are passed through unchanged.
+/// You begin and commit the transaction, and your driver's errors pass through unchanged. Create the tables with
+/// `redlock store migrate`. In PostgreSQL, set `idle_in_transaction_session_timeout`, or a paused holder blocks its
+/// successor.
 public protocol AsyncSQLTransaction: Sendable {
-    /// The kind of database.
+    /// The SQL dialect of the database.
     var dialect: SQLDialect { get }
 
     /// Runs one statement, and returns its rows.
@@ -29,9 +31,10 @@ extension AsyncSQLTransaction {
 
     /// Records the fencing token of a grant, and excludes other holders until the transaction ends.
     ///
-    /// Call it before you read or write the guarded data.
+    /// Call it before you read or write the guarded data. It checks the lease's expiry only now, not at the commit.
     ///
-    /// - Throws: `StaleGrantError` if a later holder has written, and ``StorageError`` with `timedOut` if the lease has expired.
+    /// - Throws: `StaleGrantError` if a later holder has written; ``StorageError`` with `timedOut` if the lease has
+    ///   expired.
     public func checkFence(
         _ grant: some FencedGrant,
         tokens: TokenPlacement = .table,

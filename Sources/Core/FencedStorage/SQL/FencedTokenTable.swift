@@ -7,7 +7,7 @@ public struct FencedTokenTable: Hashable, Sendable {
     /// Its name, quoted, with the schema where there is one.
     let name: SQL
 
-    /// A table of that name; a dot separates the name of a schema.
+    /// Creates a reference to a token table, whose name can be qualified as `schema.table`.
     public init(_ name: String = "fencing_tokens") {
         self.name = .identifier(name)
     }

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A statement, or a piece of one.
-///
-/// What is interpolated is bound as a parameter, and never becomes a part of the text:
+/// An SQL statement or fragment whose interpolated values are bound as parameters.
 ///
 /// ```swift
 /// let statement: SQL = "UPDATE stock SET available = available - \(count) WHERE item = \(item)"
 /// ```
 ///
-/// The name of a table or column goes in quoted, by `\(identifier: name)`, and another piece of a statement by `\(sql: piece)`.
+/// Use `\(identifier: name)` to insert a quoted table or column name, and `\(sql: fragment)` to insert another
+/// fragment.
 public struct SQL: Hashable, Sendable, ExpressibleByStringInterpolation {
     enum Part: Hashable, Sendable {
         case text(String)
@@ -17,17 +16,17 @@ public struct SQL: Hashable, Sendable, ExpressibleByStringInterpolation {
 
     private(set) var parts: [Part]
 
-    /// A text without parameters.
+    /// Creates a statement without parameters.
     public init(stringLiteral text: String) {
         parts = [.text(text)]
     }
 
-    /// A text with parameters.
+    /// Creates a statement that binds its interpolated values as parameters.
     public init(stringInterpolation: StringInterpolation) {
         parts = stringInterpolation.parts
     }
 
-    /// Puts pieces behind one another.
+    /// Concatenates two fragments and their parameters.
     public static func + (first: SQL, second: SQL) -> SQL {
         var sum = first
         sum.parts += second.parts
@@ -55,36 +54,36 @@ public struct SQL: Hashable, Sendable, ExpressibleByStringInterpolation {
         return quoted + "\""
     }
 
-    /// What stands between the pieces of a statement that are put together.
+    /// The builder of an interpolated SQL statement.
     public struct StringInterpolation: StringInterpolationProtocol {
         var parts: [Part] = []
 
-        /// An empty statement.
+        /// Creates an empty interpolation.
         public init(literalCapacity: Int, interpolationCount: Int) {
             parts.reserveCapacity(2 * interpolationCount + 1)
         }
 
-        /// Text of the program.
+        /// Appends literal SQL text.
         public mutating func appendLiteral(_ literal: String) {
             if !literal.isEmpty { parts.append(.text(literal)) }
         }
 
-        /// A value, which is bound.
+        /// Binds a value as a parameter.
         public mutating func appendInterpolation(_ value: some SQLConvertible) {
             parts.append(.value(value.sqlValue))
         }
 
-        /// A value, which is bound, or NULL.
+        /// Binds an optional value as a parameter, with NULL for `nil`.
         public mutating func appendInterpolation<Value: SQLConvertible>(_ value: Value?) {
             parts.append(.value(value.sqlValue))
         }
 
-        /// The name of a table or column, which is quoted; a dot separates the name of a schema.
+        /// Appends a quoted table or column name, in which a dot separates qualifiers such as the schema.
         public mutating func appendInterpolation(identifier name: String) {
             parts.append(.text(quoted(name)))
         }
 
-        /// Another piece of a statement, with its parameters.
+        /// Appends another fragment and its parameters.
         public mutating func appendInterpolation(sql piece: SQL) {
             parts += piece.parts
         }

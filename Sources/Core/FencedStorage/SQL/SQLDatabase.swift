@@ -2,11 +2,9 @@
 
 public import RedlockSupport
 
-/// A database in which the data, the fencing tokens and the records of a module stand side by side, so that one transaction
-/// decides about all of them.
+/// An SQL database that checks fencing tokens in the same transaction as the writes that they guard.
 ///
-/// There is one for SQLite (`SQLiteDatabase`) and one for PostgreSQL (`PostgreSQLDatabase`); statements are written once, see
-/// ``SQL`` and ``SQLDialect``.
+/// `SQLiteDatabase` and `PostgreSQLDatabase` conform, and run the same statements; see ``SQL`` and ``SQLDialect``.
 ///
 /// ```swift
 /// try await redlock.withLock("orders/42") { lease in
@@ -16,55 +14,54 @@ public import RedlockSupport
 /// }
 /// ```
 ///
-/// The body of a transaction is synchronous and runs on a thread of the database where waiting is allowed: there is one hop of
-/// threads for each transaction, and nothing can suspend while it holds locks. Do nothing in it but compute and ask the
-/// database.
+/// A transaction's body is synchronous and runs on a database thread that may block, so it cannot suspend while it
+/// holds locks. Do no other I/O in it. A failed statement rolls the transaction back, even if the body catches the
+/// error.
 public protocol SQLDatabase: Sendable {
-    /// What differs between the databases.
+    /// The SQL dialect of the database.
     var dialect: SQLDialect { get }
 
-    /// Where the fencing tokens are kept that stand in no row of their own.
+    /// The table that holds the fencing tokens for ``TokenPlacement/table``.
     var tokenTable: FencedTokenTable { get }
 
-    /// Runs the body in one transaction, which stays if the body returns.
+    /// Runs a closure in one transaction, and commits if it returns.
     ///
     /// - Parameters:
-    ///   - access: whether the body may write.
-    ///   - deadline: tells by when the transaction must be committed; nil for the limits of the database alone.
-    ///   - body: the statements. If it throws, nothing of the transaction stays.
-    /// - Returns: what the body returned.
-    /// - Throws: ``StorageError``; what the body throws; `CancellationError` if the task was cancelled, and then nothing was
-    ///   written.
+    ///   - access: Whether the body may write.
+    ///   - deadline: The latest time for the commit, or `nil` to apply only the database's timeouts.
+    ///   - body: The statements. If it throws, the transaction is rolled back.
+    /// - Returns: The result of the body.
+    /// - Throws: ``StorageError``; the body's error; `CancellationError`, in which case nothing was written.
     func transaction<Value: Sendable>(
         _ access: SQLAccess,
         by deadline: TransactionDeadline?,
         _ body: @escaping @Sendable (any SQLTransaction) throws -> Value
     ) async throws -> Value
 
-    /// Runs one statement as a transaction of its own.
+    /// Runs one statement in its own transaction, without checking a fencing token.
     ///
-    /// It may write. PostgreSQL is asked once for it, where a transaction of one statement takes three questions. After
-    /// `outcomeUnknown`, it may still be carried out later, so that ``resolve(_:)`` cannot tell: use it for what may happen twice.
+    /// PostgreSQL needs one round trip instead of three. Use it only for idempotent statements: after `outcomeUnknown`
+    /// the statement may still run later, so ``resolve(_:)`` cannot determine the outcome.
     ///
-    /// - Returns: all rows of its answer, as of a statement with RETURNING.
-    /// - Throws: ``StorageError``, of which `outcomeUnknown` says that the statement may have been run; `CancellationError`, and then
-    ///   nothing was written.
+    /// - Returns: The rows of a query or a `RETURNING` clause.
+    /// - Throws: ``StorageError``; `CancellationError`, in which case nothing was written.
     @discardableResult
     func run(_ statement: SQL) async throws -> [SQLRow]
 
-    /// Tells when to look at the database again: a hint that carries nothing, in place of looking all the time.
+    /// Returns a stream that signals when the data of a topic may have changed.
     ///
-    /// There is an element at the beginning, after every transaction that announced the topic
-    /// (``SQLTransaction/announceChange(of:)``) and was committed, in any process, and whenever one may have been missed. Those
-    /// that come while nothing waits for them are one. It ends when the database is shut down, or with its last reference.
+    /// It yields at the start, after any process commits a transaction that called
+    /// ``SQLTransaction/announceChange(of:)``, and whenever a change may have been missed. Events have no payload and
+    /// can coalesce. The stream ends when the database is shut down or released.
     ///
-    /// PostgreSQL uses LISTEN, or a timer behind a pooler. The time of an SQLite file is looked at 50 times a second.
+    /// PostgreSQL uses `LISTEN` on a pooled connection; behind a pooler or on a crowded server, a timer fires twice a
+    /// second instead. SQLite files are polled 50 times a second, and any commit counts.
     ///
-    /// - Parameter topic: a name that writers and listeners agree on, of at most 1,000 bytes.
+    /// - Parameter topic: A name shared by writers and listeners, of at most 1,000 bytes.
     func changes(of topic: String) -> AsyncStream<Void>
 }
 
-/// Tells by when a transaction must be committed: asked again and again, as the renewal of a lease moves it.
+/// A closure that returns the latest time for a commit, called repeatedly because renewing a lease extends it.
 public typealias TransactionDeadline = @Sendable () -> ContinuousClock.Instant
 
 /// Throws once a transaction must have been committed, before anything of it is.
@@ -76,11 +73,11 @@ func requireTime(
     throw StorageError(.timedOut, "\(problem()); nothing was written")
 }
 
-/// What a transaction is for.
+/// The access mode of a transaction.
 @nonexhaustive public enum SQLAccess: Hashable, Sendable {
-    /// It only reads; a statement that writes is refused.
+    /// Read-only access, which rejects statements that write.
     case reading
-    /// It reads and writes.
+    /// Read and write access.
     case writing
 }
 
@@ -93,25 +90,25 @@ extension FencedGrant {
 }
 
 extension SQLDatabase {
-    /// Runs one statement as a transaction of its own: for databases that know no shorter way.
+    /// Runs one statement in its own write transaction.
     @discardableResult
     public func run(_ statement: SQL) async throws -> [SQLRow] {
         try await write { try $0.rows(statement) }
     }
 
-    /// Runs queries in one transaction.
+    /// Runs queries in one read-only transaction.
     ///
-    /// - Throws: ``StorageError``; what the body throws; `CancellationError`.
+    /// - Throws: ``StorageError``; the body's error; `CancellationError`.
     public func read<Value: Sendable>(
         _ body: @escaping @Sendable (any SQLTransaction) throws -> Value
     ) async throws -> Value {
         try await transaction(.reading, by: nil, body)
     }
 
-    /// Runs statements in one transaction that compares no token: for what is not locked, or what other statements decide.
+    /// Runs statements in one transaction without checking a fencing token.
     ///
-    /// - Throws: ``StorageError``, of which `outcomeUnknown` says that the transaction may have been committed; what the body
-    ///   throws; `CancellationError`, and then nothing was written.
+    /// - Throws: ``StorageError``, with `outcomeUnknown` if the transaction may have committed; the body's error;
+    ///   `CancellationError`, in which case nothing was written.
     @discardableResult
     public func write<Value: Sendable>(
         _ body: @escaping @Sendable (any SQLTransaction) throws -> Value
@@ -119,19 +116,17 @@ extension SQLDatabase {
         try await transaction(.writing, by: nil, body)
     }
 
-    /// Runs statements in one transaction with the comparison of the fencing token.
+    /// Checks the fencing token and runs statements in the same transaction.
     ///
-    /// Nothing is committed behind the end of the grant, where the grant tells it: the transaction is undone then. A lease that is
-    /// renewed meanwhile ends later.
+    /// The transaction is rolled back if the grant has an expiry and reaches it before the commit. Renewals extend it.
     ///
     /// - Parameters:
-    ///   - grant: the lease to write under.
-    ///   - tokens: where the highest token is kept.
-    ///   - body: the statements. If it throws, nothing of the transaction stays.
-    /// - Returns: what the body returned.
-    /// - Throws: `StaleGrantError`, in which case the body was not run; ``StorageError``, of which `outcomeUnknown` says that the
-    ///   transaction may have been committed, and `timedOut` that the grant is over; what the body throws;
-    ///   `CancellationError`, and then nothing was written.
+    ///   - grant: The lease to write under.
+    ///   - tokens: The location of the highest token. Defaults to the token table.
+    ///   - body: The statements. If it throws, the transaction is rolled back.
+    /// - Returns: The result of the body.
+    /// - Throws: `StaleGrantError` before the body runs; ``StorageError``, with `timedOut` if the grant expired, or
+    ///   `outcomeUnknown` if it may have committed; the body's error; `CancellationError`, after a rollback.
     @discardableResult
     public func write<Value: Sendable>(
         under grant: some FencedGrant,
@@ -148,28 +143,28 @@ extension SQLDatabase {
         }
     }
 
-    /// The highest token that was written with; nil if nothing was written under a grant of the resource, or its token was
-    /// purged.
+    /// Returns the highest token in the token table for a resource, or `nil` if there is none or it was purged.
     ///
-    /// - Parameter resource: one of `FencedGrant.fencedResources`.
+    /// - Parameter resource: An element of `FencedGrant.fencedResources`.
     /// - Throws: ``StorageError``.
     public func highestToken(of resource: FencedResource) async throws -> FencingToken? {
         let table = tokenTable
         return try await read { try table.highestToken(of: resource, in: $0) }
     }
 
-    /// Deletes the fencing tokens that are older than a time, so that names which come and go leave nothing behind.
+    /// Deletes old fencing tokens from the token table.
     ///
-    /// A token begins with the time, so its number tells its age. What was deleted is remembered by one number: from then on, a
-    /// write under any token up to that one is refused with `StaleGrantError`, whichever resource it is of, so that a message
-    /// which is delivered after weeks changes nothing. A lease that has been held for longer than the age is refused as well,
-    /// and its holder goes on under a new one; but what is being written with at this moment is not deleted.
+    /// Call it daily from any process, or the table keeps a row for every lock name. A token's value gives its age, so
+    /// purge only tokens issued by this package. Tokens in use by a running write, or stored in guarded rows, are not
+    /// deleted.
     ///
-    /// Call it once a day, from any process. It is for tokens that clients of this package were granted; numbers from elsewhere
-    /// may be no times. Tokens that stand in rows of their own end with these rows (``TokenPlacement``).
+    /// The purge records one floor for all names. A name without a row then rejects every token up to the floor with
+    /// `StaleGrantError`, so a message delayed by weeks changes nothing. That includes a lease held for longer than
+    /// `age`, whose holder must acquire the lock again.
     ///
-    /// - Parameter age: 15 days or more, as counters may be 14 days behind the time.
-    /// - Returns: how many tokens were deleted.
+    /// - Parameter age: The minimum age of a deleted token. At least 15 days, as a token can be 14 days behind the
+    ///   clock.
+    /// - Returns: The number of tokens deleted.
     /// - Throws: ``StorageError``, with `invalidArgument` for a shorter age.
     @discardableResult
     public func purgeTokens(olderThan age: Duration) async throws -> Int {
@@ -187,10 +182,10 @@ extension SQLDatabase {
         }
     }
 
-    /// Finds out whether a transaction of `write` was committed that had no answer.
+    /// Determines whether a write that threw `outcomeUnknown` was committed.
     ///
-    /// A commit without an answer may still be under way, so that a plain look at the data may see it missing and be wrong a
-    /// moment later. The question therefore locks a row that the lost transaction wrote as well, and so waits for its end:
+    /// The commit may still be in flight, so the query must lock a row that the write changed, which waits for the
+    /// write to end. Select the row by its key alone:
     ///
     /// ```swift
     /// let attempt = UUID().uuidString
@@ -205,12 +200,12 @@ extension SQLDatabase {
     /// }
     /// ```
     ///
-    /// Ask for what only this attempt has written, never for whether there is a row. Until it is resolved, nothing may be
-    /// answered, begun or undone.
+    /// Test for a mark unique to this attempt, never for the row's existence, and do not act on the write until it is
+    /// resolved. Connection failures and conflicts are retried for 3 seconds.
     ///
-    /// - Parameter wasCommitted: the question, which must lock a row that the lost transaction wrote.
-    /// - Returns: what the question found.
-    /// - Throws: ``StorageError`` if the question cannot be asked either; the outcome is as unknown as before.
+    /// - Parameter wasCommitted: The query, which must lock a row that the write changed.
+    /// - Returns: The result of the query.
+    /// - Throws: ``StorageError`` if the query fails too, in which case the outcome is still unknown.
     public func resolve<Value: Sendable>(
         _ wasCommitted: @escaping @Sendable (any SQLTransaction) throws -> Value
     ) async throws -> Value {

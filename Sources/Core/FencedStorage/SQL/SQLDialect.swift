@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What differs between the databases, for statements that are written once.
+/// The SQL fragments that differ between SQLite and PostgreSQL, for writing portable statements.
 ///
 /// ```swift
 /// let due = try transaction.rows("""
@@ -14,17 +14,17 @@ public struct SQLDialect: Hashable, Sendable, CustomStringConvertible {
 
     private let value: Value
 
-    /// SQLite: one writer at a time has the whole database, so that rows need no locks.
+    /// The SQLite dialect, whose locking clauses are empty because a writer locks the whole database.
     public static let sqlite = SQLDialect(value: .sqlite)
-    /// PostgreSQL, in transactions that are `READ COMMITTED`.
+    /// The PostgreSQL dialect, for `READ COMMITTED` transactions.
     public static let postgreSQL = SQLDialect(value: .postgreSQL)
 
     /// The name of the dialect.
     public var description: String { value.rawValue }
 
-    /// The time of the database, in milliseconds since 1970, at the moment when the expression is evaluated.
+    /// An expression for the database's current time, in milliseconds since 1970.
     ///
-    /// It is not the start of the transaction: a statement that has waited for a row reads the time after that.
+    /// It gives the time of its evaluation, after any wait for a row lock, not the start of the transaction.
     public var clock: SQL {
         switch value {
         // SQLite counts whole milliseconds, and the day as a floating-point number is often a little below them.
@@ -33,19 +33,19 @@ public struct SQLDialect: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// Behind a query: locks the rows against other writers until the end of the transaction.
+    /// A query suffix that locks the selected rows against other writers until the transaction ends.
     public var forUpdate: SQL { clause("FOR UPDATE") }
 
-    /// Behind a query: the same, and leaves out the rows that others have locked.
+    /// A query suffix that locks rows like ``forUpdate``, but skips rows that are already locked.
     public var forUpdateSkippingLocked: SQL { clause("FOR UPDATE SKIP LOCKED") }
 
-    /// Behind a query: locks the rows against writers, together with others that only share them.
+    /// A query suffix that takes a shared lock on the selected rows, which blocks writers.
     public var forShare: SQL { clause("FOR SHARE") }
 
-    /// The type of a column for whole numbers of 64 bits.
+    /// The column type for 64-bit integers.
     public var integerType: SQL { "bigint" }
 
-    /// The type of a column for texts that are compared byte by byte.
+    /// The column type for text that is compared byte by byte.
     public var textType: SQL {
         switch value {
         case .sqlite: "text"
@@ -53,7 +53,7 @@ public struct SQLDialect: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// The type of a column for bytes.
+    /// The column type for binary data.
     public var blobType: SQL {
         switch value {
         case .sqlite: "blob"
@@ -61,7 +61,7 @@ public struct SQLDialect: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// The type of a column for numbers with a fraction.
+    /// The column type for double-precision floating-point numbers.
     public var realType: SQL { "double precision" }
 
     /// Whether writers exclude each other by the row, and not by the whole database.

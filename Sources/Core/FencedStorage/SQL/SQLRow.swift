@@ -1,23 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// One row of an answer.
+/// One row of a query result.
 public struct SQLRow: Hashable, Sendable {
     /// The names of the columns, in their order.
     public let columns: [String]
     /// The values, in the same order.
     public let values: [SQLValue]
 
-    /// A row of a store of one's own.
+    /// Creates a row, for example from the result of your own driver.
+    ///
+    /// - Precondition: There is one value for each column.
     public init(columns: [String], values: [SQLValue]) {
         precondition(columns.count == values.count, "a row has a value for each column")
         self.columns = columns
         self.values = values
     }
 
-    /// The value of a column.
+    /// Returns the value of a column, converted to a type.
     ///
-    /// - Throws: ``StorageError`` with `unexpectedValue` if there is no such column, or its value is not of the type; ask for an
-    ///   optional where there may be NULL.
+    /// - Throws: ``StorageError`` with `unexpectedValue` if the column is missing or cannot be converted. Use an
+    ///   optional type for a column that can be NULL.
     public func get<Value: SQLConvertible>(
         _ column: String,
         as type: Value.Type = Value.self

@@ -1,39 +1,37 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// One open transaction.
+/// An open database transaction.
 ///
-/// Its statements run on a thread where waiting is allowed, one after the other: nothing can suspend while it holds locks of
-/// rows. It ends with the body that it was given to, and throws ``StorageError`` with `refused` when it is used after that.
+/// Its statements run synchronously on a thread that may block. Using it after the closure that received it has
+/// returned throws ``StorageError`` with `refused`.
 public protocol SQLTransaction {
-    /// What differs between the databases.
+    /// The SQL dialect of the database.
     var dialect: SQLDialect { get }
 
     /// Runs one statement.
     ///
-    /// - Returns: how many rows were inserted, updated or deleted.
-    /// - Throws: ``StorageError``. An error of the database undoes the transaction, even where the body catches it.
+    /// - Returns: The number of rows inserted, updated or deleted.
+    /// - Throws: ``StorageError``. A database error rolls the transaction back, even if the body catches it.
     @discardableResult
     func run(_ statement: SQL) throws(StorageError) -> Int
 
-    /// Runs a query, or a statement with RETURNING.
+    /// Runs a query, or a statement with `RETURNING`, and returns all of its rows.
     ///
-    /// - Returns: all rows of its answer.
     /// - Throws: ``StorageError``, as `run(_:)`.
     func rows(_ query: SQL) throws(StorageError) -> [SQLRow]
 }
 
 extension SQLTransaction {
-    /// The first row of the answer; nil if it is empty.
+    /// Runs a query and returns its first row, or `nil` if there are no rows.
     ///
     /// - Throws: ``StorageError``, as `run(_:)`.
     public func row(_ query: SQL) throws(StorageError) -> SQLRow? {
         try rows(query).first
     }
 
-    /// Wakes the listeners for changes of the topic, as soon as the transaction is committed; see
-    /// ``SQLDatabase/changes(of:)``.
+    /// Notifies the listeners of a topic when the transaction commits.
     ///
-    /// Transactions of PostgreSQL that announce something are committed one after the other.
+    /// See ``SQLDatabase/changes(of:)``. PostgreSQL serialises the commits of transactions that announce a change.
     ///
     /// - Throws: ``StorageError``, as `run(_:)`.
     public func announceChange(of topic: String) throws(StorageError) {
@@ -42,7 +40,7 @@ extension SQLTransaction {
         _ = try rows(announcement)
     }
 
-    /// The time of the database, in milliseconds since 1970, read now.
+    /// Returns the database's current time, in milliseconds since 1970.
     ///
     /// - Throws: ``StorageError``, as `run(_:)`.
     public func clockMilliseconds() throws(StorageError) -> Int64 {

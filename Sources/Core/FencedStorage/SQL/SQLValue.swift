@@ -2,26 +2,26 @@
 
 public import RedlockSupport
 
-/// A value on its way to a database, or from it.
+/// A value that is bound to a statement or read from a row.
 public enum SQLValue: Hashable, Sendable {
     /// NULL.
     case null
-    /// A whole number; a truth value is 0 or 1.
+    /// A 64-bit integer, or a Boolean as 0 or 1.
     case integer(Int64)
-    /// A number with a fraction.
+    /// A floating-point number.
     case real(Double)
-    /// A text; also what has no case of its own here, as the database writes it.
+    /// Text, or the text form of a database type that has no case of its own.
     case text(String)
-    /// Bytes.
+    /// Binary data.
     case blob([UInt8])
 }
 
-/// What can stand in a statement as a value, and be read from a row.
+/// A type that can be bound as an SQL parameter and read from a row.
 public protocol SQLConvertible: Sendable {
-    /// The value as the database keeps it.
+    /// The value as the database stores it.
     var sqlValue: SQLValue { get }
 
-    /// The value that was read; nil if it is not one of this type.
+    /// Converts a stored value, or returns `nil` if it does not represent this type.
     init?(_ value: SQLValue)
 }
 
@@ -29,15 +29,15 @@ extension SQLValue: SQLConvertible {
     /// The value itself.
     public var sqlValue: SQLValue { self }
 
-    /// Every value is one.
+    /// Creates a copy of the value, which never fails.
     public init?(_ value: SQLValue) { self = value }
 }
 
 extension Int64: SQLConvertible {
-    /// A whole number.
+    /// The value as an SQL integer.
     public var sqlValue: SQLValue { .integer(self) }
 
-    /// Reads a whole number.
+    /// Reads an SQL integer.
     public init?(_ value: SQLValue) {
         guard case .integer(let number) = value else { return nil }
         self = number
@@ -45,10 +45,10 @@ extension Int64: SQLConvertible {
 }
 
 extension Int: SQLConvertible {
-    /// A whole number.
+    /// The value as an SQL integer.
     public var sqlValue: SQLValue { .integer(Int64(self)) }
 
-    /// Reads a whole number.
+    /// Reads an SQL integer.
     public init?(_ value: SQLValue) {
         guard case .integer(let number) = value else { return nil }
         self.init(exactly: number)
@@ -56,7 +56,7 @@ extension Int: SQLConvertible {
 }
 
 extension Bool: SQLConvertible {
-    /// 0 or 1.
+    /// The SQL integer 1 for `true`, or 0 for `false`.
     public var sqlValue: SQLValue { .integer(self ? 1 : 0) }
 
     /// Reads 0 or 1.
@@ -70,10 +70,10 @@ extension Bool: SQLConvertible {
 }
 
 extension Double: SQLConvertible {
-    /// A number with a fraction.
+    /// The value as an SQL floating-point number.
     public var sqlValue: SQLValue { .real(self) }
 
-    /// Reads a number, whole or not.
+    /// Reads an SQL floating-point number or integer.
     public init?(_ value: SQLValue) {
         switch value {
         case .real(let number): self = number
@@ -84,10 +84,10 @@ extension Double: SQLConvertible {
 }
 
 extension String: SQLConvertible {
-    /// A text.
+    /// The value as SQL text.
     public var sqlValue: SQLValue { .text(self) }
 
-    /// Reads a text.
+    /// Reads SQL text.
     public init?(_ value: SQLValue) {
         guard case .text(let text) = value else { return nil }
         self = text
@@ -95,10 +95,10 @@ extension String: SQLConvertible {
 }
 
 extension [UInt8]: SQLConvertible {
-    /// Bytes.
+    /// The bytes as an SQL blob.
     public var sqlValue: SQLValue { .blob(self) }
 
-    /// Reads bytes.
+    /// Reads an SQL blob.
     public init?(_ value: SQLValue) {
         guard case .blob(let bytes) = value else { return nil }
         self = bytes
@@ -106,10 +106,10 @@ extension [UInt8]: SQLConvertible {
 }
 
 extension FencingToken: SQLConvertible {
-    /// A whole number.
+    /// The token as an SQL integer.
     public var sqlValue: SQLValue { .integer(rawValue) }
 
-    /// Reads a whole number.
+    /// Reads an SQL integer.
     public init?(_ value: SQLValue) {
         guard case .integer(let number) = value else { return nil }
         self.init(rawValue: number)

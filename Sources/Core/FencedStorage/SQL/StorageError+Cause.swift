@@ -1,21 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension StorageError {
-    /// Why a store rejected an operation.
+    /// The reason that a store rejected an operation.
     @nonexhaustive public enum Cause: String, Hashable, Sendable {
-        /// A constraint was violated.
+        /// A constraint was violated; correct the data.
         case constraint
         /// A value cannot be represented in the encoding, type or size limits of the database.
         case encoding
-        /// Authentication failed, or a privilege is missing.
+        /// Authentication failed or a privilege is missing; correct the credentials or grants.
         case permission
-        /// The disk is full.
+        /// The disk is full; free some space.
         case diskFull
         /// A library, database, table or column is missing, or a name belongs to another program.
         case setup
-        /// The server is a standby, or is set to read-only.
+        /// The server is a standby or is set to read-only; retry later.
         case readOnly
-        /// The server or its pooler has no free connection.
+        /// The server or its pooler has no free connection; retry later.
         case tooManyConnections
 
         /// See https://www.postgresql.org/docs/current/errcodes-appendix.html.

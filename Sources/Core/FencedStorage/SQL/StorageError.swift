@@ -3,61 +3,68 @@
 import FoundationSubset
 public import RedlockSupport
 
-/// Why a write to a store did not come about, or what is not known of it.
+/// An error from a store, whose code indicates whether anything was written.
 public struct StorageError: CodedError, Hashable {
-    /// What is known of the write; more may come.
+    /// The kind of a storage error, to which later versions may add values.
     public struct Code: ErrorCode, CustomStringConvertible {
         /// The name of the code.
         public let description: String
 
         private init(_ name: String) { description = name }
 
-        /// The connection string cannot be read.
+        /// The connection string is invalid or names an unsupported store; correct it.
         public static let invalidConnectionString = Code("invalidConnectionString")
-        /// There is no connection, or none any more; nothing was written.
+        /// The connection failed or was lost, and nothing was written.
+        ///
+        /// Retry while the lease is valid, if ``StorageError/isTransient`` is `true`.
         public static let unreachable = Code("unreachable")
-        /// The store answered with an error, and a database undid the transaction; ``StorageError/sqlState`` tells which, where
-        /// there is one.
+        /// The store rejected the operation; fix the problem that ``StorageError/cause`` or the message identifies.
+        ///
+        /// Nothing was written, except possibly part of a Redis script, or a file whose directory could not be synced.
         public static let refused = Code("refused")
-        /// Another transaction was in the way, so that this one was undone; the same transaction may succeed when it is tried
-        /// again.
+        /// The transaction was rolled back because of a concurrent one; retry while the lease is valid.
         public static let conflict = Code("conflict")
-        /// It took too long; nothing was written.
+        /// A timeout or the lease expired, and nothing was written; retry while the lease is valid.
         public static let timedOut = Code("timedOut")
-        /// No answer came to the commit: all was written or nothing, see ``SQLDatabase/resolve(_:)``.
+        /// The commit got no response, so it may or may not have been applied, and Redis may still apply it later.
+        ///
+        /// Retry an idempotent write. Otherwise, determine the outcome with ``SQLDatabase/resolve(_:)``.
         public static let outcomeUnknown = Code("outcomeUnknown")
-        /// The tables were made by a newer version of the code.
+        /// A newer version of the program wrote the tables or a stored value; upgrade this program.
         public static let newerSchema = Code("newerSchema")
-        /// The row that carries the fencing token is not there.
+        /// The row that holds the fencing token does not exist, and nothing was written.
+        ///
+        /// Stop if the row was deleted. Otherwise, insert it first with a token of 0.
         public static let rowMissing = Code("rowMissing")
-        /// A column is not there, or its value is not of the type that was asked for.
+        /// A column is missing or does not have the requested type; correct the query or the type.
         public static let unexpectedValue = Code("unexpectedValue")
 
-        /// An argument of this call cannot be used.
+        /// An argument is invalid, such as a token outside 1 to 2^53; correct the call.
         public static let invalidArgument = Code("invalidArgument")
     }
 
-    /// What is known of the write.
+    /// The kind of error.
     public let code: Code
 
     /// Whether a retry can help.
     public var isTransient: Bool { isPassing || cause == .readOnly || cause == .tooManyConnections }
 
-    /// The code of the server's error, see https://www.postgresql.org/docs/current/errcodes-appendix.html; nil where the
-    /// database sent none.
+    /// PostgreSQL's SQLSTATE code, or `nil` if the database sent none.
+    ///
+    /// See https://www.postgresql.org/docs/current/errcodes-appendix.html.
     public let sqlState: String?
-    /// What happened: of the words of the database only the message itself, without the details, which may show data.
+    /// The error message, without the database's detail fields, which can contain data.
     public let message: String
 
-    /// Why the store rejected the operation, if that is known.
+    /// The reason that the store rejected the operation, if known.
     public private(set) var cause: Cause?
 
-    /// What happened, with the code of the server.
+    /// The message, followed by the SQLSTATE code if there is one.
     public var description: String {
         sqlState.map { "\(message) (SQLSTATE \($0))" } ?? message
     }
 
-    /// An error of a store.
+    /// Creates an error, deriving the ``cause`` of a `refused` error from its SQLSTATE code.
     public init(_ code: Code, sqlState: String? = nil, _ message: String) {
         self.code = code
         self.sqlState = sqlState

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Where the highest fencing token of what is written is kept.
+/// The location in which an SQL database stores the highest fencing token for a write.
 public struct TokenPlacement: Hashable, Sendable {
     enum Place: Hashable, Sendable {
         case table
@@ -9,20 +9,23 @@ public struct TokenPlacement: Hashable, Sendable {
 
     let place: Place
 
-    /// In the table of tokens, by the name of the resource: one row for each name, until it is purged.
+    /// The default placement, which keeps one row for each lock name in the token table.
+    ///
+    /// Missing rows are created, and remain until ``SQLDatabase/purgeTokens(olderThan:)`` deletes them. Every name of a
+    /// lease is checked. In PostgreSQL, writes under one lease run concurrently after the first.
     public static let table = TokenPlacement(place: .table)
 
-    /// In a column of the row that is guarded: the token lives and dies with its row, and costs no statement of its own.
+    /// Returns a placement that keeps the token in a column of the guarded row, so that it needs no purging.
     ///
-    /// The row must be there; under a grant of a row that is not, nothing is written (``StorageError`` with `rowMissing`), so
-    /// that what was deleted is not made again by a holder that comes late. The row is made by a transaction of its own, with 0
-    /// in the column.
+    /// Insert the row first, in its own transaction, with a token of 0. If it is missing, the write throws
+    /// ``StorageError`` with `rowMissing`, so a stale holder cannot recreate a deleted row. Only this row is checked,
+    /// even for a lease on several names, and writes under one lease run serially.
     ///
     /// - Parameters:
-    ///   - table: the name of the table.
-    ///   - keyColumn: the column by which the row is found, which is unique.
-    ///   - key: the value in it.
-    ///   - tokenColumn: the column for the token: whole numbers of 64 bits, NOT NULL.
+    ///   - table: The name of the guarded table.
+    ///   - keyColumn: A unique column that identifies the row.
+    ///   - key: The row's value in that column.
+    ///   - tokenColumn: A `NOT NULL` 64-bit integer column for the token.
     public static func row(
         of table: String,
         where keyColumn: String,

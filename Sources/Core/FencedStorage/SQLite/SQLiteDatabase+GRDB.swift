@@ -6,14 +6,14 @@
     public import GRDB
 
     extension SQLiteDatabase {
-        /// A database that GRDB has opened; makes the table of tokens if it is not there.
+        /// Wraps a GRDB queue or pool, and creates the token table if it is missing.
         ///
-        /// With the defaults of GRDB for a `DatabasePool`, a power cut may undo writes that were confirmed a moment
-        /// before.
+        /// With GRDB's defaults for a `DatabasePool`, a power failure can lose the latest acknowledged writes.
         ///
         /// - Parameters:
-        ///   - writer: a queue or a pool. With several processes, give it a `busyMode` that waits.
-        ///   - tokenTable: where the fencing tokens are kept.
+        ///   - writer: The queue or pool, which keeps its own settings. With several processes, set a `busyMode` that
+        ///     waits.
+        ///   - tokenTable: The table for fencing tokens. Defaults to `fencing_tokens`.
         /// - Throws: ``StorageError``.
         public init(_ writer: any DatabaseWriter, tokenTable: FencedTokenTable = FencedTokenTable()) async throws {
             let isFile = FileManager.default.fileExists(atPath: writer.path)

@@ -4,28 +4,28 @@
 
     import PlatformLibc
 
-    /// An SQLite database, in a file or in memory, in any number of processes of one machine.
+    /// An SQLite database in memory, or in a file on a local disk that several processes can share.
     ///
-    /// What a power cut undoes, it undoes together with its token.
+    /// A write that is lost in a power failure is lost together with its token.
     public struct SQLiteDatabase: SQLDatabase {
-        /// Where the fencing tokens are kept.
+        /// The table that holds the fencing tokens.
         public let tokenTable: FencedTokenTable
         private let connections: any SQLiteConnections
         private let changeHub: ChangeHub
         /// Whether opening a module may migrate its tables.
         private(set) var mayMigrate: Bool = true
 
-        /// That of SQLite.
+        /// The SQLite dialect.
         public var dialect: SQLDialect { .sqlite }
 
-        /// A database in a file, which is made if it is not there.
+        /// Opens a database file, creating it if it is missing.
         ///
-        /// Confirmed writes survive a power cut: they are synchronised to the disk one by one. Reads do not wait for
-        /// writes.
+        /// Each commit is synced to disk and survives a power failure. Reads do not wait for writes.
         ///
         /// - Parameters:
-        ///   - path: where the file is; two more may stand beside it, which belong to it (`-wal`, `-shm`).
-        ///   - busyTimeout: how long to wait for another process that writes.
+        ///   - path: The path of the file. SQLite may keep `-wal` and `-shm` files beside it, which are part of the
+        ///     database.
+        ///   - busyTimeout: The maximum wait for another writer. Defaults to 10 seconds.
         /// - Throws: ``StorageError``.
         public init(path: String, busyTimeout: Duration = .seconds(10)) async throws {
             let connections = SQLiteConnectionPair(
@@ -46,7 +46,7 @@
             mayMigrate = false
         }
 
-        /// A new database in memory, which ends with its last reference.
+        /// Creates an in-memory database that lasts until its last reference is released.
         ///
         /// - Throws: ``StorageError``.
         public static func inMemory() async throws -> SQLiteDatabase {
@@ -97,7 +97,7 @@
 
         // MARK: Changes
 
-        /// Tells when to look again; see ``SQLDatabase``.
+        /// Returns a stream that signals possible changes to a topic; see ``SQLDatabase/changes(of:)``.
         public func changes(of topic: String) -> AsyncStream<Void> { changeHub.listen(to: topic) }
 
         /// Looks for commits of other processes by the times of the files: a connection that reads would be in their way.

@@ -5,7 +5,7 @@
     public import GRDB
     public import RedlockSupport
 
-    /// Guards the data in an SQLite database that any number of processes write with GRDB.
+    /// A fenced store for an SQLite database that any number of processes write with GRDB.
     ///
     /// ```swift
     /// let store = try await SQLiteGuard(DatabaseQueue(path: "orders.sqlite"))
@@ -16,39 +16,37 @@
     /// }
     /// ```
     ///
-    /// What a power cut undoes, it undoes together with its token; with the defaults of GRDB for a `DatabasePool`, that may be
-    /// writes that were confirmed a moment before.
-    ///
-    /// The tokens are in a table of the same database, so that one transaction holds the comparison, the statements and the
-    /// new token. The guard sees only what is written through it. Statements that PostgreSQL is to understand as well are
-    /// written for an ``SQLDatabase``, of which ``SQLiteDatabase`` is one.
+    /// Tokens are checked and recorded in the same transaction as your statements; writes that bypass the guard are not
+    /// checked. With GRDB's defaults for a `DatabasePool`, a power failure can lose the latest acknowledged writes
+    /// together with their tokens. For statements that also run on PostgreSQL, use ``SQLiteDatabase``.
     public struct SQLiteGuard: FencedStore {
-        /// Statements of one transaction.
+        /// A closure that runs the statements of one transaction.
         public typealias Write = @Sendable (Database) throws -> Void
 
         private let writer: any DatabaseWriter
         private let database: SQLiteDatabase
 
-        /// A guard in front of a database; makes the table of tokens if it is not there.
+        /// Creates a guard, and the token table if it is missing.
         ///
         /// - Parameters:
-        ///   - database: a queue or a pool of GRDB. With several processes, give it a `busyMode` that waits.
-        ///   - table: what the table of tokens is called.
+        ///   - database: A GRDB queue or pool. With several processes, set a `busyMode` that waits, or concurrent
+        ///     writes fail.
+        ///   - table: The name of the token table.
         /// - Throws: ``StorageError``.
         public init(_ database: any DatabaseWriter, table: String = "fencing_tokens") async throws {
             writer = database
             self.database = try await SQLiteDatabase(database, tokenTable: FencedTokenTable(table))
         }
 
-        /// Runs statements in one transaction with the comparison of the token.
+        /// Checks the fencing token and runs statements in the same transaction.
         ///
         /// - Parameters:
-        ///   - grant: the lease to write under.
-        ///   - updates: the statements. If they throw, nothing of the transaction stays.
-        /// - Returns: what the closure returned.
-        /// - Throws: `StaleGrantError`, in which case the closure was not run; what the closure throws; ``StorageError``;
-        ///   `DatabaseError` of GRDB, for the closure's statements, and for a beginning or a commit that another process was in
-        ///   the way of; `CancellationError` if the task was cancelled, and then nothing was written.
+        ///   - grant: The lease to write under. Its expiry is not checked.
+        ///   - updates: The statements. If the closure throws, the transaction is rolled back.
+        /// - Returns: The result of the closure.
+        /// - Throws: `StaleGrantError` before the closure runs; the closure's error; ``StorageError``; GRDB's
+        ///   `DatabaseError` if a statement fails or the database is busy; `CancellationError`, in which case nothing
+        ///   was written.
         @discardableResult
         public func write<Result: Sendable>(
             _ grant: some FencedGrant,
@@ -60,16 +58,16 @@
             }
         }
 
-        /// Carries out a write in one step with the comparison of the token; see ``FencedStore``.
+        /// Checks the fencing token and applies a write atomically; see ``FencedStore``.
         public func apply(_ write: @escaping Write, under grant: some FencedGrant) async throws {
             try await self.write(grant, write)
         }
 
-        /// Compares the token and keeps it, as the first step of a transaction that the caller has begun.
+        /// Checks and records the fencing token in a GRDB transaction that you have begun.
         ///
-        /// It is for callers that write through GRDB themselves: what they write before this call is not guarded.
+        /// Call it first, because earlier writes are not guarded. Calling it outside a transaction traps.
         ///
-        /// - Throws: `StaleGrantError`; let it out of the transaction, so that it is undone.
+        /// - Throws: `StaleGrantError`; let it propagate, so that the transaction is rolled back.
         public func admit(_ grant: some FencedGrant, in database: Database) throws {
             try grant.validate()
             precondition(database.isInsideTransaction, "outside a transaction, a token guards nothing")
@@ -78,7 +76,7 @@
             try FencedAdmission(grant, tokens: .table, table: self.database.tokenTable).admit(in: transaction)
         }
 
-        /// The highest token that was written with; nil if nothing was written under a grant of the resource.
+        /// Returns the highest token recorded for a resource, or `nil` if there is none.
         public func highestToken(of resource: FencedResource) async throws -> FencingToken? {
             try await database.highestToken(of: resource)
         }

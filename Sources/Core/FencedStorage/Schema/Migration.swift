@@ -2,31 +2,30 @@
 
 import RedlockSupport
 
-/// One step from a version of the tables of a component to the next.
+/// One step that upgrades the tables of a component to their next version.
 public struct Migration: Sendable {
     let body: @Sendable (any SQLTransaction) throws -> Void
 
-    /// A step.
+    /// Creates a migration.
     ///
-    /// - Parameter body: statements that change the tables; the data definitions of both databases are undone with their
-    ///   transaction, so that a step is done whole or not at all.
+    /// - Parameter body: The statements that change the tables. They are applied atomically in both SQLite and
+    ///   PostgreSQL.
     public init(_ body: @escaping @Sendable (any SQLTransaction) throws -> Void) {
         self.body = body
     }
 }
 
 extension SQLDatabase {
-    /// Brings the tables of a component to the version of the code: runs the migrations that have not run yet, in order, in one
-    /// transaction.
+    /// Runs the pending migrations of a component in order, in one transaction.
     ///
-    /// The version is the number of migrations that have run. Never change a migration that has been delivered: add one. Several
-    /// processes may migrate at the same moment.
+    /// The version is the number of migrations that have run, so never edit a released migration; append a new one.
+    /// Each runs once, even if several processes migrate concurrently.
     ///
     /// - Parameters:
-    ///   - component: the name of the component, as it stands in the table `schema_versions`.
-    ///   - migrations: all steps since the first version.
-    /// - Throws: ``StorageError`` with `newerSchema` if the tables were made by a newer version of the code, which is not touched;
-    ///   what a migration throws, and then nothing has changed.
+    ///   - component: The component's name in the `schema_versions` table.
+    ///   - migrations: All migrations, starting with the first.
+    /// - Throws: ``StorageError``, with `newerSchema` if the tables are newer than the list; a migration's error. In
+    ///   both cases nothing has changed.
     public func migrate(_ component: String, _ migrations: [Migration]) async throws {
         try await migrate(Schema(component, applicationMigrations: migrations))
     }
