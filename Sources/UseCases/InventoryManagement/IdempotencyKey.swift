@@ -2,22 +2,22 @@
 
 public import FoundationSubset
 
-/// What tells a request from all others, so that it has one effect and one answer, however often it is made.
+/// A unique identifier that makes a request safe to retry.
 ///
-/// Keep it with the order, or the delivery, before the first attempt.
+/// Build it from the number and date of a saved order or delivery. A changed order needs a new key.
 public struct IdempotencyKey: Hashable, Sendable {
-    /// The name: 1 to 200 bytes, without control characters.
+    /// The name: 1 to 200 bytes, without control characters or surrounding whitespace.
     public let name: String
-    /// When the request was made first.
+    /// The time of the first attempt.
     ///
-    /// Keys are forgotten some day. A key from before that time is refused, as its request may have had its effect.
+    /// Once keys of this age are purged, a retry throws `keyTooOld` instead of applying the request again.
     public let created: Date
 
-    /// The key of a request.
+    /// Creates a key.
     ///
     /// - Parameters:
-    ///   - name: such as `order-42`: never used for anything else.
-    ///   - created: when the order was made, or the delivery came: the same at each attempt.
+    ///   - name: A unique name, such as `order-42`.
+    ///   - created: The date of the order or delivery; the same on every attempt, and less than a day in the future.
     public init(_ name: String, created: Date) {
         (self.name, self.created) = (name, created)
     }

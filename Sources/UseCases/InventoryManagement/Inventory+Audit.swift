@@ -2,36 +2,34 @@
 
 import FencedStorage
 
-/// Whether the numbers of the stock agree with its holds and its history, at one moment.
+/// A point-in-time comparison of stock levels with holds and movements.
 public struct StockAudit: Hashable, Sendable {
-    /// What was found of one article at one location.
+    /// The audit result for one SKU at one location.
     public struct Entry: Hashable, Sendable {
-        /// The numbers as they are kept.
+        /// The stored level.
         public let level: StockLevel
-        /// How many units all active holds have.
+        /// The total units in active holds.
         public let heldByBuyers: Int
-        /// How many units all orders wait for.
+        /// The total backordered units in committed holds.
         public let owedToBuyers: Int
-        /// How many units came, less those that went.
+        /// The sum of all movements.
         public let moved: Int
 
-        /// Whether all of them agree.
+        /// Whether the level matches these totals.
         public var isRight: Bool {
             level.held == heldByBuyers && level.backordered == owedToBuyers && level.onHand == moved
         }
     }
 
-    /// All articles, at all locations.
+    /// The results for every SKU and location.
     public let entries: [Entry]
 
-    /// Where something does not agree: only statements that are not ours can be the reason.
+    /// The inconsistent entries, which only another writer to the database can cause.
     public var differences: [Entry] { entries.filter { !$0.isRight } }
 }
 
 extension Inventory {
-    /// Compares the numbers of the stock with its holds and its history, all as they are at one moment.
-    ///
-    /// - Throws: ``StockError``.
+    /// Compares all stock levels with their holds and movements in one consistent snapshot.
     public func audit() async throws -> StockAudit {
         let dialect = database.dialect
         let line = JSONTable(
@@ -73,14 +71,12 @@ extension Inventory {
         }
     }
 
-    /// Makes the numbers agree with the holds of buyers, and the history with the number of units.
+    /// Recomputes the held and backordered units of inconsistent levels, and adds missing movements.
     ///
-    /// The number of units itself stays: whether it is right, only a count can tell. If more units were promised than there are, the
-    /// backorder limit is raised to that.
+    /// Raises the backorder limit if too much was promised. Never changes ``StockLevel/onHand``; use a count for that.
     ///
-    /// - Parameter audit: what was found.
-    /// - Returns: how many levels agree now. Where units came or went since the audit, the history is left as it is: run the audit again.
-    /// - Throws: ``StockError``.
+    /// - Returns: The number of repaired levels. A level whose units changed since the audit keeps its history; run the
+    ///   audit again.
     @discardableResult
     public func repair(_ audit: StockAudit) async throws -> Int {
         let differences = audit.differences

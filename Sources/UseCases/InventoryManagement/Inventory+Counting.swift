@@ -3,22 +3,22 @@
 import FencedStorage
 import Redlock
 
-/// A count of an article at a location, which one person or program does at a time.
+/// An exclusive physical count of one SKU at one location.
 public struct StockCount: Sendable {
-    /// What there should be: as it was when the count began.
+    /// The level at the start of the count.
     public let level: StockLevel
 
     let stock: Inventory
     let lease: Lease<Fenced>
 
-    /// Sets the number of units to what was counted.
+    /// Sets the units on hand to the counted quantity.
     ///
     /// - Parameters:
-    ///   - onHand: how many units are there, without those that are sold and not sent yet.
-    ///   - whenHeld: what becomes of holds if too few units are left for them.
-    /// - Returns: the holds that were ended, whose buyers are to be told.
-    /// - Throws: ``StockError``, with `countOutdated` if units came or went since the count began, or a later count was set; with
-    ///   `insufficient` if more units are held than were counted.
+    ///   - onHand: The counted units, including held ones but not sold ones that await shipment.
+    ///   - whenHeld: The policy if too few units remain for the active holds.
+    /// - Returns: The holds that were ended; notify their buyers.
+    /// - Throws: ``StockError`` with `countOutdated` if the units changed or a later count was set since this one
+    ///   began, or `insufficient` if the count is below what is promised to buyers.
     @discardableResult
     public func set(onHand: Int, whenHeld: HeldUnitsRule = .refuse) async throws -> [Hold] {
         guard try onHand.validUnits() >= 0 else {
@@ -34,7 +34,7 @@ public struct StockCount: Sendable {
 }
 
 extension Inventory {
-    /// Counts an article, while others go on selling it.
+    /// Runs a physical count of a SKU under a lock while sales continue.
     ///
     /// ```swift
     /// try await stock.withCount(of: "mug", at: "berlin") { count in
@@ -42,10 +42,10 @@ extension Inventory {
     /// }
     /// ```
     ///
-    /// The body counts, and sets the number. It is cancelled when the lock of the count is lost.
+    /// Requires an inventory with a lock client. The body is cancelled if the lock is lost.
     ///
-    /// - Throws: ``StockError``, with `countUnderWay` if another one has begun; what the body throws; `RedlockError` with `lost` if the lock of
-    ///   the count was lost.
+    /// - Throws: ``StockError`` with `countUnderWay`, `unknownArticle` or `locksUnavailable`; `RedlockError` with
+    ///   `lost` if the lock is lost before the body returns; any error from the body.
     @discardableResult
     public func withCount<Value>(
         of sku: String,

@@ -7,17 +7,18 @@ import Redlock
 // MARK: For buyers
 
 extension Inventory {
-    /// Keeps units for a buyer who is going to pay.
+    /// Reserves units atomically while a buyer pays.
     ///
     /// - Parameters:
-    ///   - lines: what the buyer wants; several lines of one article count together.
-    ///   - time: for how long they are kept; after that, others can have them.
-    ///   - key: that of the order, the same at each attempt.
-    ///   - former: the key of the order before the buyer has changed it: if it has a hold, its units are given back in the same step.
-    ///   - whenShort: what becomes of it if there is too little.
-    ///   - locations: from where the units are taken.
-    /// - Returns: the hold; for a key that was used before with the same lines, the same hold.
-    /// - Throws: ``StockError``, with `insufficient` and all shortfalls if there is too little.
+    ///   - lines: The units to reserve; lines with the same SKU are added up.
+    ///   - time: The time until the hold expires; positive, and at most ``Configuration/longestHold``.
+    ///   - key: The order's key, the same on every attempt.
+    ///   - former: The key of the order's previous version, whose hold is released in the same transaction.
+    ///   - whenShort: The policy if too few units are available.
+    ///   - locations: The strategy that selects locations.
+    /// - Returns: The hold. A retry returns the same hold, or reserves again if it has expired.
+    /// - Throws: ``StockError`` with `insufficient`, `unknownArticle`, `keyReused`, `keyTooOld`, or `holdEnded` if the
+    ///   key's hold was released or broken.
     public func reserve(
         _ lines: [StockLine],
         for time: Duration,
@@ -48,12 +49,11 @@ extension Inventory {
         return try await desk.decide(needs) { book throws(StockError) in try book.reserve(reservation) }
     }
 
-    /// Keeps the units of a hold until a time from now, if that is later than before.
+    /// Extends a hold to expire after the given time from now, unless it already expires later.
     ///
-    /// In all, a hold is kept for ``Configuration/longestHold`` at most: ``Hold/expiry`` tells until when.
+    /// The total lifetime is capped at ``Configuration/longestHold``; check the returned ``Hold/expiry``.
     ///
-    /// - Parameter key: the key of the hold.
-    /// - Throws: ``StockError``, with `holdEnded` if others may have the units already.
+    /// - Throws: ``StockError`` with `unknownHold`, or `holdEnded` if the hold is no longer active.
     @discardableResult
     public func extend(_ key: String, for time: Duration) async throws -> Hold {
         let longest = configuration.longestHold
@@ -64,15 +64,16 @@ extension Inventory {
 
     /// Sells the units of a hold, once the buyer has paid.
     ///
-    /// A payment that comes late still gets units as long as there are enough: those of the hold, or others of the same articles.
+    /// Safe to retry. Refund the payment after `insufficient`, `holdEnded` or `unknownHold`.
     ///
     /// - Parameters:
-    ///   - key: the key of the hold.
-    ///   - lines: what is sold; others can have the rest. Nil for all.
-    ///   - takesAgain: whether units are taken again, from any location, if others could have them already.
-    /// - Returns: the hold, with the units that were sold.
-    /// - Throws: ``StockError``, with `holdEnded`; with `insufficient` if the hold has expired and there are too few units. Pay the money back
-    ///   then: the hold is released, so that a repeated request does not sell units that have come since.
+    ///   - key: The key of the hold.
+    ///   - lines: The units to sell, or `nil` for all; the rest is released.
+    ///   - takesAgain: Whether an expired hold takes other units, from any location unless it was reserved with
+    ///     ``LocationChoice/only(_:)``.
+    /// - Returns: The hold, with the units that were sold.
+    /// - Throws: ``StockError`` with `unknownHold`, `holdEnded`, or `insufficient` if the hold has expired and too few
+    ///   units remain. The last also releases the hold, so a retry cannot sell units that arrive later.
     @discardableResult
     public func commit(_ key: String, lines: [StockLine]? = nil, takesAgain: Bool = true) async throws -> Hold {
         let lines = try lines.map { try $0.validatedTotals() }
@@ -82,19 +83,19 @@ extension Inventory {
         return try sale.get()
     }
 
-    /// Sells the units that were reserved with a key, as the form that takes its name does.
+    /// Sells the units that were reserved with a key; equivalent to passing the key's name.
     @discardableResult
     public func commit(_ key: IdempotencyKey, lines: [StockLine]? = nil, takesAgain: Bool = true) async throws -> Hold {
         try await commit(key.name, lines: lines, takesAgain: takesAgain)
     }
 
-    /// Makes a hold of its own of some units, for a buyer who pays for them first.
+    /// Moves some units of an active hold into a new hold with the same expiry, taking units in stock first.
     ///
     /// - Parameters:
-    ///   - lines: what the new hold has.
-    ///   - key: the key of the hold that has them now.
-    ///   - part: the key of the new one.
-    /// - Throws: ``StockError``.
+    ///   - lines: The units to move; at least one unit must remain.
+    ///   - key: The key of the existing hold.
+    ///   - part: The key of the new hold.
+    /// - Returns: The new hold.
     public func split(_ lines: [StockLine], of key: String, as part: IdempotencyKey) async throws -> Hold {
         let (lines, part) = (try lines.validatedTotals(), try part.validated())
         return try await desk.decide(StockNeeds(holds: [Name(key), Name(part.name)])) { book throws(StockError) in
@@ -102,10 +103,10 @@ extension Inventory {
         }
     }
 
-    /// Gives the units of a hold back.
+    /// Releases a hold and makes its units available again.
     ///
-    /// If the key has no hold, this returns an empty one, and a later reservation under the key fails with `holdEnded`. So it is a
-    /// safe compensation for a reservation that was refused, or is still in flight.
+    /// If the key has no hold, this returns an empty one, and a later reservation under the key fails with
+    /// `holdEnded`. It is a safe compensation for a reservation that was refused, or is still in flight.
     ///
     /// - Throws: ``StockError``, with `holdEnded` if the units were sold.
     @discardableResult
@@ -115,9 +116,9 @@ extension Inventory {
         }
     }
 
-    /// Gives back the units that were reserved with a key.
+    /// Releases the hold of a key, or blocks a later reservation if the key has none.
     ///
-    /// - Throws: ``StockError``, with `holdEnded` if the units were sold, and `keyTooOld` if the hold may have been purged.
+    /// - Throws: ``StockError`` with `holdEnded` if the units were sold, or `keyTooOld` if the hold may be purged.
     @discardableResult
     public func release(_ key: IdempotencyKey) async throws -> Hold {
         let key: IdempotencyKey = try key.validated()
@@ -126,14 +127,15 @@ extension Inventory {
         }
     }
 
-    /// Takes back units that were sold.
+    /// Records the return of sold units, within ``Configuration/keyLife`` of the sale.
     ///
     /// - Parameters:
-    ///   - lines: what comes back.
-    ///   - hold: the key of the hold that was sold.
-    ///   - key: that of the return.
-    ///   - reason: why they come back.
-    /// - Throws: ``StockError``.
+    ///   - lines: The returned units.
+    ///   - hold: The key of the committed hold.
+    ///   - key: The idempotency key of the return.
+    ///   - reason: Determines whether the units are restocked.
+    /// - Throws: ``StockError`` with `holdEnded` if the hold was not sold, or `invalidArgument` if the returns exceed
+    ///   the sale.
     public func takeBack(_ lines: [StockLine], of hold: String, key: IdempotencyKey, _ reason: ReturnReason)
         async throws
     {
@@ -143,9 +145,9 @@ extension Inventory {
         }
     }
 
-    /// A hold, and what became of it.
+    /// Returns the hold with the given key, in any state.
     ///
-    /// - Throws: ``StockError``, with `unknownHold` if there is none with that key, or no more.
+    /// - Throws: ``StockError`` with `unknownHold` if the hold never existed or was purged.
     public func hold(_ key: String) async throws -> Hold {
         let row = try await StockError.translating { [database] in
             try await database.read { try $0.row("SELECT * FROM stock_holds WHERE name = \(key)").map(Hold.init) }

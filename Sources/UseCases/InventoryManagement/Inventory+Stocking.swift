@@ -5,15 +5,11 @@ import FencedStorage
 // MARK: What comes and goes
 
 extension Inventory {
-    /// Adds a delivery to the stock; buyers who wait for units get them first.
+    /// Adds a delivery to the stock, once per key, and fills backorders in FIFO order.
     ///
-    /// - Parameters:
-    ///   - lines: what came.
-    ///   - location: where it is now.
-    ///   - key: that of the delivery, so that it is applied once.
-    ///   - note: what people are to know of it.
-    /// - Returns: the orders and holds that waited for these units and are complete now; none if the delivery was applied before.
-    /// - Throws: ``StockError``.
+    /// Imports, transfers, adjustments and expired holds also fill backorders, so poll ``hold(_:)`` as well.
+    ///
+    /// - Returns: The holds whose backorders are now completely filled.
     @discardableResult
     public func receive(
         _ lines: [StockLine],
@@ -36,14 +32,9 @@ extension Inventory {
         }
     }
 
-    /// Moves units to another location; those that are held for buyers stay.
+    /// Moves available units to another location, once per key, and fills backorders.
     ///
-    /// - Parameters:
-    ///   - lines: what is moved.
-    ///   - source: where it is.
-    ///   - target: where it is going to be.
-    ///   - key: that of the transfer, so that it is applied once.
-    /// - Throws: ``StockError``, with `insufficient` if too few units are available.
+    /// - Throws: ``StockError`` with `insufficient` if too few units are available; held units never move.
     public func transfer(
         _ lines: [StockLine],
         from source: String,
@@ -62,17 +53,17 @@ extension Inventory {
         }
     }
 
-    /// Corrects the stock by units that were found, lost or damaged.
+    /// Corrects the stock for units that were found, lost or damaged.
     ///
     /// - Parameters:
-    ///   - sku: the article.
-    ///   - location: where it is.
-    ///   - quantity: how many more units there are; below zero if there are fewer.
-    ///   - key: that of the correction, so that it is applied once.
-    ///   - note: what people are to know of it.
-    ///   - whenHeld: what becomes of holds if too few units are left for them.
-    /// - Returns: the holds that were ended, whose buyers are to be told; none if the correction was applied before.
-    /// - Throws: ``StockError``, with `insufficient` if there are fewer units, or fewer than were promised beyond the backorder limit.
+    ///   - sku: The SKU to correct.
+    ///   - location: The location of the units.
+    ///   - quantity: The change in units on hand; negative for a loss.
+    ///   - key: The idempotency key of the correction.
+    ///   - note: Text to store with the movement.
+    ///   - whenHeld: The policy if too few units remain for the active holds.
+    /// - Returns: The holds that were ended, whose buyers need notifying; empty on a repeat.
+    /// - Throws: ``StockError`` with `insufficient` if the stock would be negative or the backorder limit exceeded.
     @discardableResult
     public func adjust(
         _ sku: String,
@@ -110,15 +101,15 @@ extension Inventory {
         }
     }
 
-    /// Sets how much of an article may be sold, and how much is on its way; nil changes nothing.
+    /// Sets the sales limits and incoming quantity of a level; `nil` leaves a value unchanged.
     ///
     /// - Parameters:
-    ///   - sku: the article, which need not be there yet.
-    ///   - location: where it is.
-    ///   - backorderLimit: how many more units than there are may be reserved; 0 at the beginning.
-    ///   - safetyStock: how many units are kept back; 0 at the beginning.
-    ///   - incoming: how many units are on their way; each delivery lowers it.
-    /// - Throws: ``StockError``, with `invalidArgument` if more is promised already.
+    ///   - sku: The SKU, which is created if necessary.
+    ///   - location: The location of the level.
+    ///   - backorderLimit: The units that may be reserved beyond the stock; 0 (initially) to 10^12.
+    ///   - safetyStock: The units withheld from sale; 0 (initially) to 10^12.
+    ///   - incoming: The units expected, for information only; 0 (initially) to 10^12. Each delivery lowers it.
+    /// - Throws: ``StockError`` with `invalidArgument` if more units are already backordered than the new limit allows.
     public func define(
         _ sku: String,
         at location: String,
@@ -137,18 +128,16 @@ extension Inventory {
 // MARK: - Looking
 
 extension Inventory {
-    /// How much there is of an article, at each location; of all articles if it is nil.
+    /// Returns the levels of a SKU at every location, or of all SKUs if `sku` is `nil`.
     ///
-    /// Units of holds that have expired count as available: the next buyer gets them.
-    ///
-    /// - Throws: ``StockError``.
+    /// Units of expired holds count as available.
     public func levels(of sku: String? = nil) async throws -> [StockLevel] {
         try await levels(where: sku.map { "WHERE sku = \($0)" } ?? "")
     }
 
     /// Passes all levels to the body, in order and a page at a time; pages are read at different moments.
     ///
-    /// - Throws: ``StockError``; what the body throws.
+    /// - Throws: ``StockError``, or any error from the body.
     public func forEachPageOfLevels(
         isolation: isolated (any Actor)? = #isolation,
         _ body: ([StockLevel]) throws -> Void
@@ -180,17 +169,12 @@ extension Inventory {
         }
     }
 
-    /// The holds that keep units from other buyers, the newest first.
-    ///
-    /// - Parameter limit: how many at most.
-    /// - Throws: ``StockError``.
+    /// Returns up to `limit` active holds, newest first.
     public func activeHolds(limit: Int = 1_000) async throws -> [Hold] {
         try await activeHolds(after: nil, limit: limit)
     }
 
-    /// The page of active holds that follows the last hold of the previous page.
-    ///
-    /// - Throws: ``StockError``.
+    /// Returns the page of active holds that follows `last`, or the first page if it is `nil`.
     public func activeHolds(after last: Hold?, limit: Int = 1_000) async throws -> [Hold] {
         let condition: SQL =
             last.map { "AND (created_ms < \($0.createdTime) OR created_ms = \($0.createdTime) AND name > \($0.key))" }
@@ -205,10 +189,7 @@ extension Inventory {
         }
     }
 
-    /// What came and went of an article, the newest first.
-    ///
-    /// - Parameter limit: how many entries at most.
-    /// - Throws: ``StockError``.
+    /// Returns up to `limit` movements of a SKU, newest first.
     public func history(of sku: String, limit: Int = 100) async throws -> [StockMovement] {
         try await StockError.translating { [database] in
             try StorageError.requireValid(limit: limit)

@@ -6,10 +6,10 @@ import Redlock
 public import ServiceLifecycle
 
 extension Inventory: Service {
-    /// Frees the units of holds that have expired, and gives them to buyers who wait for some, within a second; until the task is
-    /// cancelled or the service shuts down.
+    /// Expires holds, fills backorders and purges old keys until cancellation or graceful shutdown.
     ///
-    /// Without it, they are freed when other buyers need something. Any number of processes may run it: each hold is freed once.
+    /// Run it in at least one process; any number is safe. It expires holds and fills backorders within a second.
+    /// Without it, holds expire only on demand.
     public func run() async throws {
         try await cancelWhenGracefulShutdown { [self] in try await tidyUp() }
     }

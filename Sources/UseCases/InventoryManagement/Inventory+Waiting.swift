@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension Inventory {
-    /// Runs the body when it is the buyer's turn: so many buyers at a time, in the order in which they came.
+    /// Waits in a FIFO queue that admits a limited number of buyers at a time, then runs the body.
     ///
-    /// Of two that come to different processes within half a second, either may be the first.
+    /// Buyers that reach different processes within half a second may be admitted in either order.
     ///
     /// ```swift
     /// let hold = try await stock.withTurn(in: "drop-2026", size: 50, ahead: { show("\($0) buyers are before you") }) {
@@ -11,21 +11,21 @@ extension Inventory {
     /// }
     /// ```
     ///
-    /// It is for a crowd that comes at once. It only says who may try: the database decides about the units, for these buyers as for
-    /// all others. There is one queue for all processes, in the database.
+    /// Use it for flash sales, and take payment outside the turn. All processes share the queue through the database. A
+    /// turn guarantees no stock, and requests that bypass the queue are still served.
     ///
-    /// A turn passes on within about a tenth of a second, or half a second if the database is busy. A buyer keeps the place while the
-    /// database is away for some seconds. The buyers of a process that has died are taken out of the queue after about 20 s.
+    /// A turn passes on in about 0.1 s, or 0.5 s if the database is busy. Buyers keep their places during a brief
+    /// database outage. The buyers of a dead process are removed after about 20 s.
     ///
     /// - Parameters:
-    ///   - room: the name of the queue.
-    ///   - size: how many buyers have their turn at the same time; the same in all processes.
-    ///   - ahead: is told how many buyers wait before this one, first and whenever that has changed. It is called by another task.
-    ///   - isolation: the actor that the caller runs on; the body runs where it was written.
-    ///   - body: what the buyer does with the turn.
-    /// - Returns: what the body returned.
-    /// - Throws: ``StockError``, with `storeUnavailable` if the database does not answer for 15 s; `CancellationError`, and then the
-    ///   buyer has left the queue; what the body throws.
+    ///   - room: The name of the queue.
+    ///   - size: The number of concurrent turns; at least 1, and the same in all processes.
+    ///   - ahead: Called from another task with the number of buyers ahead, initially and on each change.
+    ///   - isolation: The caller's actor isolation.
+    ///   - body: The work to do during the turn.
+    /// - Returns: The result of the body.
+    /// - Throws: ``StockError`` with `storeUnavailable` after a 15 s database outage; `CancellationError`, which gives
+    ///   up the place; any error from the body.
     @discardableResult
     public func withTurn<Value>(
         in room: String,

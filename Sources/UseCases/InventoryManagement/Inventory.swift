@@ -4,31 +4,40 @@ public import FencedStorage
 public import Logging
 public import Redlock
 
-/// The stock of a shop: what there is, and what is held for buyers.
+/// A database-backed inventory that holds units for buyers and never oversells.
 ///
 /// ```swift
 /// let stock = try await Inventory(database)
-/// let hold = try await stock.reserve([StockLine("shirt-m", 2), StockLine("mug", 1)], for: .seconds(900), key: cart.key)
+/// let lines = [StockLine("shirt-m", 2), StockLine("mug", 1)]
+/// let hold = try await stock.reserve(lines, for: .seconds(900), key: cart.key)
 /// // … the buyer pays …
 /// try await stock.commit(hold.key)
 /// ```
 ///
-/// The database decides: a reservation counts if the units are there at that moment, and it refuses what would be sold twice, also to
-/// the SQL of other programs. Locks are for what takes long: counting.
+/// A database constraint prevents overselling, even by other programs' SQL; only counts take a lock. Create one
+/// instance per process, which batches concurrent requests, and run it as a service in at least one. Operations throw
+/// ``StockError``. A failover to a lagging standby can sell units again.
 public final class Inventory: Sendable {
-    /// The times and limits of a stock.
+    /// The time limits of an inventory.
     public struct Configuration: Hashable, Sendable {
-        /// How long a hold may be kept in all, however often it is extended; a day by default.
-        public var longestHold: Duration = .seconds(86_400)
-        /// For how long keys and ended holds are remembered; 30 days by default.
+        /// The maximum lifetime of a hold, including extensions.
         ///
-        /// Requests with older keys are refused.
+        /// Defaults to 1 day; must be positive and less than ``keyLife``. A higher value lets abandoned orders block
+        /// stock for longer.
+        public var longestHold: Duration = .seconds(86_400)
+        /// The retention of idempotency keys and ended holds, which is also the return period.
+        ///
+        /// Defaults to 30 days; must exceed ``longestHold``, and be the same in all processes. Older keys throw
+        /// `keyTooOld`. A higher value keeps more rows. Open backorders and movements are never purged.
         public var keyLife: Duration = .seconds(30 * 86_400)
 
-        /// For how long an article cannot be counted after the process that counted it has died; 10 s by default.
+        /// The TTL of a count's lock, for which a crashed count blocks the next one.
+        ///
+        /// Defaults to 10 s; must be between 10 times the client's `nodeTimeout` and its `maximumTTL`. A lower value
+        /// lets a shorter stall or outage cancel a count.
         public var lockTTL: Duration = .seconds(10)
 
-        /// The defaults.
+        /// Creates the default configuration.
         public init() {}
 
         /// Creates settings in which each omitted argument keeps its default.
@@ -53,16 +62,16 @@ public final class Inventory: Sendable {
     let waitingRooms: WaitingRooms
     let runtime: Runtime
 
-    /// The stock in a database; its tables are made if they are not there, and their names begin with `stock`.
+    /// Opens the inventory of a database, and creates its `stock_*` tables if necessary.
     ///
     /// - Parameters:
     ///   - database: PostgreSQL, or SQLite for the processes of one machine.
-    ///   - redlock: for counts; the rest works without it, and while its nodes fail.
-    ///   - name: what the names of the locks of its counts begin with: the same in all processes of the shop, and another one for each
-    ///     stock whose locks are on the same nodes. The stock itself is that of the database, whatever the name.
-    ///   - configuration: times and limits.
-    ///   - logger: takes what operators should know.
-    /// - Throws: ``StockError``, with `newerSchema` if a newer version of this package has made the tables.
+    ///   - redlock: The lock client, which only counts need.
+    ///   - name: The prefix of the count locks; the same in all processes, and unique among inventories that share lock
+    ///     nodes. A database has one inventory, whatever the name.
+    ///   - configuration: The time limits.
+    ///   - logger: The logger for operational events; `nil` disables logging.
+    /// - Throws: ``StockError`` with `invalidArgument` for an invalid name or configuration, or `newerSchema`.
     public init(
         _ database: some SQLDatabase,
         redlock: RedlockClient? = nil,

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// From which locations a buyer gets the units, where there are several.
+/// A strategy that selects the locations from which an order is reserved.
 ///
-/// It chooses among levels that nothing else can change at that moment, so that what it sees is there.
+/// The levels that it sees are locked, so they cannot change before the reservation.
 public struct LocationChoice: Sendable {
     /// The locations to use, the preferred one first.
     let order: @Sendable (_ lines: [StockLine], _ levels: [StockLevel]) -> [String]
@@ -12,22 +12,22 @@ public struct LocationChoice: Sendable {
     /// The fewest locations that cover the order; very large orders get an approximation.
     public static let fewestParcels = LocationChoice { ParcelPlan(lines: $0, levels: $1).order }
 
-    /// These locations alone, the first one first.
+    /// Reserves from the given locations in order; a commit after expiry may use any location.
     public static func inOrder(_ locations: [String]) -> LocationChoice {
         LocationChoice { _, _ in locations }
     }
 
-    /// A choice of your own.
+    /// Selects locations with a closure.
     ///
-    /// - Parameter order: is given the sum of the lines for each article, and all levels of these articles, and returns the locations
-    ///   to use, the preferred one first. It runs while other buyers wait: it only computes.
+    /// - Parameter order: Receives the total of each SKU and all of their levels, and returns locations in order of
+    ///   preference. It must not block, because other buyers wait while it runs.
     public static func custom(
         _ order: @escaping @Sendable (_ lines: [StockLine], _ levels: [StockLevel]) -> [String]
     ) -> LocationChoice {
         LocationChoice(order: order)
     }
 
-    /// Only these locations, in this order; unlike ``inOrder(_:)``, that also applies to a commit after the hold has expired.
+    /// Reserves from the given locations in order, and also restricts a commit after expiry to them.
     public static func only(_ locations: [String]) -> LocationChoice {
         var choice: LocationChoice = inOrder(locations)
         choice.binding = locations

@@ -4,42 +4,47 @@ package import FencedStorage
 import FoundationSubset
 public import RedlockSupport
 
-/// Why a request changed nothing of the stock, unless the code is `outcomeUnknown`.
+/// An error from an inventory operation.
+///
+/// The request changed nothing, except after `outcomeUnknown`, a partial import, or the failed commit of an expired
+/// hold, which releases it.
 public struct StockError: CodedError, Hashable {
-    /// The kinds of errors; more may come.
+    /// The kinds of inventory errors; future versions may add more.
     public struct Code: ErrorCode, CustomStringConvertible {
         /// The name of the code.
         public let description: String
 
         private init(_ name: String) { description = name }
 
-        /// There is too little; ``StockError/shortfalls`` tells of what, for all articles at once.
+        /// Too few units are available: see ``StockError/shortfalls``, and reduce the request or refund the payment.
         public static let insufficient = Code("insufficient")
-        /// There is no such article, or not at that location: receive or define it first.
+        /// The SKU does not exist, or not at that location: receive or define it first.
         public static let unknownArticle = Code("unknownArticle")
-        /// There is no hold with that key.
+        /// The key has no hold, or its hold was purged: check the key, and refund any payment that is not committed.
         public static let unknownHold = Code("unknownHold")
-        /// The hold was released, has expired, or was sold in another way.
+        /// The hold's state does not allow the operation: check it with ``Inventory/hold(_:)``.
+        ///
+        /// After a failed commit, refund the payment. A new order needs a new key.
         public static let holdEnded = Code("holdEnded")
-        /// The key belongs to another request.
+        /// The key was already used for a different request: use a new key.
         public static let keyReused = Code("keyReused")
-        /// The key is older than the oldest that is remembered, so that the request may have had its effect.
+        /// The key predates the retained keys, so the request may already have been applied: check your own records.
         public static let keyTooOld = Code("keyTooOld")
-        /// The stock has changed since it was counted: count it again.
+        /// The level changed after the count began or the row was exported: count or export it again.
         public static let countOutdated = Code("countOutdated")
-        /// Another person or program counts the article at that location.
+        /// Another count of this SKU and location is in progress: retry later.
         public static let countUnderWay = Code("countUnderWay")
-        /// The database cannot be used.
+        /// The database is unavailable: retry with the same key.
         public static let storeUnavailable = Code("storeUnavailable")
-        /// The store rejected the request, and a retry cannot help: a constraint, an encoding, a privilege or a full disk.
+        /// The database rejected the request, and a retry cannot help: fix the constraint, encoding, privilege or disk.
         public static let storeRejected: Code = Code("storeRejected")
-        /// A newer version of this package has written what was to be read: update this program.
+        /// A newer version of this package wrote the data: upgrade this program.
         public static let newerSchema = Code("newerSchema")
-        /// Too few lock nodes can be used.
+        /// A count could not get its lock because too few lock nodes are available: retry later.
         public static let locksUnavailable = Code("locksUnavailable")
-        /// The database did not answer, and may have made the change: make the same request again, with the same key.
+        /// The database did not respond and may have committed the change: retry with the same key.
         public static let outcomeUnknown = Code("outcomeUnknown")
-        /// An argument cannot be used.
+        /// An argument or a configuration value is invalid: correct it as the message describes.
         public static let invalidArgument = Code("invalidArgument")
     }
 
@@ -51,9 +56,9 @@ public struct StockError: CodedError, Hashable {
         [.storeUnavailable, .outcomeUnknown, .locksUnavailable, .countUnderWay].contains(code)
     }
 
-    /// What happened, and what to do.
+    /// A description of the failure and its remedy.
     public let message: String
-    /// What there is too little of, by article; empty for other errors.
+    /// The SKUs that are short; empty unless the code is `insufficient`.
     public let shortfalls: [Shortfall]
     /// Why an import was refused before its first write; empty for other errors.
     package private(set) var reasons: [String] = []
@@ -69,7 +74,7 @@ public struct StockError: CodedError, Hashable {
 }
 
 extension StockError {
-    /// What happened, and what to do.
+    /// The error's message.
     public var description: String { message }
 }
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// So many units of one article.
+/// A quantity of one SKU.
 public struct StockLine: Hashable, Sendable, Codable {
-    /// The article, by its stock keeping unit.
+    /// The stock keeping unit: 1 to 200 bytes, without control characters or surrounding whitespace.
     public var sku: String
-    /// In the smallest unit that is sold: pieces, grams or millimetres.
+    /// The quantity in the smallest unit sold, such as pieces or grams; 1 to 10^12.
     public var quantity: Int
 
-    /// So many units of one article.
+    /// Creates a line.
     public init(_ sku: String, _ quantity: Int) {
         (self.sku, self.quantity) = (sku, quantity)
     }
@@ -17,12 +17,12 @@ extension StockLine {
     var article: Name { Name(sku) }
 }
 
-/// What there is too little of.
+/// A shortage of one SKU.
 public struct Shortfall: Hashable, Sendable, Codable {
-    /// The article.
+    /// The SKU.
     public let sku: String
-    /// How many units were asked for, in all lines together.
+    /// The number of units requested, across all lines.
     public let requested: Int
-    /// How many there are.
+    /// The number of units available.
     public let available: Int
 }

@@ -4,54 +4,54 @@ package import FencedStorage
 import FoundationSubset
 public import RedlockSupport
 
-/// Why units were not claimed, given back or changed.
+/// An error from a resource pool operation.
 public struct PoolError: CodedError, Hashable {
-    /// The kinds of errors; more may come.
+    /// The kinds of pool errors; future versions may add more.
     public struct Code: ErrorCode, CustomStringConvertible {
         /// The name of the code.
         public let description: String
 
         private init(_ name: String) { description = name }
 
-        /// The pool does not have what is asked for, even when all of its units are free.
+        /// The pool could not satisfy the request even if all units were free: correct the request or the definition.
         public static let neverSatisfiable = Code("neverSatisfiable")
-        /// The units were not free in time.
+        /// The units did not become free within the wait limit: retry, or wait longer.
         public static let timedOut = Code("timedOut")
-        /// The claim waits for units whose holders wait for what its own task has.
+        /// A nested claim waits for units whose holders wait for this task's units: claim all units at once.
         public static let wouldDeadlock = Code("wouldDeadlock")
-        /// The name of the claim belongs to another request.
+        /// A claim with this name has a different request: use unique claim names.
         public static let conflictingRequest = Code("conflictingRequest")
-        /// Another task has made this claim.
+        /// Another task or process has a claim with this name: wait for it to end, or use another name.
         public static let claimedAlready = Code("claimedAlready")
-        /// The units were wanted back, and the time to give them back was over.
+        /// The units were revoked and the grace period ended: claim again to repeat the work.
         public static let revoked = Code("revoked")
-        /// The pool has no unit of that name.
+        /// The pool has no unit or kind with this name: check ``ResourcePool/units()``.
         public static let unknownUnit = Code("unknownUnit")
-        /// No claim of that name waits.
+        /// No claim with this name is waiting: check ``ResourcePool/claims()``.
         public static let unknownClaim = Code("unknownClaim")
-        /// A claim, or a person, has the unit.
+        /// The unit is claimed, or reserved for another person: retry when it is free.
         public static let unitInUse = Code("unitInUse")
-        /// The lock nodes count from lower numbers than the pool remembers.
+        /// The lock nodes lost their tokens and issued a lower one than the pool recorded: run `redlock fence`.
         public static let tokenOutdated = Code("tokenOutdated")
-        /// Processes that use the same locks keep the pool in another database.
+        /// Two databases use this pool name on the same lock nodes: rename one of the pools.
         public static let otherDatabase = Code("otherDatabase")
-        /// The database was put back to an older state, so that no unit is taken to be clean.
+        /// The database was restored to an older state, so all units are now unclean: clean them, and retry.
         public static let databaseRestored = Code("databaseRestored")
-        /// A gate or a file was opened by a later holder.
+        /// A later claim has already opened the unit's gate or file: stop using the unit, and claim again.
         public static let outdatedHolder = Code("outdatedHolder")
-        /// The database cannot be used.
+        /// The database is unavailable: retry.
         public static let storeUnavailable = Code("storeUnavailable")
-        /// The store rejected the request, and a retry cannot help: a constraint, an encoding, a privilege or a full disk.
+        /// The database rejected the request, and a retry cannot help: fix the constraint, encoding, privilege or disk.
         public static let storeRejected: Code = Code("storeRejected")
-        /// A newer version of this package has written what was to be read: update this program.
+        /// A newer version of this package wrote the data: upgrade this program.
         public static let newerSchema = Code("newerSchema")
-        /// The gate of a unit does not answer.
+        /// A gate is unreachable or cannot start: check the gate, and retry.
         public static let gateUnavailable = Code("gateUnavailable")
-        /// The work has ended, but not all that it sent through a gate is known to have reached the device.
+        /// The work ran, but data sent through a gate may not have reached the device: repeat the work.
         public static let incompleteTransfer: Code = Code("incompleteTransfer")
-        /// The database did not answer, and may have made the change: make it again.
+        /// The database did not respond and may have committed the change: retry.
         public static let outcomeUnknown = Code("outcomeUnknown")
-        /// An argument cannot be used.
+        /// An argument or a configuration value is invalid: correct it as the message describes.
         public static let invalidArgument = Code("invalidArgument")
     }
 
@@ -63,7 +63,7 @@ public struct PoolError: CodedError, Hashable {
         [.storeUnavailable, .outcomeUnknown, .timedOut, .gateUnavailable, .revoked].contains(code)
     }
 
-    /// What happened, and what to do.
+    /// A description of the failure and its remedy.
     public let message: String
 
     init(_ code: Code, _ message: String) {
@@ -72,7 +72,7 @@ public struct PoolError: CodedError, Hashable {
 }
 
 extension PoolError {
-    /// What happened, and what to do.
+    /// The error's message.
     public var description: String { message }
 }
 

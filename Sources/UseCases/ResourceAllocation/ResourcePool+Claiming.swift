@@ -22,23 +22,23 @@ extension ResourcePool {
         }
     }
 
-    /// Runs the body with units of the pool, and gives them back.
+    /// Claims units atomically, runs the body, and returns the units to the pool.
     ///
-    /// If the body throws, its units are taken not to be clean: a cleaner has to see to them before the next claim gets them.
-    /// If it returns, the claim lasts until the devices behind gates have all that it has sent, or throws `incompleteTransfer`.
+    /// If the body throws, units that need cleaning become unclean. If it returns, the claim lasts until devices behind
+    /// gates have acknowledged all data, or throws `incompleteTransfer`.
     ///
     /// - Parameters:
-    ///   - request: what is needed; the claim gets all of it, or waits.
-    ///   - name: a name for the claim, such as the number of a job: asked for again after a crash, it has the same place in the line. 1 to
-    ///     200 signs of ASCII.
-    ///   - label: who asks, as others who wait see it; by default the label of the client. Its first 128 bytes are kept.
-    ///   - priority: each step counts as much as a minute of waiting; -100 to 100.
-    ///   - wait: how long to wait for the units.
-    ///   - isolation: the actor that the caller runs on; the body runs where it was written.
-    ///   - body: the work. It is cancelled when the lease of its units is lost, and when they are wanted back and its time is over.
-    /// - Returns: what the body returned.
-    /// - Throws: ``PoolError``; `RedlockError`, with `lost` if the lease was lost, and with `quorumUnavailable` if too few lock nodes
-    ///   can be used; what the body throws; `CancellationError`, and then the claim is not in the line any more.
+    ///   - request: The units to claim, all at once.
+    ///   - name: A unique name of 1 to 200 printable ASCII characters, such as a job ID; random by default. After a
+    ///     crash, the same name regains its place in the queue within 10 minutes.
+    ///   - label: The holder's display name, cut to 128 bytes; defaults to the client's label.
+    ///   - priority: A value in -100...100; each point counts as a minute of waiting.
+    ///   - wait: The limit on waiting for the units.
+    ///   - isolation: The caller's actor isolation.
+    ///   - body: The work, which is cancelled if the lease is lost or a revocation's deadline passes.
+    /// - Returns: The result of the body.
+    /// - Throws: ``PoolError``; `RedlockError` with `lost` or `quorumUnavailable`; `CancellationError`, which removes
+    ///   the claim from the queue; any error from the body.
     public func withClaim<Value>(
         _ request: UnitRequest,
         named name: String? = nil,
@@ -79,15 +79,10 @@ extension ResourcePool {
 
     /// Runs the body with a TCP port of this machine, for a server that the body starts.
     ///
-    /// The port is one of the units of the kind `port` (``UnitDefinition/ports(_:)``). It is bound all the time, so that no other program
-    /// takes it before the server listens; servers that set `SO_REUSEADDR`, as nearly all do, can listen on it.
+    /// Claims a unit from ``UnitDefinition/ports(_:)`` and passes its number to the body. The port stays bound so that
+    /// no other program takes it; the server must set `SO_REUSEADDR` to listen on it.
     ///
-    /// - Parameters:
-    ///   - wait: how long to wait for a port.
-    ///   - isolation: the actor that the caller runs on; the body runs where it was written.
-    ///   - body: is given the number of the port.
-    /// - Returns: what the body returned.
-    /// - Throws: as `withClaim`.
+    /// - Throws: The same errors as `withClaim`.
     public func withPort<Value>(
         wait: WaitPolicy = .forever,
         isolation: isolated (any Actor)? = #isolation,
@@ -101,14 +96,13 @@ extension ResourcePool {
         }
     }
 
-    /// Claims units if they are free.
+    /// Claims units without waiting.
     ///
-    /// The lease is renewed until ``UnitClaim/giveBack()`` is called, or this process ends. Nothing is cancelled when it is lost: look at
-    /// ``UnitClaim/lease``.
+    /// The lease is renewed until ``UnitClaim/giveBack()`` is called or the process exits. Losing it cancels nothing,
+    /// so check ``UnitClaim/lease``. The parameters are those of `withClaim`.
     ///
-    /// - Parameters: as those of `withClaim`.
-    /// - Returns: nil if the claim would have to wait.
-    /// - Throws: ``PoolError``; `RedlockError`; `CancellationError`.
+    /// - Returns: The claim, or `nil` if it would have to wait.
+    /// - Throws: ``PoolError``, `RedlockError` or `CancellationError`.
     public func tryClaim(
         _ request: UnitRequest,
         named name: String? = nil,

@@ -5,11 +5,11 @@ import Logging
 import Redlock
 public import ServiceLifecycle
 
-/// Cleans the units of one kind that their last holders did not leave clean.
+/// A service that cleans the unclean units of one kind.
 ///
-/// Any number of processes may clean; each unit is cleaned by one at a time, under its lock and a token of its own.
+/// Any number of processes may run it; each cleaning holds the unit's lock and has its own fencing token.
 public struct UnitCleaner: Service {
-    /// Makes the unit of the claim as good as new; it throws if it could not.
+    /// A closure that restores the claim's unit to a clean state, or throws if it cannot.
     public typealias Clean = @Sendable (UnitClaim) async throws -> Void
 
     let pool: ResourcePool
@@ -18,9 +18,13 @@ public struct UnitCleaner: Service {
     let count: Int
     let mostFailures: Int
     let clean: Clean
-    /// A cleaning is cancelled and counts as failed after this time; an hour by default.
+    /// The time after which a cleaning is cancelled and counts as failed.
+    ///
+    /// Defaults to 1 hour; use a positive value above the slowest cleaning, because repeated failures bench the unit.
     public var timeLimit: Duration = .seconds(3_600)
-    /// Renewals stop if no task of the process progresses for this time; ``timeLimit`` applies unless it is positive.
+    /// The time without progress by any task of the process after which lease renewal stops.
+    ///
+    /// Defaults to `nil`; ``timeLimit`` applies unless the value is positive.
     public var stallTimeout: Duration?
 
     /// Cleans until the graceful shutdown of the application, which lets the cleanings in progress finish.
@@ -153,15 +157,16 @@ public struct UnitCleaner: Service {
 }
 
 extension ResourcePool {
-    /// What cleans the units of a kind that their last holders did not leave clean: a service, to be run in any number of processes.
+    /// Creates a service that cleans the unclean units of one kind.
     ///
     /// - Parameters:
-    ///   - kind: what it can clean.
-    ///   - time: whether a unit is cleaned at once, or when a claim waits for such a unit.
-    ///   - count: how many units it cleans at the same time.
-    ///   - mostFailures: after so many failures in a row a unit is put on the bench, until an operator restores it.
-    ///   - clean: makes the unit as good as new. For a unit protected by `isolation` it begins with what cuts off all users. The text
-    ///     of an error that it throws goes into the history of the unit and to the logger: keep secrets out of it.
+    ///   - kind: The kind of unit to clean.
+    ///   - time: Whether to clean immediately, or only for a waiting claim.
+    ///   - count: The maximum number of concurrent cleanings; values below 1 count as 1.
+    ///   - mostFailures: The number of consecutive failures, at least 1, that takes a unit out of service until it is
+    ///     restored. Retries back off exponentially from half the lock TTL.
+    ///   - clean: Cleans one unit; with `isolation` protection, it must first cut off all users. Its errors are logged
+    ///     and stored in the unit's history, so keep secrets out of them.
     public func cleaner(
         for kind: String,
         _ time: CleaningTime = .immediately,

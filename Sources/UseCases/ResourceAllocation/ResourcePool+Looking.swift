@@ -4,21 +4,21 @@ package import FencedStorage
 public import FoundationSubset
 public import Redlock
 
-/// A claim that waits, or has units, as it is at one moment.
+/// A snapshot of a claim that is waiting or holds units.
 public struct PoolClaim: Hashable, Sendable {
-    /// Its name.
+    /// The name of the claim.
     public let name: String
-    /// Who made it.
+    /// The display name of the claimant.
     public let label: String
-    /// What it asks for.
+    /// The claim's request.
     public let request: UnitRequest
-    /// Its units; none while it waits.
+    /// The names of its units; empty while it waits.
     public let units: [String]
-    /// Since when it waits or, once it has units, uses them.
+    /// The time at which it began to wait or, once it holds units, to use them.
     public let since: Date
-    /// Whether its process was heard of lately; a claim that waits without one is passed over.
+    /// Whether its process was recently seen alive; a waiting claim is skipped otherwise.
     public let isProcessAlive: Bool
-    /// Why its units are wanted back; nil if they are not.
+    /// The reason for its revocation, or `nil` if it is not revoked.
     public let revocation: String?
     /// Whether it waits for units that are drained, benched, or unclean without a cleaner.
     public let needsOperator: Bool
@@ -26,28 +26,26 @@ public struct PoolClaim: Hashable, Sendable {
 
 /// One use of a unit, from its history.
 public struct PastUse: Hashable, Sendable {
-    /// The unit.
+    /// The name of the unit.
     public let unit: String
     /// The name of the claim.
     public let claim: String
-    /// Who had it.
+    /// The display name of the holder.
     public let label: String
-    /// The number of the claim.
+    /// The fencing token of the claim.
     public let fencingToken: FencingToken
-    /// When it began.
+    /// The time at which the use began.
     public let began: Date
-    /// When it ended, or was found to have ended.
+    /// The time at which the use ended, or its end was detected.
     public let ended: Date
-    /// Why the unit was not left clean; nil if it was.
+    /// The reason that the unit was left unclean, or `nil` if it was left clean.
     public let trouble: String?
-    /// Whether a cleaner had it.
+    /// Whether the holder was a cleaner.
     public let isCleaning: Bool
 }
 
 extension ResourcePool {
-    /// All units, sorted by name.
-    ///
-    /// - Throws: ``PoolError``.
+    /// Returns all units, sorted by name.
     public func units() async throws -> [PoolUnit] {
         let book = try await look()
         return book.units.all.filter { !$0.isRemoved }.sorted { $0.definition.name < $1.definition.name }.map {
@@ -60,9 +58,7 @@ extension ResourcePool {
         }
     }
 
-    /// All claims: those that have units, and behind them those that wait, in the order in which they come.
-    ///
-    /// - Throws: ``PoolError``.
+    /// Returns the claims that hold units, followed by the waiting claims in queue order.
     public func claims() async throws -> [PoolClaim] {
         let book = try await look()
         let waiting = book.claims.all.filter { $0.state == .waiting }.sorted { $0.isBefore($1) }
@@ -82,10 +78,9 @@ extension ResourcePool {
         }
     }
 
-    /// Why a claim waits.
+    /// Explains why the claim with the given name is waiting.
     ///
-    /// - Parameter claim: its name.
-    /// - Throws: ``PoolError``, with `unknownClaim` if no claim of that name waits.
+    /// - Throws: ``PoolError`` with `unknownClaim` if no such claim is waiting.
     public func explainWait(of claim: String) async throws -> WaitExplanation {
         if register.isOpen(claim), !register.hasWaiters {
             throw PoolError(.unknownClaim, "the claim \(claim) does not wait")
@@ -110,12 +105,7 @@ extension ResourcePool {
         return explanation
     }
 
-    /// Who had a unit, the last use first.
-    ///
-    /// - Parameters:
-    ///   - unit: its name.
-    ///   - limit: how many uses at most.
-    /// - Throws: ``PoolError``.
+    /// Returns up to `limit` past uses of a unit, newest first.
     public func history(of unit: String, limit: Int = 100) async throws -> [PastUse] {
         let rows = try await PoolError.translating { [desk] in
             try StorageError.requireValid(limit: limit)

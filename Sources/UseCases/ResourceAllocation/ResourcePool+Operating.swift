@@ -5,33 +5,29 @@ public import FoundationSubset
 import Redlock
 
 extension ResourcePool {
-    /// Makes the units of the pool those that are described.
+    /// Replaces the pool's unit definitions, up to 100,000.
     ///
-    /// What is in use stays in use: a unit that is described in another way is so from its next claim on.
+    /// Running claims keep their units; a changed definition applies from the next claim.
     ///
-    /// - Returns: what has changed.
-    /// - Throws: ``PoolError``, with `unitInUse` if a unit that a claim uses is not described any more, and then nothing has changed.
+    /// - Returns: The added, changed and removed units.
+    /// - Throws: ``PoolError`` with `unitInUse`, changing nothing, if a unit in use would be removed; drain it first.
     @discardableResult
     public func define(_ units: [UnitDefinition]) async throws -> PoolChange {
         try await endLostClaims()
         return try await desk.decide { book throws(PoolError) in try book.define(units) }
     }
 
-    /// Hands the unit out no more; its holder keeps it until the end of the claim.
+    /// Stops allocating a unit; its current holder keeps it until the claim ends.
     ///
-    /// - Throws: ``PoolError``, as all that is done to one unit, with `unknownUnit` if there is none of that name.
+    /// - Throws: ``PoolError`` with `unknownUnit` if there is no such unit, as for every operation on one unit.
     public func drain(_ unit: String) async throws { try await operate(on: unit) { $0.isDrained = true } }
 
-    /// Hands the unit out no more, as something is wrong with it; its holder keeps it until the end of the claim.
-    ///
-    /// - Parameters:
-    ///   - unit: its name.
-    ///   - reason: what is wrong, for people to read.
+    /// Takes a faulty unit out of service; its current holder keeps it until the claim ends.
     public func bench(_ unit: String, because reason: String) async throws {
         try await operate(on: unit) { $0.benchedBecause = reason }
     }
 
-    /// Hands a unit out again that was drained or put on the bench.
+    /// Returns a drained or benched unit to service, without marking it clean.
     public func restore(_ unit: String) async throws {
         try await operate(on: unit) { $0.restore() }
     }
@@ -46,7 +42,7 @@ extension ResourcePool {
         }
     }
 
-    /// Takes a unit to be clean, as an operator has looked at it.
+    /// Marks a unit as clean, for example after an operator has checked it.
     ///
     /// - Throws: ``PoolError``, with `unitInUse` if a claim has it.
     public func markClean(_ unit: String) async throws {
@@ -61,7 +57,7 @@ extension ResourcePool {
 
     /// Marks all unclean units that no claim has as clean.
     ///
-    /// - Parameter kind: limits it to the units of this kind.
+    /// - Parameter kind: The kind of unit to mark, or `nil` for all kinds.
     /// - Throws: ``PoolError``, with `unknownUnit` if the pool has no such kind.
     public func markAllClean(kind: String? = nil) async throws {
         try await endLostClaims()
@@ -75,26 +71,23 @@ extension ResourcePool {
         }
     }
 
-    /// Takes units not to be clean any more, so that cleaners see to them.
+    /// Marks one unit, or all units, as unclean.
     ///
-    /// A unit that is in use is clean again if its holder gives it back clean.
+    /// A unit in use stays unclean even if its holder returns it clean.
     ///
     /// - Parameters:
-    ///   - unit: its name; nil for all, as after the database was put back to an older state while no process used the pool.
-    ///   - reason: why, for people to read.
+    ///   - unit: The name of the unit, or `nil` for all, as required before reopening a restored database.
+    ///   - reason: A human-readable reason.
     public func distrust(_ unit: String? = nil, because reason: String) async throws {
         guard let unit else { return try await desk.decide { $0.distrustAll(because: reason) } }
         try await operate(on: unit) { $0.condemn(because: reason) }
     }
 
-    /// Keeps a unit for a person; a claim that has it goes on to its end.
+    /// Reserves a unit for a person until a future date; a running claim keeps it until it ends.
     ///
-    /// - Parameters:
-    ///   - unit: its name.
-    ///   - holder: the person.
-    ///   - date: until when; a second call for the same person changes it.
-    ///   - note: why, for others to read.
-    /// - Throws: ``PoolError``, with `unitInUse` if it is kept for another person.
+    /// Only requests whose ``UnitRequest/person`` is `holder` can claim it. A repeat replaces the date and note.
+    ///
+    /// - Throws: ``PoolError`` with `unitInUse` if the unit is reserved for another person.
     public func reserve(_ unit: String, for holder: String, until date: Date, note: String? = nil) async throws {
         try await desk.decide { book throws(PoolError) in
             let now = book.now
@@ -132,17 +125,17 @@ extension ResourcePool {
 
     // MARK: Holders
 
-    /// Wants a unit back from the claim that has it.
+    /// Revokes the claim that holds a unit, and waits until its units are returned or taken back.
     ///
-    /// The holder is told within a second (``UnitClaim/revocation``), and its work is cancelled when its time is over. A holder that does
-    /// not give the unit back even then loses its locks, and the units of the claim rest until it must have noticed.
+    /// The holder sees ``UnitClaim/revocation`` within a second, and its work is cancelled after the grace period. If
+    /// it ignores that, its locks are released after one TTL and its units rest for another. Returns immediately if no
+    /// claim holds the unit.
     ///
     /// - Parameters:
-    ///   - unit: one of the units of the claim, all of which are given back.
-    ///   - grace: how long the holder has.
-    ///   - reason: why, for the holder to read.
-    /// - Returns: when the unit was given back, or taken away; at once if no claim has it.
-    /// - Throws: ``PoolError``; `CancellationError`, and then the wish is still there.
+    ///   - unit: Any unit of the claim; all of its units are revoked.
+    ///   - grace: The time that the holder has to finish.
+    ///   - reason: A message for the holder.
+    /// - Throws: ``PoolError``; `CancellationError`, which leaves the revocation in effect.
     public func revoke(_ unit: String, after grace: Duration, because reason: String) async throws {
         let claim = try await desk.decide { book throws(PoolError) -> String? in
             guard let pooled = book.units[unit], !pooled.isRemoved else { throw PoolError.unknownUnit(unit) }

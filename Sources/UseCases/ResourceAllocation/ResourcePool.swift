@@ -4,7 +4,7 @@ public import FencedStorage
 public import Logging
 public import Redlock
 
-/// Units of which each is used by one claim at a time: boards, licences, ports, files.
+/// A pool that allocates units, such as boards, licences, ports or files, to one claim at a time.
 ///
 /// ```swift
 /// let lab = try await ResourcePool("lab", in: database, redlock: redlock)
@@ -13,24 +13,30 @@ public import Redlock
 /// }
 /// ```
 ///
-/// A claim gets all that it asks for, or waits. The database decides which claim is next; the locks tell whose holders are still there;
-/// and the token of a claim lets a unit refuse its former holder.
+/// A claim gets all requested units or waits. The database assigns units, locks detect dead holders, and fencing tokens
+/// let a unit reject a stale holder. Operations throw ``PoolError``.
 public final class ResourcePool: Sendable {
-    /// The times of a pool.
+    /// The timeouts and retention of a pool.
     public struct Configuration: Hashable, Sendable {
-        /// For how long the units of a holder that has died stay locked; 10 s by default.
-        public var lockTTL: Duration = .seconds(10)
-        /// For how long the database is asked again while it does not answer; 30 s by default.
+        /// The TTL of a claim's locks, for which a dead holder's units stay locked.
         ///
-        /// After that, a new claim without a wait limit fails, and units that were to be given back are taken not to be clean. Claims that wait go on waiting.
+        /// Defaults to 10 s; must be between 10 times the client's `nodeTimeout` and its `maximumTTL`. A lower value
+        /// lets a shorter stall or outage end a claim.
+        public var lockTTL: Duration = .seconds(10)
+        /// The retry timeout for an unavailable database.
+        ///
+        /// Defaults to 30 s; must not be negative. After it, a new claim without a wait limit fails, and units being
+        /// returned count as unclean. Claims already in the queue keep waiting.
         public var patience: Duration = .seconds(30)
-        /// For how long the history of each unit is kept; 90 days by default.
+        /// The retention of each unit's history.
+        ///
+        /// Defaults to 90 days; must be positive. A higher value keeps more rows, one per use of a unit.
         public var historyLife: Duration = .seconds(90 * 86_400)
 
         /// Text for the locks of all claims.
         package var note: String?
 
-        /// The defaults.
+        /// Creates the default configuration.
         public init() {}
 
         /// Creates settings in which each omitted argument keeps its default.
@@ -45,7 +51,7 @@ public final class ResourcePool: Sendable {
         }
     }
 
-    /// The name of the pool, with which the names of its locks begin: `pool/<name>/<unit>`.
+    /// The name of the pool, which appears in its lock names: `pool/<name>/<unit>`.
     public let name: String
     let redlock: RedlockClient
     let configuration: Configuration
@@ -56,15 +62,15 @@ public final class ResourcePool: Sendable {
 
     var runtime: Runtime { redlock.runtime }
 
-    /// The pool of that name in a database; its tables are made if they are not there, and their names begin with `pool`.
+    /// Opens a pool in a database, and creates the `pool*` tables if necessary.
     ///
     /// - Parameters:
-    ///   - name: the same in all processes that share the units, and in no other pool whose locks are on the same nodes.
+    ///   - name: The pool's name, without `/`; the same in all processes, and unique among pools that share lock nodes.
     ///   - database: PostgreSQL, or SQLite for the processes of one machine.
-    ///   - redlock: for the locks of the units.
-    ///   - configuration: times.
-    ///   - logger: takes what operators should know.
-    /// - Throws: ``PoolError``, with `newerSchema` if a newer version of this package has made the tables.
+    ///   - redlock: The client that locks the units.
+    ///   - configuration: The timeouts and retention.
+    ///   - logger: The logger for operational events; `nil` disables logging.
+    /// - Throws: ``PoolError`` with `invalidArgument` for an invalid name or configuration, or `newerSchema`.
     public init(
         _ name: String,
         in database: some SQLDatabase,

@@ -4,19 +4,18 @@ public import FoundationSubset
 public import Redlock
 import Synchronization
 
-/// A unit that a claim has for itself.
+/// A unit that a claim holds exclusively.
 public struct ClaimedUnit: Sendable {
-    /// What the operators of the pool say of it.
+    /// The definition of the unit.
     public let definition: UnitDefinition
-    /// Where this claim finds it: the address at which its gate lets this holder through, the path of its file, or its port on this
-    /// machine; nil for units that need no protection of that kind.
+    /// The claim's gate address, file path or local port for the unit; `nil` for other protections.
     public let address: String?
-    /// The open file, locked for this claim.
+    /// The open, locked file descriptor of a file unit; `nil` for other units.
     ///
-    /// A child process that gets it keeps the lock until it has ended.
+    /// A child process that inherits it keeps the lock until it exits.
     public let descriptor: Int32?
 
-    /// Its name.
+    /// The name of the unit.
     public var name: String { definition.name }
 
     let access: (any UnitAccess)?
@@ -27,15 +26,15 @@ public struct ClaimedUnit: Sendable {
     }
 }
 
-/// Units that a claim has for itself, until it gives them back.
+/// An exclusive claim on units of a pool.
 ///
-/// It is a grant: a store that compares fencing tokens refuses a holder whose time is over.
+/// Pass it to a store that checks fencing tokens to reject writes from stale holders.
 public final class UnitClaim: FencedGrant {
-    /// The wish to have the units back.
+    /// A request to return the units.
     public struct Revocation: Hashable, Sendable {
-        /// Why others need them.
+        /// The reason for the revocation.
         public let reason: String
-        /// By when to give them back; after that, the work is cancelled.
+        /// The time at which the work is cancelled unless the units have been returned.
         public let deadline: Date
     }
 
@@ -48,7 +47,7 @@ public final class UnitClaim: FencedGrant {
         var transferError: PoolError?
     }
 
-    /// Its units, in the order of the needs.
+    /// The claimed units, in the order of the request's needs.
     public let units: [ClaimedUnit]
     /// The lock on all of its units.
     public let lease: Lease<Fenced>
@@ -60,11 +59,11 @@ public final class UnitClaim: FencedGrant {
 
     /// The name of the claim.
     public var name: String { record.name }
-    /// Names the locks of its units.
+    /// The resources that the claim's locks fence.
     public var fencedResources: [FencedResource] { lease.fencedResources }
-    /// The number of the claim: higher than those of all that had one of its units before.
+    /// The fencing token, which is higher than that of every previous claim on any of these units.
     public var fencingToken: FencingToken { lease.fencingToken }
-    /// Until when the holder may count on the units, as far as is known now.
+    /// The instant until which the lease is currently known to be valid.
     public var endOfValidity: ContinuousClock.Instant? { lease.endOfValidity }
 
     init(_ record: ClaimRecord, _ units: [ClaimedUnit], under lease: Lease<Fenced>, of pool: ResourcePool) {
@@ -72,22 +71,19 @@ public final class UnitClaim: FencedGrant {
         began = pool.runtime.now()
     }
 
-    /// Its units of one kind.
+    /// Returns the claimed units of one kind.
     public func units(kind: String) -> [ClaimedUnit] { units.filter { $0.definition.kind == kind } }
 
-    /// Says that a unit will not be clean when it is given back, so that a cleaner has to see to it first.
-    ///
-    /// - Parameters:
-    ///   - unit: its name.
-    ///   - trouble: why, for people to read.
+    /// Reports a fault in the named unit, so that it is returned unclean.
     public func markUnclean(_ unit: String, because trouble: String) {
         state.withLock { $0.trouble[unit] = trouble }
     }
 
-    /// Gives the units back, as of a claim by ``ResourcePool/tryClaim(_:named:label:priority:)``; `withClaim` does it by itself.
+    /// Returns the units of a claim from ``ResourcePool/tryClaim(_:named:label:priority:)``; `withClaim` does so
+    /// itself.
     ///
-    /// - Throws: ``PoolError`` if the pool was not told: its units are free when their locks have ended, and are taken not to be clean.
-    ///   With `incompleteTransfer`, the units were returned, but a device behind a gate lacks data.
+    /// - Throws: ``PoolError`` if the return was not recorded; the units then count as unclean once their locks end.
+    ///   With `incompleteTransfer`, the units were returned, but a device behind a gate may lack data.
     public func giveBack() async throws {
         defer { pool.register.remove(self) }
         try? await drain()
@@ -154,9 +150,9 @@ public final class UnitClaim: FencedGrant {
 
     // MARK: Revocation
 
-    /// Whether the units are wanted back, and by when.
+    /// The pending revocation, or `nil` if there is none.
     ///
-    /// Long work looks at it now and then, ends what it can, and returns.
+    /// Long-running work should poll it and return before its deadline.
     public var revocation: Revocation? { state.withLock { $0.revocation } }
 
     /// Whether the work was cancelled because its units were wanted back.

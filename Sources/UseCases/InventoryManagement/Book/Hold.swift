@@ -3,50 +3,50 @@
 public import FoundationSubset
 import Redlock
 
-/// Units that are reserved for one buyer, and what became of them.
+/// A reservation of units for one buyer.
 public struct Hold: Hashable, Sendable {
-    /// What became of a hold.
+    /// The lifecycle state of a hold.
     @nonexhaustive public enum State: String, Hashable, Sendable, Codable {
-        /// Its units are kept for the buyer.
+        /// The units are reserved for the buyer.
         case active
-        /// Its units were sold.
+        /// The units were sold.
         case committed
-        /// The buyer gave its units back.
+        /// The hold was released, and can no longer be committed.
         case released
-        /// The buyer took too long.
+        /// The hold expired and its units were freed; a late commit can still succeed.
         case expired
-        /// Its units were damaged or lost.
+        /// An adjustment or a count ended the hold because its units were damaged or lost.
         case broken
     }
 
-    /// So many units of one article from one location.
+    /// A quantity of one SKU from one location.
     public struct Line: Hashable, Sendable, Codable {
-        /// The article.
+        /// The SKU.
         public let sku: String
-        /// Where the units are.
+        /// The location of the units.
         public let location: String
-        /// How many; of a hold that was sold in part, those that were sold.
+        /// The number of units; after a partial commit, the number sold.
         public internal(set) var quantity: Int
-        /// How many of them have still to come.
+        /// The number of these units that are backordered.
         public internal(set) var backordered = 0
-        /// How many of them were sold and came back.
+        /// The number of these units that were returned or cancelled after the sale.
         public internal(set) var returned = 0
 
         var place: StockPlace { StockPlace(sku: sku, location: location) }
         var article: Name { Name(sku) }
     }
 
-    /// The name of the key that it was reserved with.
+    /// The name of the reservation's idempotency key.
     public let key: String
-    /// What became of it.
+    /// The state of the hold.
     public internal(set) var state = State.active
-    /// Its units.
+    /// The held units, by SKU and location.
     public internal(set) var lines: [Line]
-    /// What there was too little of, if the buyer took what there was.
+    /// The SKUs that were short, if the reservation used ``ShortageRule/takeWhatThereIs``.
     public let shortfalls: [Shortfall]
-    /// When it was reserved.
+    /// The time of the reservation.
     public var created: Date { createdTime.date }
-    /// Until when its units are kept for the buyer.
+    /// The time at which the hold expires.
     public var expiry: Date { expiryTime.date }
 
     /// The date of its key.
@@ -62,6 +62,6 @@ public struct Hold: Hashable, Sendable {
     var unboundRequest: Substring { request.prefix { $0 != Self.bindingMark } }
     var binding: [String] { request.split(separator: Self.bindingMark).dropFirst().map(String.init) }
 
-    /// How many units have still to come.
+    /// The total number of backordered units.
     public var backordered: Int { lines.reduce(0) { $0 + $1.backordered } }
 }

@@ -20,13 +20,13 @@ struct Reservation: Sendable {
     var request: String { "\(whenShort.rawValue)\n\(lines.text)" }
 }
 
-/// What becomes of a reservation if there is too little.
+/// The policy for a reservation that exceeds the available stock.
 @nonexhaustive public enum ShortageRule: String, Hashable, Sendable {
-    /// It fails, and tells what there is too little of.
+    /// Throws `insufficient` and reserves nothing.
     case refuse
-    /// The buyer gets what there is; ``Hold/shortfalls`` tells the rest.
+    /// Reserves the available units and reports the rest in ``Hold/shortfalls``; throws `insufficient` if none are.
     case takeWhatThereIs
-    /// The buyer gets all of it, also what has still to come, as far as the article allows.
+    /// Backorders the missing units, and throws `insufficient` beyond ``StockLevel/backorderLimit``.
     case backorder
 }
 

@@ -2,13 +2,13 @@
 
 import Redlock
 
-/// Why units that were sold are there again.
+/// The reason for a return, which determines whether the units are restocked.
 @nonexhaustive public enum ReturnReason: String, Hashable, Sendable {
-    /// The buyer has sent them back, and others can buy them.
+    /// The buyer returned the units, and they are restocked.
     case sentBack
-    /// The buyer has sent them back, and they cannot be sold again.
+    /// The buyer returned the units damaged, and they are not restocked.
     case sentBackDamaged
-    /// They were never sent: others can buy them, and those that have still to come are not owed any more.
+    /// The units were never shipped: backorders are dropped first, and the rest is restocked.
     case cancelled
 }
 

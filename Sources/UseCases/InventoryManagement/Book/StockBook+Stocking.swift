@@ -2,11 +2,11 @@
 
 import Redlock
 
-/// What becomes of holds if there are fewer units than were promised to buyers.
+/// The policy for a correction that leaves fewer units than were promised to buyers.
 @nonexhaustive public enum HeldUnitsRule: String, Hashable, Sendable {
-    /// The change fails.
+    /// Throws `insufficient` and changes nothing.
     case refuse
-    /// The newest holds are ended, with the state `broken`, until the rest suffices.
+    /// Ends the newest holds as ``Hold/State/broken`` until the stock covers the rest.
     case endNewestHolds
 }
 

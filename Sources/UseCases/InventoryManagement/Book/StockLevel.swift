@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// How much there is of an article at a location.
+/// The stock of one SKU at one location.
 public struct StockLevel: Hashable, Sendable, Codable {
-    /// The article.
+    /// The SKU.
     public let sku: String
-    /// Where it is.
+    /// The location.
     public let location: String
-    /// Units that are there and were not sold, also those that are held.
+    /// The number of unsold units in stock, including held ones.
     public internal(set) var onHand = 0
-    /// Units that are reserved, and not sold yet.
+    /// The number of units that are reserved but not yet sold.
     public internal(set) var held = 0
-    /// Units that were sold and have still to come; those that are only held are in ``held``.
+    /// The number of units sold but not yet in stock; unsold backorders count as ``held``.
     public internal(set) var backordered = 0
-    /// Units that are on their way.
+    /// The number of units expected from suppliers, for information only.
     public internal(set) var incoming = 0
-    /// How many more units than there are may be reserved.
+    /// The number of units that may be reserved beyond the stock.
     public internal(set) var backorderLimit = 0
-    /// Units that are kept back from buyers.
+    /// The number of units withheld from sale.
     public internal(set) var safetyStock = 0
     /// Raised whenever units come or go.
     var version: Int64 = 0
@@ -27,7 +27,7 @@ public struct StockLevel: Hashable, Sendable, Codable {
         (self.sku, self.location) = (sku, location)
     }
 
-    /// Units that can be reserved and are there.
+    /// The number of units that can be reserved now: `onHand - held - backordered - safetyStock`, and at least 0.
     public var available: Int { max(0, balance - safetyStock) }
 
     /// Units that can be reserved, also those that have still to come.

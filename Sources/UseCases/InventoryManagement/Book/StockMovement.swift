@@ -3,39 +3,39 @@
 public import FoundationSubset
 import Redlock
 
-/// Units that came, or went: an entry of the history, which only grows.
+/// An entry in the append-only history of stock changes, which is never purged.
 public struct StockMovement: Hashable, Sendable {
-    /// Why units came or went.
+    /// The cause of a movement.
     @nonexhaustive public enum Kind: String, Hashable, Sendable, Codable {
-        /// A delivery came.
+        /// A delivery was received.
         case received
         /// A hold was sold.
         case sold
-        /// A buyer sent units back.
+        /// A buyer returned units.
         case returned
-        /// Units went to another location, or came from there.
+        /// Units moved to or from another location.
         case transferred
         /// Units were found, lost or damaged.
         case adjusted
-        /// A count found another number.
+        /// A count or an import set the quantity.
         case counted
-        /// The history was made to agree with the stock.
+        /// A repair reconciled the history with the units on hand.
         case repaired
     }
 
-    /// The article.
+    /// The SKU.
     public let sku: String
-    /// Where it is.
+    /// The location.
     public let location: String
-    /// Why they came or went.
+    /// The cause of the movement.
     public let kind: Kind
-    /// How many units came; below zero if they went.
+    /// The change in units on hand; negative for a decrease.
     public let quantity: Int
     /// The key of the hold, the delivery or the adjustment.
     public let key: String
-    /// What people are to know of it.
+    /// The note that was supplied with the change, if any.
     public let note: String?
-    /// When it was.
+    /// The time of the movement.
     public var date: Date { time.date }
 
     let time: UnixTime

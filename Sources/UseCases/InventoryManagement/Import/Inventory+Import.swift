@@ -8,19 +8,18 @@ extension Inventory {
 
     /// Sets the units on hand of many levels, creates missing ones, and fills backorders; other levels stay.
     ///
-    /// Everything is validated first. Batches are then committed one by one, so that sales continue, and a repeat of an interrupted
-    /// import resumes it. A row of an export changes its level only if it was edited.
+    /// Validates all entries, then commits batches of 2,000 while sales continue. To resume an interrupted import,
+    /// repeat it within a day and before another import. A row of an export changes its level only if it was edited.
     ///
     /// - Parameters:
-    ///   - quantities: each SKU and location at most once.
-    ///   - key: a repeat with the same key changes nothing, even after the import has finished.
-    ///   - newLocations: the locations that it may create; the first one of a store needs no declaration if it is alone.
-    ///   - allowsSimilarSKUs: whether a new SKU may differ from another only in case, normalisation or leading zeros.
-    ///   - isDryRun: validates and reports without writing.
-    ///   - progress: receives the number of committed entries.
-    /// - Returns: a summary.
-    /// - Throws: ``StockError``, with `insufficient` if a quantity is below what is promised to buyers, and `countOutdated` if the
-    ///   level of an edited row has moved since its export.
+    ///   - quantities: The entries, with each SKU and location at most once.
+    ///   - key: Makes a repeat change nothing, even after the import has finished.
+    ///   - newLocations: The locations that may be created; not needed for a single location in an empty store.
+    ///   - allowsSimilarSKUs: Whether a new SKU may differ from another only in case, normalisation or leading zeros.
+    ///   - isDryRun: Whether to validate and report without importing.
+    ///   - progress: Called with the number of committed entries.
+    /// - Throws: ``StockError`` with `insufficient` if a quantity is below what is promised to buyers, or
+    ///   `countOutdated` if the level of an edited row has changed since its export.
     @discardableResult
     public func importQuantities(
         _ quantities: [StockQuantity],

@@ -1,23 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension StockCSV {
-    /// How to read a file that is ambiguous.
+    /// Options that resolve ambiguities in a CSV file.
     ///
     /// A column is named by its header, in any case; `Stock#2` is the second column of that name.
     public struct Options: Hashable, Sendable {
-        /// The location of all rows; a file with others is refused.
+        /// The location of all rows; a file that names others is refused.
+        ///
+        /// Defaults to `nil`, which uses the file's locations, or `default` if it has none.
         public var location: String?
-        /// The column of the SKUs.
+        /// The header of the SKU column; `nil`, the default, detects it.
         public var skuColumn: String?
-        /// The column of the units on hand, from which nothing is subtracted.
+        /// The header of the column of units on hand; `nil`, the default, detects it.
+        ///
+        /// A named column is read as is, without subtracting Shopify's `Committed` and `Unavailable`.
         public var quantityColumn: String?
-        /// The column of the locations; `none` ignores a column with the title `Location`.
+        /// The header of the location column; `nil`, the default, detects it, and `"none"` ignores a `Location` column.
         public var locationColumn: String?
-        /// How to read a number such as `1,250`; by default, it is refused.
+        /// The decimal mark of ambiguous numbers such as `1,250`; `nil`, the default, refuses them.
         public var decimalMark: DecimalMark?
-        /// What to do with a SKU that has several rows for one location.
+        /// The policy for several rows with the same SKU and location; defaults to `.refuse`.
         public var duplicates: DuplicateRule = .refuse
-        /// Whether invalid rows are skipped with a warning, instead of refusing the file.
+        /// Whether to skip invalid rows with a warning instead of refusing the file; defaults to `false`.
         public var skipsInvalidRows: Bool = false
 
         /// Creates options that refuse every ambiguity.
@@ -26,23 +30,23 @@ extension StockCSV {
 
     /// The character before the decimal places of a number.
     @nonexhaustive public enum DecimalMark: Hashable, Sendable {
-        /// `1,250` is a thousand and 250.
+        /// A decimal point: `1,250` is 1250.
         case point
-        /// `1.250` is a thousand and 250.
+        /// A decimal comma: `1.250` is 1250.
         case comma
     }
 
-    /// Which quantity counts if a SKU has several rows for one location.
+    /// The policy for several rows with the same SKU and location.
     @nonexhaustive public enum DuplicateRule: Hashable, Sendable {
-        /// The file is refused.
+        /// Refuses the file.
         case refuse
-        /// The rows are different units.
+        /// Adds up the quantities.
         case sum
-        /// The first row counts.
+        /// Uses the first row.
         case first
-        /// The last row counts.
+        /// Uses the last row.
         case last
-        /// No row counts, and the level stays as it is.
+        /// Skips all of the rows and leaves the level unchanged.
         case skip
     }
 }

@@ -8,11 +8,11 @@ public struct StockCSV: Sendable {
     public static let header: String = "sku,location,quantity,stock_version"
     package static let defaultLocation: String = "default"
 
-    /// In the order of the file.
+    /// The parsed quantities, in file order.
     public let quantities: [StockQuantity]
-    /// Which rows were skipped or adjusted.
+    /// Messages about rows that were skipped or adjusted.
     public let warnings: [String]
-    /// Which columns were used, for people to check.
+    /// A human-readable summary of the columns that were used.
     public let columnSummary: String
     /// Whether neither the file nor the options name a location.
     package let usesDefaultLocation: Bool
@@ -22,9 +22,9 @@ public struct StockCSV: Sendable {
     /// Reads a file in UTF-8 or UTF-16, with commas, semicolons, tabs or bars, and any title rows.
     ///
     /// - Parameters:
-    ///   - bytes: the contents.
-    ///   - location: for a file without locations, where it is `default` otherwise; a file with others is refused.
-    /// - Throws: ``StockError`` with `invalidArgument`, which names the first 20 bad rows, or why the file is ambiguous.
+    ///   - bytes: The contents of the file.
+    ///   - location: The location of all rows; see ``Options/location``.
+    /// - Throws: ``StockError`` with `invalidArgument` if the file is ambiguous or has invalid rows; it lists up to 20.
     public init(_ bytes: [UInt8], location: String? = nil) throws(StockError) {
         try self.init(bytes, options: Options(location: location))
     }
@@ -51,7 +51,9 @@ public struct StockCSV: Sendable {
         throw .invalid((warnings.listed + ["no row has stock to import (\(columnSummary))"]).joined(separator: "\n"))
     }
 
-    /// The row of a level in an export; text that a spreadsheet would evaluate gets an apostrophe, which reading removes.
+    /// Returns the export row of a level.
+    ///
+    /// Text that looks like a spreadsheet formula is prefixed with an apostrophe, which an import removes.
     public static func row(of level: StockLevel) -> String {
         "\(StockCell.escaped(level.sku)),\(StockCell.escaped(level.location)),\(level.onHand),\(StockVersion(level).text(for: level.place))"
     }

@@ -6,12 +6,12 @@ public struct StockQuantity: Hashable, Sendable {
     public var sku: String
     /// The location.
     public var location: String
-    /// The units, including held ones.
+    /// The number of units on hand, including held ones; 0 to 10^12.
     public var quantity: Int
     /// Set if the entry is a row of an export.
     var origin: StockVersion?
 
-    /// A quantity.
+    /// Creates an entry for an import.
     public init(_ sku: String, at location: String, _ quantity: Int) {
         (self.sku, self.location, self.quantity) = (sku, location, quantity)
     }
@@ -26,14 +26,14 @@ public struct StockQuantity: Hashable, Sendable {
     }
 }
 
-/// What an import does, by the levels at its start.
+/// A summary of an import, relative to the levels at its start.
 public struct StockImport: Hashable, Sendable {
-    /// How many levels are new.
+    /// The number of new levels.
     public internal(set) var createdCount: Int = 0
-    /// How many get another quantity.
+    /// The number of levels whose quantity changes.
     public internal(set) var changedCount: Int = 0
-    /// How many have the quantity, or were imported under the same key.
+    /// The number of levels that need no change, or were already imported under the same key.
     public internal(set) var unchangedCount: Int = 0
-    /// What people should know about it.
+    /// Human-readable warnings about the import.
     public internal(set) var warnings: [String] = []
 }

@@ -2,11 +2,11 @@
 
 import Redlock
 
-/// When units are cleaned that their last holder did not leave clean.
+/// The policy for when a cleaner processes unclean units.
 @nonexhaustive public enum CleaningTime: Hashable, Sendable {
-    /// As soon as they are given back.
+    /// Cleans a unit as soon as it is returned; a reserved unit waits until its owner claims it.
     case immediately
-    /// When a claim waits that could use them.
+    /// Cleans a unit only when a waiting claim could use it.
     case whenNeeded
 }
 

@@ -3,32 +3,32 @@
 public import FoundationSubset
 import Redlock
 
-/// Why a claim waits, and for which units.
+/// The reasons that a claim is waiting.
 public struct WaitExplanation: Hashable, Sendable {
     /// A unit that the claim could use, if it were free and clean.
     public struct Obstacle: Hashable, Sendable {
-        /// The unit.
+        /// The name of the unit.
         public let unit: String
-        /// Its state now.
+        /// The current state of the unit.
         public let state: UnitState
-        /// How long its holders usually have it, by the last hundred; nil if there were none.
+        /// The median duration of the unit's last 100 uses; `nil` unless it is in use and among the first 16 obstacles.
         public internal(set) var usualUse: Duration?
     }
 
-    /// What the claim asks for.
+    /// The claim's request.
     public let request: UnitRequest
-    /// How many claims come before it.
+    /// The number of claims ahead in the queue that compete for the same units.
     public let claimsAhead: Int
-    /// Whether free units are kept for it, as it has waited for long.
+    /// Whether free units are set aside for the claim to prevent starvation.
     public let hasUnitsKept: Bool
-    /// How many free units it could use now; they are too few, or for claims before it.
+    /// The number of matching free units, which are too few or are kept for earlier claims.
     public let freeCount: Int
-    /// What it could use besides.
+    /// The matching units that are not available.
     public internal(set) var obstacles: [Obstacle]
 }
 
 extension WaitExplanation {
-    /// The same for people: which claims and units it waits for.
+    /// Returns a human-readable explanation, with durations relative to the given time.
     public func text(at time: Date) -> String {
         let units = obstacles.map { obstacle in
             let usually = obstacle.usualUse.map { ", usually for \($0.briefText)" } ?? ""

@@ -2,13 +2,13 @@
 
 import Redlock
 
-/// What a new description has changed of a pool.
+/// The changes that a new definition made to a pool.
 public struct PoolChange: Hashable, Sendable {
-    /// Units that are new.
+    /// The names of the added units.
     public internal(set) var added: [String] = []
-    /// Units that are described in another way.
+    /// The names of the units whose definition changed.
     public internal(set) var changed: [String] = []
-    /// Units that are not there any more.
+    /// The names of the removed units.
     public internal(set) var removed: [String] = []
 }
 

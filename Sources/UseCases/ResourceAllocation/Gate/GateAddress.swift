@@ -3,7 +3,7 @@
 import NIOCore
 import NIOPosix
 
-/// Where a gate or a device is: `host:port`, or the path of a Unix socket.
+/// The address of a gate or device: `host:port`, or the absolute path of a Unix socket.
 public struct GateAddress: Hashable, Sendable {
     enum Place: Hashable {
         case network(host: String, port: Int)
@@ -14,9 +14,9 @@ public struct GateAddress: Hashable, Sendable {
 
     init(_ place: Place) { self.place = place }
 
-    /// Reads an address.
+    /// Parses an address.
     ///
-    /// - Throws: ``PoolError`` with `invalidArgument`.
+    /// - Throws: ``PoolError`` with `invalidArgument` if the text is neither `host:port` nor an absolute path.
     public init(_ text: String) throws(PoolError) {
         if text.hasPrefix("/") {
             place = .socket(path: text)
@@ -37,7 +37,7 @@ public struct GateAddress: Hashable, Sendable {
 }
 
 extension GateAddress: CustomStringConvertible {
-    /// As it is written.
+    /// The address as `host:port` or a path.
     public var description: String {
         switch place {
         case .network(let host, let port): host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
@@ -47,12 +47,12 @@ extension GateAddress: CustomStringConvertible {
 }
 
 extension GateAddress: Codable {
-    /// Reads the text.
+    /// Decodes an address from a string.
     public init(from decoder: any Decoder) throws {
         try self.init(decoder.singleValueContainer().decode(String.self))
     }
 
-    /// Writes the text.
+    /// Encodes the address as a string.
     public func encode(to encoder: any Encoder) throws {
         var container = encoder.singleValueContainer()
         try container.encode(description)

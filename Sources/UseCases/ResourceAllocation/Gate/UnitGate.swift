@@ -8,14 +8,12 @@ import RedisTransport
 import Redlock
 public import ServiceLifecycle
 
-/// Stands before a device that compares no tokens, and lets only its present holder through.
+/// A proxy that admits only the current holder to a device that cannot check fencing tokens.
 ///
-/// A claim asks the gate, which opens a passage for it: a port of its own, or a socket, on which any client of the device can talk to it.
-/// When a claim with a higher token comes, the gate closes the passages of all former ones and cuts their connections, first of all; from
-/// then on it refuses lower tokens, also after it was started again.
+/// Each claim gets its own port or socket, which any client of the device can use. When a claim with a higher token
+/// arrives, the gate first disconnects all previous holders, and then rejects lower tokens, even after a restart.
 ///
-/// The gate must be the only way to the device. It does not know who connects to a passage: it keeps former holders out, and not those
-/// who may not use the network at all.
+/// The gate must be the only route to the device. It excludes stale holders, but does not authenticate connections.
 public struct UnitGate: Service {
     private let unit: String
     private let device: GateAddress
@@ -23,20 +21,21 @@ public struct UnitGate: Service {
     private let tokenFile: String
     private let logger: Logger
     private let began: @Sendable (GateAddress) -> Void
-    /// The ports that claims get in rotation, for a firewall; by default, any free port.
+    /// The ports assigned to claims in rotation, for a firewall; `nil`, the default, uses any free port.
     ///
-    /// It needs at least two. A former holder that is still running gets through again once its port is reused, so allow ten or more.
+    /// Needs at least two ports in 1...65535, excluding the listen port, and a TCP device. A stale holder that is still
+    /// running gets through again once its port is reused, so allow ten or more.
     public var ports: ClosedRange<Int>?
 
-    /// A gate before a device.
+    /// Creates a gate for a device.
     ///
     /// - Parameters:
-    ///   - unit: the name of the unit: a claim that takes another one to be here is refused.
-    ///   - device: where the device is.
-    ///   - address: where claims ask the gate, as ``UnitProtection/gate(_:)`` has it; port 0 for any.
-    ///   - tokenFile: where the highest token is kept, as `<tokenFile>.fence`: a place of its own for each gate, which must survive a restart.
-    ///   - logger: takes what operators should know.
-    ///   - began: is told where the gate listens, as soon as it does.
+    ///   - unit: The name of the unit; claims for any other are refused.
+    ///   - device: The address of the device.
+    ///   - address: The listen address, as given to ``UnitProtection/gate(_:)``; port 0 selects a free port.
+    ///   - tokenFile: The path, plus `.fence`, of the highest token; must be unique to the gate and survive restarts.
+    ///   - logger: The logger for operational events; `nil` disables logging.
+    ///   - began: Called with the bound address once the gate is listening.
     public init(
         of unit: String,
         before device: GateAddress,
@@ -50,10 +49,10 @@ public struct UnitGate: Service {
         self.logger = logger ?? .silent
     }
 
-    /// Lets holders through until the task is cancelled or the service shuts down.
+    /// Serves holders until the task is cancelled or the service shuts down.
     ///
-    /// - Throws: ``PoolError`` with `gateUnavailable` if it cannot listen, or another gate keeps its token in the same place; `StorageError`
-    ///   if the token cannot be read or kept.
+    /// - Throws: ``PoolError`` with `gateUnavailable` if it cannot listen or another gate uses the token file, or
+    ///   `invalidArgument` for invalid ``ports``; `StorageError` if the token cannot be read or stored.
     public func run() async throws {
         try validatePorts()
         // Two gates would each let a claim of their own through.

@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension UnitRequest {
-    /// Reads a request as people write it: `imx8:2[ram>=4],power-meter|scope`.
+    /// Parses a request such as `imx8:2[ram>=4],power-meter|scope`.
     ///
-    /// Needs are separated by commas. Each is a kind, with a number behind a colon if it is more than one unit, and with conditions in
-    /// brackets; a bar stands before what will do as well.
+    /// Commas separate needs. Each is a kind with an optional `:count` and `[conditions]`; `|` adds an alternative.
     ///
     /// - Parameters:
-    ///   - text: the needs.
-    ///   - attribute: what all of the units must have the same value of.
-    /// - Throws: ``PoolError`` with `invalidArgument`, which tells where the text goes wrong.
+    ///   - text: The request.
+    ///   - attribute: An attribute whose value all units must share, or `nil`.
+    /// - Throws: ``PoolError`` with `invalidArgument`, whose message locates the error.
     public init(_ text: String, sharing attribute: String?) throws(PoolError) {
         var reader = RequestReader(text)
         self.init(try reader.needs(), sharing: attribute)

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What an attribute of a unit must be like.
+/// A condition on an attribute of a unit.
 ///
 /// A unit without the attribute meets no condition.
 @nonexhaustive public enum AttributeCondition: Hashable, Sendable, Codable {
-    /// The attribute has this value, as it is written.
+    /// The attribute equals this text exactly.
     case equal(String, String)
-    /// The attribute is a number that is not smaller.
+    /// The attribute is a decimal number greater than or equal to this value.
     case atLeast(String, Double)
-    /// The attribute is a number that is not greater.
+    /// The attribute is a decimal number less than or equal to this value.
     case atMost(String, Double)
 
     static let nameAttribute: String = "@name"
 
-    /// The unit has this name.
+    /// Returns a condition that matches the unit with this name.
     public static func named(_ unit: String) -> AttributeCondition { .equal(nameAttribute, unit) }
 
     var attribute: String {
@@ -33,7 +33,7 @@
 }
 
 extension AttributeCondition: CustomStringConvertible {
-    /// As it is written on the command line: `ram>=4`.
+    /// The condition in command-line syntax, such as `ram>=4`.
     public var description: String {
         func text(_ number: Double) -> String { Int(exactly: number).map(String.init) ?? "\(number)" }
         return switch self {

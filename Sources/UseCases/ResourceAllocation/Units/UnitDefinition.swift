@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A unit of a pool, as its operators describe it.
+/// The definition of a unit in a pool.
 public struct UnitDefinition: Hashable, Sendable, Codable {
-    /// Its name, which no other unit of the pool has.
+    /// The name of the unit, unique within the pool.
     public let name: String
-    /// What it is, such as `imx8` or `licence`.
+    /// The kind that claims request, such as `imx8` or `licence`.
     public let kind: String
-    /// What is known of it.
+    /// The attributes by which claims select units.
     public let attributes: [String: String]
-    /// What keeps a former holder away from it.
+    /// The mechanism that excludes stale holders.
     public let protection: UnitProtection
     /// Whether a failed or crashed holder leaves it unclean.
     public var needsCleaning: Bool { skipsCleaning != true }
@@ -21,14 +21,14 @@ public struct UnitDefinition: Hashable, Sendable, Codable {
     /// The limit of a pool, all of whose units each process keeps in memory.
     static let maximumCount: Int = 100_000
 
-    /// A unit.
+    /// Creates a unit definition.
     ///
     /// - Parameters:
-    ///   - name: letters of A to Z, digits, and any of `- _ . / + @`, as all names of a pool.
-    ///   - kind: what claims ask for.
-    ///   - attributes: what claims can choose by, such as `["ram": "4", "rack": "a"]`.
-    ///   - protection: what keeps a holder whose lease is over away from it.
-    ///   - needsCleaning: false if the next claim can have it, however its holder has ended.
+    ///   - name: 1 to 100 ASCII letters, digits or `- _ . / + @`, as for kinds and attribute names.
+    ///   - kind: The kind that claims request.
+    ///   - attributes: The attributes by which claims select units, such as `["ram": "4", "rack": "a"]`.
+    ///   - protection: The mechanism that excludes stale holders.
+    ///   - needsCleaning: Whether a failed or crashed holder leaves the unit unclean; must be `true` for `isolation`.
     public init(
         _ name: String,
         kind: String,
@@ -40,7 +40,9 @@ public struct UnitDefinition: Hashable, Sendable, Codable {
         (self.name, self.kind, self.attributes, self.protection) = (name, kind, attributes, protection)
     }
 
-    /// TCP ports of this machine, as units of the kind `port`; see ``ResourcePool/withPort(wait:isolation:_:)``.
+    /// Returns local TCP ports as units of the kind `port`, for ``ResourcePool/withPort(wait:isolation:_:)``.
+    ///
+    /// Use one pool per machine, and numbers below 32,768 to avoid the ephemeral range.
     public static func ports(_ numbers: ClosedRange<Int>) -> [UnitDefinition] {
         numbers.map { UnitDefinition("port-\($0)", kind: "port", protectedBy: .port($0)) }
     }
@@ -72,24 +74,23 @@ public struct UnitDefinition: Hashable, Sendable, Codable {
     }
 }
 
-/// What keeps a holder whose lease is over away from a unit that another one has got.
+/// The mechanism that keeps a stale holder away from a reallocated unit.
 ///
-/// A process that stood still, or was cut off, may go on with a unit that is not its own any more. There is no default, as only the
-/// operator knows what the unit can do.
+/// A stalled or partitioned process can resume after its lease has ended. There is no default, because the right
+/// mechanism depends on the unit.
 @nonexhaustive public enum UnitProtection: Hashable, Sendable, Codable {
-    /// A gate stands before the unit, at this address: it lets its present holder through, and cuts the connections of former ones; see
-    /// ``UnitGate``.
+    /// A ``UnitGate`` at this address admits the current holder and disconnects previous ones.
     case gate(GateAddress)
-    /// The unit is the file at this path. Its holder has it open and locked; the lock stays while a process has it open to which the
-    /// holder has passed it on.
+    /// The holder keeps an advisory lock on the file at this absolute path; child processes can inherit it.
     case file(String)
-    /// The unit is this TCP port of the machine: its holder has it bound. When the port can be bound again, it is clean.
+    /// The holder keeps this local TCP port (1...65535) bound; the unit is clean once it can be bound again.
     case port(Int)
-    /// Only child processes of the holder use it, and they are ended before the lease is, as `redlock claim` does it.
+    /// Only the holder's child processes use the unit, and they are killed before the lease ends, as by `redlock
+    /// claim`.
     case processGroup
-    /// Its cleaner begins with what cuts off all users, such as switching it off and on.
+    /// The cleaner first cuts off all users, for example by power-cycling the unit.
     case isolation
-    /// Nothing. After a holder that failed or crashed, the unit is not handed out for this time; it is taken to be clean then.
+    /// No protection: after a failure or crash, the unit rests for this non-negative time and then counts as clean.
     case rest(Duration)
 
     /// Whether something has to be open while a claim uses the unit.

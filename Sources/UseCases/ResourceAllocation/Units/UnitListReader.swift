@@ -3,7 +3,7 @@
 import Redlock
 
 extension UnitDefinition {
-    /// Reads the units of a pool from a text that people keep in a file.
+    /// Parses unit definitions from the text of a pool file.
     ///
     /// ```
     /// # The lab on the second floor.
@@ -15,13 +15,13 @@ extension UnitDefinition {
     /// licence-[1:3]
     /// ```
     ///
-    /// A unit has its name, its attributes as `name=value`, and what keeps former holders away from it: `gate=ADDRESS`, `file=PATH`,
-    /// `port=NUMBER`, `process-group`, `isolation`, or `rest=TIME`. `no-cleaning` says that a failed holder leaves it clean. Quote a value that has spaces.
-    /// `{}` in a value stands for the number of a unit.
+    /// Each line has a name, `name=value` attributes, and one protection: `gate=ADDRESS`, `file=PATH`, `port=NUMBER`,
+    /// `process-group`, `isolation` or `rest=TIME`. With `no-cleaning`, a failed holder leaves the unit clean. Quote
+    /// values with spaces. `{}` in a value is the unit number.
     ///
     /// - Parameters:
-    ///   - text: the contents of the file.
-    ///   - file: its name, for errors.
+    ///   - text: The contents of the file.
+    ///   - file: The file name to use in error messages.
     /// - Throws: ``PoolError`` with `invalidArgument`, which names the line and the unit.
     public static func read(_ text: String, from file: String) throws(PoolError) -> [UnitDefinition] {
         var reader = UnitListReader(file: file)
@@ -214,7 +214,7 @@ private struct UnitListReader {
 }
 
 extension UnitProtection: CustomStringConvertible {
-    /// As it is written in a file of units: `rest=30s`.
+    /// The protection in pool-file syntax, such as `rest=30s`.
     public var description: String {
         switch self {
         case .processGroup: "process-group"

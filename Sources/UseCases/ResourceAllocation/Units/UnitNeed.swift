@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// So many units of a kind, which all meet the same conditions.
+/// A number of units of one kind that all meet the same conditions.
 ///
 /// ```swift
 /// UnitNeed("imx8", count: 2, where: .atLeast("ram", 4))
 /// UnitNeed("power-meter").or(UnitNeed("scope"))
 /// ```
 public struct UnitNeed: Hashable, Sendable, Codable {
-    /// What the units are.
+    /// The kind of unit.
     public let kind: String
-    /// How many of them.
+    /// The number of units; at least 1.
     public let count: Int
-    /// What each of them must be like.
+    /// The conditions that each unit must meet.
     public let conditions: [AttributeCondition]
-    /// What will do as well, the best first.
+    /// The fallback needs, in order of preference.
     public private(set) var alternatives: [UnitNeed] = []
 
-    /// Units of a kind.
+    /// Creates a need for units of one kind.
     public init(_ kind: String, count: Int = 1, where conditions: AttributeCondition...) {
         self.init(kind, count: count, conditions: conditions)
     }
@@ -25,7 +25,7 @@ public struct UnitNeed: Hashable, Sendable, Codable {
         (self.kind, self.count, self.conditions) = (kind, count, conditions)
     }
 
-    /// The same need, which other units meet as well if there are none of these.
+    /// Returns this need with a fallback, which applies if the preferred units are unavailable.
     public func or(_ alternative: UnitNeed) -> UnitNeed {
         var need = self
         need.alternatives += alternative.choices
@@ -43,7 +43,7 @@ public struct UnitNeed: Hashable, Sendable, Codable {
 }
 
 extension UnitNeed: CustomStringConvertible {
-    /// As it is written on the command line: `imx8:2[ram>=4]`.
+    /// The need in command-line syntax, such as `imx8:2[ram>=4]`.
     public var description: String {
         choices.map { need in
             let conditions = need.conditions.map(\.description).joined(separator: ",")

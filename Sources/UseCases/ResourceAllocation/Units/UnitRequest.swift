@@ -1,24 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// All that a claim asks for at once.
+/// The units that a claim acquires atomically.
+///
+/// A request allows at most 64 units and 256 combinations of alternatives.
 public struct UnitRequest: Hashable, Sendable, Codable {
-    /// What is needed; each unit counts for one need.
+    /// The needs to satisfy; each unit counts towards only one.
     public let needs: [UnitNeed]
-    /// An attribute that all units must have in common, such as their rack; nil for none.
+    /// An attribute whose value all units must share, such as `rack`; `nil`, the default, for none.
     public let sharedAttribute: String?
-    /// Who asks; units that are reserved for this person can be claimed, and are preferred.
+    /// The person whose reserved units the claim may use and prefers; `nil`, the default, excludes reserved units.
     public var person: String?
 
-    /// Units of several kinds.
-    ///
-    /// - Parameters:
-    ///   - needs: what is needed, together.
-    ///   - attribute: what all of the units must have the same value of.
+    /// Creates a request for several needs, optionally with an attribute whose value all units must share.
     public init(_ needs: [UnitNeed], sharing attribute: String? = nil) {
         (self.needs, sharedAttribute) = (needs, attribute)
     }
 
-    /// Units of one kind.
+    /// Creates a request for units of one kind.
     public init(_ kind: String, count: Int = 1, where conditions: AttributeCondition...) {
         self.init([UnitNeed(kind, count: count, conditions: conditions)])
     }
@@ -51,7 +49,7 @@ public struct UnitRequest: Hashable, Sendable, Codable {
 }
 
 extension UnitRequest: CustomStringConvertible {
-    /// As it is written on the command line: `imx8:2,power-meter`.
+    /// The request in command-line syntax, such as `imx8:2,power-meter`.
     public var description: String {
         needs.map(\.description).joined(separator: ",") + (sharedAttribute.map { " with the same \($0)" } ?? "")
     }

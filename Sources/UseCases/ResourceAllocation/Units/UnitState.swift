@@ -5,40 +5,40 @@ import Redlock
 
 /// The state of a unit at one moment.
 @nonexhaustive public enum UnitState: Hashable, Sendable {
-    /// The next claim can have it.
+    /// The unit is available to the next claim.
     case free
-    /// It is kept for a claim, whose process takes its lock now.
+    /// The unit is assigned to a claim that is acquiring its lock.
     case assigned(to: String)
-    /// A claim uses it.
+    /// A claim holds the unit.
     case inUse(by: String, since: Date)
-    /// Its last holder did not leave it clean, with the reason if it is known: it waits for a cleaner.
+    /// The unit awaits cleaning, with the reason if it is known.
     case unclean(String?)
-    /// A cleaner has it.
+    /// A cleaner holds the unit.
     case cleaning(by: String, since: Date)
-    /// It is not handed out for some time, as a former holder may still use it, or it did not work.
+    /// The unit is in a cooldown because it failed, or a stale holder may still be using it.
     case resting(until: Date, String?)
-    /// It is kept for a person.
+    /// The unit is reserved for a person.
     case reserved(for: String, until: Date, note: String?)
-    /// An operator hands it out no more.
+    /// An operator has stopped the allocation of the unit until it is restored.
     case drained
-    /// It is not handed out until an operator says so.
+    /// The unit is out of service for the given reason until it is restored.
     case benched(String)
 }
 
-/// A unit of a pool, as it is at one moment.
+/// A snapshot of a unit in a pool.
 public struct PoolUnit: Hashable, Sendable {
-    /// What its operators say of it.
+    /// The definition of the unit.
     public let definition: UnitDefinition
-    /// Its state.
+    /// The current state of the unit.
     public let state: UnitState
-    /// What operators have decided about it for the time when its claim has ended; nil if the next claim can have it then.
+    /// The drained, benched or reserved state that applies once the current claim ends; otherwise `nil`.
     public let nextState: UnitState?
-    /// The claim that has it, or is about to; nil if there is none.
+    /// The name of the claim that holds or is assigned the unit, if any.
     public let claim: String?
 }
 
 extension UnitState {
-    /// The same for people, behind the name of the unit.
+    /// Returns a human-readable description of the state, with durations relative to the given time.
     public func text(at time: Date) -> String {
         func age(_ since: Date) -> String { Self.text(of: time.timeIntervalSince(since)) }
         func rest(_ end: Date) -> String { Self.text(of: end.timeIntervalSince(time)) }
