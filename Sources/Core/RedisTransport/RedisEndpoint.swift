@@ -3,12 +3,11 @@
 import FoundationSubset
 public import RedlockSupport
 
-/// Where one Redis server is and how to sign in to it.
+/// The address, credentials and connection settings of a Redis node.
 ///
-/// Written as a URL: `redis://[user[:password]@]host[:port][/database]`, the same with `rediss` for TLS, or
-/// `redis+unix://[user[:password]@]/path/to/socket[?database=n]`. IPv6 addresses stand in brackets; user and password
-/// are percent-encoded: a `#`, `?`, `/`, `@`, `[`, `]`, `%` or space in them would have another meaning, or none. A name
-/// for the node may follow behind `#`, percent-encoded as well.
+/// The URL form is `redis://[user[:password]@]host[:port][/database]`, `rediss://` for TLS, or
+/// `redis+unix://[user[:password]@]/path/to/socket[?database=n]`. Put IPv6 addresses in brackets, and a node name after
+/// `#`. Percent-encode `#`, `?`, `/`, `@`, `[`, `]`, `%` and spaces in the user, password and name.
 public struct RedisEndpoint: Hashable, Sendable {
     /// The ways to reach a server.
     @nonexhaustive(warn) public enum Address: Hashable, Sendable {
@@ -18,45 +17,47 @@ public struct RedisEndpoint: Hashable, Sendable {
         case unixSocket(path: String)
     }
 
-    /// Where the server listens.
+    /// The address of the server.
     public var address: Address
 
-    /// The user to sign in as; nil for the default user.
+    /// The ACL user; nil, the default, selects the server's default user.
     public var username: String?
 
-    /// The password, which is never printed; nil to go without signing in.
+    /// The password, which is never printed; nil, the default, skips authentication.
     public var password: String?
 
-    /// The number of the database, from 0.
+    /// The database number, from 0; 0 by default.
     public var database: Int
 
-    /// How to use TLS; nil for a plain connection.
+    /// The TLS settings; nil, the default, uses a plain connection.
     public var tls: TLSSettings?
 
-    /// What all clients call the node; needed only where they reach it under different addresses.
+    /// The node's name, which all clients must share; nil, the default, derives it from the address or topology.
     ///
-    /// Nil for the address.
+    /// Set it if clients reach the node at different addresses.
     public var name: String?
 
-    /// How the primary is found.
+    /// The way in which the primary is discovered; ``Topology/direct`` by default.
     public var topology: Topology = .direct
 
-    /// More Sentinels or cluster members to query, besides ``address``.
+    /// Further Sentinels or cluster members to query besides ``address``; none by default.
     public var additionalAddresses: [Address] = []
 
-    /// The credentials of the Sentinels; nil tries those of the servers.
+    /// The credentials of the Sentinels; nil, the default, tries those of the servers.
     public var sentinelCredentials: RedisCredentials?
 
-    /// Replaces ``password`` with credentials that can rotate.
+    /// A source of rotating credentials that replaces ``password``; none by default.
     public var credentialsProvider: RedisCredentialsProvider?
 
-    /// Whether a store may use this server without an append-only file, or with a `volatile-` or hidden eviction policy.
+    /// Whether a store may use this server although it can lose data; false by default.
+    ///
+    /// If true, it accepts a server without an append-only file, or with a `volatile-` or hidden eviction policy.
     public var allowsDataLoss: Bool = false
 
-    /// Whether the address spreads keys over shards, so that a store must keep its keys in one hash slot.
+    /// Whether the address shards keys, so that a store must keep its keys in one hash slot; false by default.
     public var isSharded: Bool = false
 
-    /// An endpoint without TLS at the given address.
+    /// Creates an endpoint without TLS.
     public init(address: Address, username: String? = nil, password: String? = nil, database: Int = 0) {
         self.address = address
         self.username = username
@@ -64,7 +65,7 @@ public struct RedisEndpoint: Hashable, Sendable {
         self.database = database
     }
 
-    /// The endpoint that a URL names.
+    /// Creates an endpoint from a URL.
     ///
     /// - Throws: `RedisEndpointError` that says what is wrong with the URL, without its password.
     public init(url: String) throws(RedisEndpointError) {
@@ -73,7 +74,7 @@ public struct RedisEndpoint: Hashable, Sendable {
 }
 
 extension RedisEndpoint: CustomStringConvertible {
-    /// The endpoint as people name it: the address alone, without user and password.
+    /// The address, without credentials.
     public var description: String { address.text }
 }
 
@@ -82,12 +83,12 @@ extension RedisEndpoint: CustomReflectable {
     public var customMirror: Mirror { Mirror(self, children: ["address": description]) }
 }
 
-/// A Redis URL that cannot be used, and why; the URL is shown without user and password.
+/// The error for an invalid Redis URL, which omits the credentials.
 public struct RedisEndpointError: DescribedError, Hashable {
-    /// The URL without user and password, and without whatever may be a part of them.
+    /// The URL without any text that could be part of the credentials.
     public let redactedURL: String
 
-    /// What is wrong with it.
+    /// The reason why the URL is invalid.
     public let problem: String
 
     init(url: String, problem: String) {

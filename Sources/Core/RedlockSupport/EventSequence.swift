@@ -2,12 +2,12 @@
 
 internal import Synchronization
 
-/// The events of a client, or of a use case, from the moment at which the iteration begins.
+/// An asynchronous sequence of the events that occur after iteration begins.
 ///
-/// Each iteration has its own queue of the newest 1,024 events; an iteration that reads too slowly misses the oldest. It ends
-/// when its task is cancelled, or when what the events are of is shut down or gone.
+/// Each iterator buffers the newest 1,024 events, so a slow consumer misses the oldest. Iteration ends when its task is
+/// cancelled, or when the source is shut down or deallocated.
 public struct EventSequence<Event: Sendable>: AsyncSequence, Sendable {
-    /// What is iterated over.
+    /// The element type.
     public typealias Element = Event
     /// Never fails.
     public typealias Failure = Never
@@ -26,7 +26,7 @@ public struct EventSequence<Event: Sendable>: AsyncSequence, Sendable {
         hub.listen()
     }
 
-    /// Begins to listen.
+    /// Creates an iterator that is subscribed from this moment.
     public func makeAsyncIterator() -> AsyncStream<Event>.Iterator {
         hub.listen().makeAsyncIterator()
     }

@@ -1,30 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// How a connection uses TLS: the server's certificate is always verified, and must be made out to its host.
+/// The TLS settings of a connection, which always verifies the server's certificate.
 public struct TLSSettings: Hashable, Sendable {
-    /// A PEM file with the authorities to trust; nil for those that the system trusts.
+    /// The path of a PEM file with the trusted CAs; nil, the default, uses the system's.
     public var certificateAuthorityFile: String?
 
-    /// A PEM file with the certificate to present, and those that lead to its authority; nil to present none.
+    /// The path of a PEM file with the client certificate chain; none by default, although Redis by default needs it.
     public var certificateFile: String?
 
-    /// A PEM file with the key of that certificate.
+    /// The path of a PEM file with the client certificate's private key; none by default.
     public var keyFile: String?
 
-    /// The passphrase of the key, which is never printed; nil for a key that is not encrypted.
+    /// The passphrase of an encrypted key, 1 to 1,023 ASCII characters; none by default.
     ///
-    /// It has 1 to 1,023 ASCII characters. A key that is not encrypted is used whatever stands here.
+    /// It is never printed, and is ignored for an unencrypted key.
     public var keyPassphrase: String?
 
-    /// The name that the server's certificate must be made out to; nil for the host of the URL.
+    /// The name that the server's certificate must match; nil, the default, uses the host.
     ///
-    /// A certificate that is made out to the IP address that the connection goes to is accepted as well.
+    /// A certificate for the connected IP address is also accepted.
     public var serverName: String?
 
-    /// A PEM file with the only server certificates to accept; their issuers, names and dates are not checked.
+    /// The path of a PEM file with the only server certificates to accept; none by default.
+    ///
+    /// The issuers, names and dates of pinned certificates are not checked.
     public var pinnedCertificateFile: String?
 
-    /// TLS with the system's authorities and without a client certificate.
+    /// Creates TLS settings, by default with the system's CAs and no client certificate.
     public init(
         certificateAuthorityFile: String? = nil,
         certificateFile: String? = nil,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension RedisEndpoint {
-    /// How the primary of a node is found.
+    /// The way in which the primary of a node is discovered.
     @nonexhaustive public enum Topology: Hashable, Sendable {
         /// The address is that of the primary, or of a proxy in front of it.
         case direct

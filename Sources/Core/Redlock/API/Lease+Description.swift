@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension Lease: CustomStringConvertible {
-    /// What is locked, under which fencing token and label, and how long the holder may still count on it; never the owner
-    /// token, which is a secret.
+    /// A summary of the resource, fencing token, label and remaining validity, without the secret owner token.
     public var description: String {
         let place = slot.map { " slot \($0)" } ?? ""
         let token = held.fencingToken.map { ", fencing token \($0)" } ?? ""

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension Lease: FencedGrant where Fencing == Fenced {
-    /// All that is locked.
+    /// The resources that the lease locks.
     public var fencedResources: [FencedResource] { resources.map { FencedResource($0, slot: slot) } }
 
-    /// Until when the holder may count on the lease, as far as is known now; an extension moves it.
+    /// The instant at which the lease expires unless it is extended.
     public var endOfValidity: ContinuousClock.Instant? { validUntil }
 }

@@ -3,7 +3,7 @@
 internal import LockCore
 internal import Synchronization
 
-/// Whether a kind of lease has a fencing token: `Fenced` or `Unfenced`.
+/// A marker for whether a lease has a fencing token: ``Fenced`` or ``Unfenced``.
 public protocol LeaseFencing: Sendable {}
 
 /// Leases with a fencing token.
@@ -13,7 +13,7 @@ public enum Fenced: LeaseFencing {}
 public enum Unfenced: LeaseFencing {}
 
 extension Lease where Fencing == Fenced {
-    /// The number of this grant, for stores to compare: higher than that of every grant of the resource before.
+    /// The fencing token of this grant, which is higher than that of every earlier grant of the resource.
     ///
     /// Where several resources were locked at once, it is the token of each of them.
     public var fencingToken: FencingToken {
@@ -24,15 +24,13 @@ extension Lease where Fencing == Fenced {
     }
 }
 
-/// A granted lock.
+/// A granted lock, valid until it is released, is lost or expires.
 ///
-/// It belongs to the caller that acquired it until it is released, lost, or its validity is over, and several tasks may
-/// use it. Nothing holds a process back from writing after its lease ended, for example after a long pause: give the
-/// store the fencing token. Or at least check `isValid` before each step that must not happen twice, and know that the
-/// lease may still end between the check and the step.
+/// Several tasks may share a lease. A process can still write after its lease has ended, for example after a long
+/// stall, so pass the fencing token to the store. Checking ``isValid`` before each step is weaker: the lease can end
+/// between the check and the step.
 ///
-/// A lease that is renewed automatically and then forgotten, without having been released, is renewed no more and ends
-/// with its TTL.
+/// If an automatically renewed lease is deallocated without a release, renewal stops and the lock expires.
 public final class Lease<Fencing: LeaseFencing>: LeaseOfAnyKind {
     let held: HeldLease
     /// Keeps the connections open as long as the lease may still be released.
@@ -49,22 +47,19 @@ public final class Lease<Fencing: LeaseFencing>: LeaseOfAnyKind {
         held.context.inbox.submit { held.keeper.stopRenewing(held) }
     }
 
-    /// The name of what is locked.
-    ///
-    /// Of several that were locked at once, all of them, separated by a comma and a space.
+    /// The name of the lock, or the names of several locks separated by a comma and a space.
     public var resource: String { held.resource }
 
     /// The number of the slot, from 0; nil for a lock.
     public var slot: Int? { held.lock.slotNumber }
 
-    /// The names of all that is locked, sorted by their bytes.
+    /// The names of all locked resources, sorted bytewise.
     public var resources: [String] { held.lock.names.map(\.text) }
 
-    /// What the key holds in Redis; a secret.
+    /// The secret that the lock's key contains, with which any client can extend or release the lock.
     ///
-    /// After a caller has read the owner token, the lease is released and never handed over to another task of this
-    /// client: a process that knows the token could release the lock of that task. If it was handed over before, this
-    /// is a token that holds nothing.
+    /// Reading it disables hand-over of this lease to another task, whose lock the token could otherwise release. If
+    /// the lease was already handed over, the returned token holds no lock.
     public var ownerToken: OwnerToken {
         guard held.refuseHandOver() else {
             return OwnerToken(highBits: 0, lowBits: 0, label: ownerLabel)
@@ -78,22 +73,22 @@ public final class Lease<Fencing: LeaseFencing>: LeaseOfAnyKind {
     /// The readable part of the owner token.
     public var ownerLabel: String { held.terms.label }
 
-    /// Until when the holder may count on the lease, as far as is known now; an extension moves it.
+    /// The instant at which the lease expires unless it is extended.
     public var validUntil: ContinuousClock.Instant {
         held.context.surroundings.clockInstant(of: held.validUntil)
     }
 
-    /// How long the holder may still count on the lease; zero when it ended.
+    /// The remaining validity; zero after the lease has ended.
     public var remaining: Duration { held.remaining }
 
-    /// Whether the holder may count on the lease at this moment, by the continuous clock.
+    /// Whether the lease is valid now, by the continuous clock.
     public var isValid: Bool { remaining > .zero }
 
-    /// Throws unless a step of the given length fits into what is left of the lease.
+    /// Checks that the lease remains valid for longer than the given duration.
     ///
-    /// It says nothing of a step that takes longer than it was thought to: only a store that compares the fencing token does.
+    /// Only a store that compares fencing tokens is safe from a step that takes longer than expected.
     ///
-    /// - Throws: ``RedlockError`` with `lost` if the lease has ended, and `leaseEnds` if too little of it is left.
+    /// - Throws: ``RedlockError`` with `lost` if the lease has ended, or `leaseEnds` if too little validity remains.
     public func requireValid(for duration: Duration = .zero) throws(RedlockError) {
         let remaining = self.remaining
         guard remaining > .zero else {
@@ -144,11 +139,11 @@ public final class Lease<Fencing: LeaseFencing>: LeaseOfAnyKind {
         }
     }
 
-    /// Extends the lease: from now on it lives for at least the TTL.
+    /// Extends the lease so that it lasts for at least the TTL from now.
     ///
-    /// - Parameter ttl: the TTL to ask for; that of the acquisition if nil.
-    /// - Throws: `RedlockError` with `lost` if the lease is gone, and `quorumUnavailable` if too few nodes answered;
-    ///   then it stays valid as long as it was.
+    /// - Parameter ttl: the new TTL; nil, the default, uses the TTL of the acquisition.
+    /// - Throws: ``RedlockError`` with `lost` if the lease has ended, or `quorumUnavailable` if too few nodes
+    ///   responded, in which case the previous expiry stands.
     public func extend(ttl: Duration? = nil) async throws {
         let timing: LeaseTiming
         if let ttl {
@@ -173,20 +168,17 @@ public final class Lease<Fencing: LeaseFencing>: LeaseOfAnyKind {
         }
     }
 
-    /// Releases the lease on every node that has it or may have it; before its minimum hold is over, has them keep it for the
-    /// rest (``LockOptions/minimumHold``).
+    /// Releases the lock on all nodes, or leaves it to expire at the end of its ``LockOptions/minimumHold``.
     ///
-    /// Returns when a quorum of nodes answered, or when no more answers can come; ``releaseOutcome`` tells which. What is
-    /// left is released in the background, or dies with its TTL. Does nothing if the lease was released before. Is not cut
-    /// short when the task is cancelled.
+    /// Returns when a quorum has responded or no more responses can arrive; see ``releaseOutcome``. Remaining keys are
+    /// released in the background or expire. Repeated calls do nothing, and cancellation does not interrupt the call.
     public func release() async {
         await held.release()
     }
 
-    /// What came of the release, once a quorum of nodes has answered or no more answers can come; nil before that, and of a
-    /// lease that was given away (``detach()``).
+    /// The result of the release; nil until it is known, and after ``detach()``.
     ///
-    /// Of a lease that `withLock` releases, it is known when `withLock` has returned or thrown.
+    /// For a lease of `withLock`, it is available once `withLock` has returned or thrown.
     public var releaseOutcome: ReleaseOutcome? { held.state.withLock { $0.releaseOutcome } }
 
     /// Whether the lease was given up within its cancellation margin, but its release found the lock intact on a quorum and
@@ -198,38 +190,37 @@ public final class Lease<Fencing: LeaseFencing>: LeaseOfAnyKind {
         held.state.withLock { $0.stopRequest?.isImmediate == false } && held.context.now < held.validUntil
     }
 
-    /// Has the lock released as soon as the lease ends, though its minimum hold is not over: for work that did not begin.
+    /// Cancels the minimum hold, so that a release frees the lock immediately if the work never began.
     ///
     /// See ``LockOptions/minimumHold``. Does nothing without a minimum hold, and after the release.
     public func waiveMinimumHold() {
         held.state.withLock { $0.minimumHoldEnd = nil }
     }
 
-    /// Releases the lease, and wakes the named client before all others that wait for the lock.
+    /// Releases the lease, and wakes the given client before other waiters.
     ///
-    /// This is a preference and no more: the named client may be gone, or another client that asks at that moment may
-    /// get the lock first. If the named client does not wait, the other waiters are woken as always. It works for
-    /// clients that wait for the same as the lease had: the same name alone, or a slot out of as many. No client is
-    /// woken before the minimum hold is over.
+    /// This is only a preference: another client may acquire the lock first. If the given client is not waiting, the
+    /// others are woken as usual. It must wait for the same single name, or for a slot with the same limit. No client
+    /// is woken before the minimum hold ends.
     ///
-    /// - Parameter client: what the other client is known by; see ``RedlockClient/identifier``.
+    /// - Parameter client: the other client's ``RedlockClient/identifier``.
     public func release(to client: ClientIdentifier) async {
         await held.release(heir: client)
     }
 
-    /// Sets what the release of the lease does and records, whatever causes the release: for leases that `withLock`
-    /// releases.
+    /// Sets the successor and the recorded reason for a later release, such as the one by `withLock`.
     ///
     /// - Parameters:
-    ///   - client: the client that is woken before all others; see ``release(to:)``. None if nil.
-    ///   - reason: why the lease ends, in the record of its grant; see ``LockOptions/recordedGrants``. "released" if nil.
+    ///   - client: the client to wake first, or nil for none; see ``release(to:)``.
+    ///   - reason: the reason in the lock's history (``LockOptions/recordedGrants``); "released" if nil.
     public func planRelease(to client: ClientIdentifier? = nil, because reason: String? = nil) {
         let plan = ReleasePlan(heir: client, reason: reason)
         held.state.withLock { $0.releasePlan = plan }
     }
 
-    /// Gives the lease away to the process that knows its owner token: this client neither renews nor releases it any
-    /// more, not even when it is shut down.
+    /// Stops managing the lease, so that another process can take it over with the owner token.
+    ///
+    /// This client no longer renews or releases it, even at shutdown.
     public func detach() async {
         let held = self.held
         await withCheckedContinuation { continuation in

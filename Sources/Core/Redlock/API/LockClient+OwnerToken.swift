@@ -3,11 +3,11 @@
 internal import LockCore
 
 extension LockClient {
-    /// Extends a lock that is held under the owner token, by this or another client: its life becomes at least the TTL.
+    /// Extends the lock that an owner token holds, so that it lasts for at least the TTL from now.
     ///
-    /// - Returns: how long the holder may count on it from now.
-    /// - Throws: `RedlockError` with `notHeld` if the token does not hold the lock on a quorum of nodes, and
-    ///   `quorumUnavailable` if too few answered.
+    /// - Returns: the remaining validity.
+    /// - Throws: ``RedlockError`` with `notHeld` if the token does not hold the lock on a quorum, or
+    ///   `quorumUnavailable` if too few nodes responded.
     public func extend(_ resource: String, ownerToken: OwnerToken, ttl: Duration) async throws -> Duration {
         try await extend(.exclusive(named: resource), ownerToken: ownerToken, ttl: ttl)
     }
@@ -53,7 +53,7 @@ extension LockClient {
     /// Releases a lock that is held under the owner token, by this or another client.
     ///
     /// - Returns: whether a quorum of nodes still held it.
-    /// - Throws: `RedlockError` with `quorumUnavailable` if too few nodes answered.
+    /// - Throws: `RedlockError` with `quorumUnavailable` if too few nodes responded.
     public func release(_ resource: String, ownerToken: OwnerToken) async throws -> Bool {
         try await release(.exclusive(named: resource), ownerToken: ownerToken)
     }
@@ -98,10 +98,9 @@ extension LockClient {
         }
     }
 
-    /// What the nodes say about a lock now.
+    /// Returns the current status of a lock, including the nodes that did not respond.
     ///
-    /// - Throws: `RedlockError` with `invalidArgument` for a name that cannot be used. Nodes that do not answer are
-    ///   part of the status.
+    /// - Throws: ``RedlockError`` with `invalidArgument` for an invalid name.
     public func inspect(_ resource: String) async throws -> LockStatus {
         try await inspect(.exclusive(named: resource))
     }

@@ -3,24 +3,23 @@
 internal import ServiceLifecycle
 
 extension LockClient {
-    /// Waits for the graceful shutdown of the application or the cancellation of the task, and shuts the client down.
+    /// Waits for graceful shutdown or task cancellation, then shuts the client down with a grace time of 10 s.
     ///
-    /// A client can be one of the services of an application: it needs no run to work, and ends with the others.
+    /// Use it to run the client in a service group. The client also works without this call.
     public func run() async throws {
         try? await gracefulShutdown()
         await shutdown(graceTime: .seconds(10))
     }
 
-    /// Shuts the client down: refuses new work, ends what still waits for a lock, lets the leases that are held end by
-    /// themselves for the grace time, and releases the rest.
+    /// Shuts the client down, failing new and waiting calls and releasing its leases.
     ///
-    /// The body of a `withLock` that goes on beyond the grace time is cancelled; its lock is released after it has
-    /// ended, and this waits for that as long as the lock could live. Detached leases stay.
+    /// A `withLock` body that outlasts the grace time is cancelled, and its lock is released when it ends; this method
+    /// waits for that as long as the lock could live. Detached leases stay held.
     ///
-    /// Returns when the nodes have answered all that they were sent, or a node timeout is over: a process that ends sooner may
-    /// leave locks that it released on nodes which had not read that yet, for their TTL.
+    /// Returns when the nodes have responded to all commands, or after a node timeout. If the process exits earlier,
+    /// released locks may stay on some nodes until they expire.
     ///
-    /// - Parameter graceTime: how long leases may go on.
+    /// - Parameter graceTime: the time that holders get to finish; zero by default.
     public func shutdown(graceTime: Duration = .zero) async {
         await core.shutdown(graceTime: graceTime)
     }

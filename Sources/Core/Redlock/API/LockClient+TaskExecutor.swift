@@ -4,18 +4,16 @@ internal import NIOCore
 internal import Synchronization
 
 extension LockClient {
-    /// Runs tasks on the event loop of this client, so that they ask for a lock, and go on once they have it, without a change
-    /// of threads.
+    /// An executor that runs tasks on the client's event loop, which avoids thread hops around lock calls.
     ///
-    /// A change of threads takes about as long as a round trip to a server nearby. Where that counts, prefer this executor:
+    /// A thread hop costs about as much as a round trip to a nearby server.
     ///
     ///     try await withTaskExecutorPreference(client.taskExecutor) {
     ///         try await client.withLock("account/7") { lease in … }
     ///     }
     ///
-    /// It is for short work that waits rather than computes: while such a task computes or blocks, the client can neither
-    /// hear the nodes nor renew a lease, and all else on that event loop stands still too. Child tasks run there as well.
-    /// Let such tasks end before the event loop is shut down: afterwards they never go on.
+    /// Use it only for short, I/O-bound work. A task or child task that computes or blocks stalls the event loop,
+    /// including lease renewal. Let these tasks finish before the event loop shuts down, or they never resume.
     public var taskExecutor: any TaskExecutor { core.taskExecutor }
 }
 

@@ -7,21 +7,20 @@ internal import Tracing
 extension LockClient {
     /// Runs the body while holding the lock.
     ///
-    /// The lease is renewed while the body runs. If no renewal gets through, the body is cancelled a margin before the
-    /// validity ends, even if no connection answers any more; see ``LockOptions/cancellationMargin``. If the lock was taken
-    /// away, the body is cancelled when the next renewal finds out; a loss that only the release detects throws too.
-    /// The lock is released only after the body, and every reentrant body under the same lease, has returned,
-    /// and this waits for the body without bound: a body that ignores cancellation goes on without a lock.
+    /// The lease is renewed while the body runs. If renewal fails, the body is cancelled
+    /// ``LockOptions/cancellationMargin`` before expiry. If the lock is taken away, the next renewal cancels the body;
+    /// a loss that only the release detects also throws. The lock is released after the body and all reentrant bodies
+    /// have returned. A body that ignores cancellation keeps running without the lock.
     ///
     /// - Parameters:
     ///   - resource: the name of the lock, 1 to 512 bytes without control characters.
-    ///   - options: TTL, waiting and more.
-    ///   - isolation: the actor that the caller runs on; the body runs where it was written.
-    ///   - body: the work; it is given the lease.
-    /// - Returns: what the body returned.
-    /// - Throws: what the body threw; `RedlockError` with `lost` if the lease was lost, with any error of the body as `underlyingError`;
-    ///   `heldByTask` if the task runs under the lock already and ``LockOptions/isReentrant`` is not set; and what `acquire`
-    ///   throws.
+    ///   - options: the TTL, wait policy and other options.
+    ///   - isolation: the actor of the caller; keep the default.
+    ///   - body: the work, which receives the lease.
+    /// - Returns: the result of the body.
+    /// - Throws: the error of the body or of `acquire`; ``RedlockError`` with `lost` if the lease was lost, with any
+    ///   error of the body as `underlyingError`, or `heldByTask` if the task already holds the lock and
+    ///   ``LockOptions/isReentrant`` is not set.
     public func withLock<Result>(
         _ resource: String,
         options: LockOptions = LockOptions(),

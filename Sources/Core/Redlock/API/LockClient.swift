@@ -8,26 +8,25 @@ public import RedisTransport
 public import ServiceLifecycle
 internal import Synchronization
 
-/// A client of N independent Redis servers that grant locks by quorum: what `RedlockClient` and
-/// `CompatibleRedlockClient` have in common.
+/// A client that acquires locks from a quorum of independent Redis servers.
 ///
-/// A client connects by itself and keeps connecting; there is nothing to run, though it can be run as a `Service`. It
-/// may be used from any number of tasks. All its connections live on one event loop.
+/// ``RedlockClient`` and ``CompatibleRedlockClient`` conform. A client connects and reconnects automatically, so
+/// running it as a `Service` is optional. Any number of tasks may share it. Its connections use one event loop.
 public protocol LockClient: Service {
     /// Whether the leases of this client have fencing tokens.
     associatedtype Fencing: LeaseFencing
 
-    /// What the client is made of.
+    /// The client's internal state, which has no public API.
     var core: LockClientCore { get }
 
-    /// A client of the given servers.
+    /// Creates a client for the given servers.
     ///
     /// - Parameters:
-    ///   - endpoints: the nodes; one, or better three or five, each a server of its own.
-    ///   - configuration: times and names.
-    ///   - eventLoopGroup: gives the one event loop that all connections live on.
-    ///   - logger: takes what operators should know; nothing is logged without it.
-    /// - Throws: `RedlockError` with `invalidConfiguration` for a value that cannot be used.
+    ///   - endpoints: the nodes, each a separate server; one, or three or five for fault tolerance.
+    ///   - configuration: the client's settings.
+    ///   - eventLoopGroup: the group that provides the event loop for all connections.
+    ///   - logger: the logger for operational messages; nil disables logging.
+    /// - Throws: ``RedlockError`` with `invalidConfiguration` for an invalid value.
     init(
         endpoints: [RedisEndpoint],
         configuration: RedlockConfiguration,
@@ -37,7 +36,7 @@ public protocol LockClient: Service {
 }
 
 extension LockClient {
-    /// A client of the servers at the given URLs; see `RedisEndpoint` for their form.
+    /// Creates a client from server URLs, in the format that `RedisEndpoint` describes.
     ///
     /// - Throws: `RedlockError` with `invalidConfiguration` for a URL or a value that cannot be used.
     public init(
@@ -54,10 +53,10 @@ extension LockClient {
         )
     }
 
-    /// What is allowed in the configuration but is probably not what was meant.
+    /// Warnings about valid but probably unintended settings, such as an even number of nodes.
     public var configurationWarnings: [String] { core.configurationWarnings }
 
-    /// What happens to the locks and the nodes of this client, from the moment of listening.
+    /// The client's lock and node events, from the start of each iteration.
     public var events: EventSequence<RedlockEvent> { EventSequence(engine.context.reporter.events) }
 
     /// What use cases on this client need besides it: real, or simulated as the client is.
@@ -83,9 +82,7 @@ extension RedisEndpoint {
     }
 }
 
-/// What a client is made of: connections and the engine that drives them.
-///
-/// Nothing in it is for users.
+/// The connections and engine behind a ``LockClient``; it has no public members.
 public final class LockClientCore: Sendable {
     /// What a client is for.
     package enum Purpose {
@@ -232,11 +229,11 @@ extension LockClient {
     ///
     /// - Parameters:
     ///   - resource: the name of the lock, 1 to 512 bytes without control characters.
-    ///   - options: TTL, waiting and more.
+    ///   - options: the TTL, wait policy and other options.
     ///   - renewal: whether the client keeps the lease alive until it is released.
     /// - Returns: the lease; release it when the work is done.
     /// - Throws: `RedlockError` with `timedOut` if others held the lock all the time, `quorumUnavailable` if too few
-    ///   nodes answered, `notALock` if data of others lies in place of the lock, `heldByTask` if the task runs under the
+    ///   nodes answered, `notALock` if the key contains foreign data, `heldByTask` if the task runs under the
     ///   lock already, in a `withLock`; `CancellationError` if the task is cancelled, and then nothing stays locked.
     public func acquire(
         _ resource: String,
@@ -248,9 +245,8 @@ extension LockClient {
 
     /// Acquires the lock if it is free, without waiting for a holder; see ``WaitPolicy/never``.
     ///
-    /// - Returns: the lease, or nil if the lock is held; with the compatible profile, nil also if data of others lies in its
-    ///   place.
-    /// - Throws: as `acquire`, but for `timedOut`.
+    /// - Returns: the lease, or nil if the lock is held; ``CompatibleRedlockClient`` also returns nil for foreign data.
+    /// - Throws: as `acquire`, except for `timedOut`.
     public func tryAcquire(
         _ resource: String,
         options: LockOptions = LockOptions(),

@@ -1,30 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// How a lock is wanted: `exclusive` or `shared`.
+/// The mode of a read-write lock: `exclusive` or `shared`.
 public protocol LockMode: Sendable {
     /// Whether a lease of this mode has a fencing token.
     associatedtype Fencing: LeaseFencing
 }
 
-/// One holder alone.
+/// The mode that admits a single holder.
 public struct ExclusiveMode: LockMode {
     /// Every lease has a fencing token.
     public typealias Fencing = Fenced
 }
 
-/// Any number of holders together, and none that has the lock alone at the same time.
+/// The mode that admits any number of readers and no exclusive holder.
 public struct SharedMode: LockMode {
     /// No lease has a fencing token: the holders of a shared lock have no order.
     public typealias Fencing = Unfenced
 }
 
 extension LockMode where Self == ExclusiveMode {
-    /// One holder alone, who may write.
+    /// The exclusive mode, for a single writer.
     public static var exclusive: ExclusiveMode { ExclusiveMode() }
 }
 
 extension LockMode where Self == SharedMode {
-    /// Many holders together, who only read.
+    /// The shared mode, for concurrent readers.
     public static var shared: SharedMode { SharedMode() }
 }
 
@@ -35,7 +35,7 @@ extension LockMode {
 }
 
 extension RedlockClient {
-    /// Runs the body while holding the lock, alone or together with others.
+    /// Runs the body while holding a shared or exclusive lock.
     ///
     /// Readers share the lock and keep writers out, which want it alone. A waiting writer keeps later readers out, so
     /// that a stream of readers does not keep it waiting for ever. Each lease is renewed and lost by itself, whatever
@@ -45,10 +45,10 @@ extension RedlockClient {
     /// - Parameters:
     ///   - resource: the name of the lock, 1 to 512 bytes without control characters.
     ///   - mode: `.exclusive` or `.shared`; a shared lease has no fencing token.
-    ///   - options: TTL, waiting and more.
-    ///   - isolation: the actor that the caller runs on; the body runs where it was written.
-    ///   - body: the work; it is given the lease.
-    /// - Returns: what the body returned.
+    ///   - options: the TTL, wait policy and other options.
+    ///   - isolation: the actor of the caller; keep the default.
+    ///   - body: the work, which receives the lease.
+    /// - Returns: the result of the body.
     /// - Throws: as `withLock` without a mode.
     public func withLock<Mode: LockMode, Result>(
         _ resource: String,
@@ -60,12 +60,12 @@ extension RedlockClient {
         try await withLock(Mode.lock(named: resource), options: options, body)
     }
 
-    /// Acquires the lock, alone or together with others, waiting for it as the options say.
+    /// Acquires a shared or exclusive lock, waiting as the options specify.
     ///
     /// - Parameters:
     ///   - resource: the name of the lock.
     ///   - mode: `.exclusive` or `.shared`; see ``withLock(_:mode:options:isolation:_:)``.
-    ///   - options: TTL, waiting and more.
+    ///   - options: the TTL, wait policy and other options.
     ///   - renewal: whether the client keeps the lease alive until it is released.
     /// - Returns: the lease; release it when the work is done.
     /// - Throws: as `acquire` without a mode.
@@ -78,10 +78,10 @@ extension RedlockClient {
         try await core.acquire(core.operation(Mode.lock(named: resource), options, renewal))
     }
 
-    /// Acquires the lock if it can be had now, alone or together with others.
+    /// Acquires a shared or exclusive lock without waiting.
     ///
     /// - Returns: the lease, or nil if a holder excludes it, or a writer waits while readers share the lock.
-    /// - Throws: as `acquire`, but for `timedOut`.
+    /// - Throws: as `acquire`, except for `timedOut`.
     public func tryAcquire<Mode: LockMode>(
         _ resource: String,
         mode: Mode,

@@ -1,102 +1,99 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// How long to wait for a lock that others hold.
+/// The policy for waiting while a lock is held.
 @nonexhaustive(warn) public enum WaitPolicy: Hashable, Sendable {
-    /// Never: one attempt, and none if tasks of this client wait for the lock already, which would get it first. Where
-    /// clients that ask at the same moment divide the nodes between them, so that none gets the lock, each tries again, up
-    /// to five times within about a third of a second.
+    /// Makes one attempt, or none if other tasks of this client are already waiting for the lock.
     ///
-    /// The tasks of one client that ask for a share or a slot of one name have their attempts one after the other, a round
-    /// trip each; when one finds it held, all are refused.
+    /// If concurrent clients split the votes, each retries up to five times within about a third of a second. Tasks of
+    /// one client that request a shared lock or a slot of one name try in turn, one round trip each; when an attempt
+    /// finds it held, all are refused.
     case never
-    /// Attempts until the time is over, in turn with the tasks of this client that came before; if there are none, at
-    /// least one attempt, which may take one node timeout.
+    /// Waits for at most the given time, behind earlier tasks of this client.
+    ///
+    /// If there are none, it makes at least one attempt, which may take one node timeout.
     case atMost(Duration)
-    /// Attempts until the lock is obtained, the task is cancelled, or an outage exceeds ``RedlockConfiguration/outageTolerance``.
+    /// Waits until the lock is acquired, the task is cancelled, or an outage exceeds
+    /// ``RedlockConfiguration/outageTolerance``.
     case forever
 }
 
-/// Who keeps a lease alive.
+/// The way in which a lease is renewed.
 @nonexhaustive(warn) public enum Renewal: Hashable, Sendable {
-    /// The holder, by calling `extend`.
+    /// The holder renews the lease by calling ``Lease/extend(ttl:)``.
     case manual
-    /// The client, at a third of the TTL, until the lease is released, lost or forgotten.
+    /// The client renews the lease every third of its TTL, until it is released, lost or deallocated.
     case automatic
 }
 
-/// What to ask for with one lock; every value has a default.
+/// The options for one lock acquisition.
 public struct LockOptions: Sendable {
-    /// How long the lock lives without a renewal or a release; 10 s by default, in whole milliseconds.
+    /// The lifetime of the lock without a renewal, in whole milliseconds; 10 s by default.
     ///
-    /// A shorter one frees the lock sooner after its holder crashed, and leaves less time to bridge an outage.
+    /// The range is from ten node timeouts to ``RedlockConfiguration/maximumTTL``. A longer TTL survives longer
+    /// outages, but delays recovery after a holder crashes.
     public var ttl: Duration
 
-    /// How long to wait while others hold the lock; for ever by default.
+    /// The policy for waiting while the lock is held; ``WaitPolicy/forever`` by default.
     public var wait: WaitPolicy
 
-    /// The longest that renewal keeps the lease alive, counted from its grant; without a bound by default.
+    /// The time after the grant at which renewal stops and the lease ends as lost; unlimited by default.
     public var maximumHold: Duration?
 
-    /// How long the lock stays at least, counted from its grant, however soon it is released; nil by default.
+    /// The minimum time after the grant for which the lock stays held, even if released earlier; none by default.
     ///
-    /// For work that takes less time than the clocks of the machines that start it differ: it does not run twice. A release
-    /// before that time has the nodes keep the lock for exactly the rest, unrenewed and under the same owner token, and
-    /// wakes no waiter; neither the process nor the client has to stay for it. So it is whatever the work came to, an error
-    /// included, and when the client is shut down; but not if the lease was lost. The lock of a process that is killed ends
-    /// with its TTL, as always. ``Lease/waiveMinimumHold()`` ends it, and
-    /// so does a release by the owner token or by force. A lock with a minimum hold is not handed over within the client.
+    /// Use it so that a short job does not run twice on machines whose clocks differ. After an earlier release, the
+    /// nodes keep the lock for the remaining time under the same owner token, even if the work failed or the process
+    /// exits. It does not apply to a lost lease, and the lock of a killed process expires with its TTL.
+    /// ``Lease/waiveMinimumHold()``, a release by owner token and a forced release end it. It disables hand-overs.
     ///
-    /// At most ``maximumHold``, and at most the maximum TTL of the client: a node that forgot the lock has a vote again
-    /// after that time.
+    /// It must be positive, and at most ``maximumHold`` and ``RedlockConfiguration/maximumTTL``, which is all that a
+    /// quarantine covers.
     public var minimumHold: Duration?
 
-    /// How long before the end of its validity a lease counts as lost, so that what runs under it can stop in time.
+    /// The time before expiry at which an unrenewed lease counts as lost, so that its work can stop.
     ///
-    /// By default the larger of 20 ms and 1 % of the TTL. At most half the TTL.
+    /// The default is 1 % of the TTL, and at least 20 ms; the range is 0 to half the TTL. Raising it leaves more time
+    /// to stop, and less time to renew during an outage.
     public var cancellationMargin: Duration?
 
-    /// What stands in the owner token for people to read; the client's label by default.
+    /// The holder name that operators see, at most 128 bytes without control characters; the client's label by default.
     public var label: String?
 
-    /// A text for operators who look at the lock, such as the number of a job or a request; none by default.
+    /// A note for operators, such as a job or request ID; none by default.
     ///
-    /// It stands in the owner token: at most 256 bytes, without control characters. It is no secret.
+    /// It is stored in the owner token, and is not secret. The limit is 256 bytes, without control characters.
     public var note: String?
 
-    /// Whether `withLock` may be called again, with the same lock, by the task that already runs under it; false by default.
+    /// Whether a task that holds the lock through `withLock` may call `withLock` for it again; false by default.
     ///
-    /// The inner body then runs under the lease of the outer one, with its fencing token, TTL, label and note; the lock is
-    /// released after the last body. Inner bodies in several tasks run one at a time. Without it, the inner call throws `heldByTask`.
+    /// The inner body shares the outer lease, with its fencing token, TTL, label and note; the lock is released after
+    /// the last body. Inner bodies in several tasks run one at a time. If false, the inner call throws `heldByTask`.
     public var isReentrant: Bool
 
-    /// Whether the lock is granted in the order in which it was asked for, over all processes; false by default.
+    /// Whether waiters get the lock in FIFO order across all processes; false by default.
     ///
-    /// Otherwise the first client that asks once the lock is free gets it, which is faster, and a lock may go from one
-    /// task of a client to the next. The order is that of the times at which the calls began, as the clocks of the
-    /// nodes tell them, among all callers that ask for the same lock with this option. A waiter that is woken and does
-    /// not ask within half a node timeout loses its turn. The option is for one name, held alone, or for its slots; a client
-    /// of the compatible profile refuses it.
+    /// Without it, the first client to ask for the free lock gets it, which is faster and allows hand-overs. The order
+    /// covers only callers that set this option, and follows the start of their calls by the nodes' clocks. A woken
+    /// waiter that does not ask within half a node timeout loses its turn. It requires an exclusive lock on one name,
+    /// or a semaphore; ``CompatibleRedlockClient`` rejects it.
     public var isFair: Bool
 
-    /// Whether the lock may go from one task of this client to the next without the nodes being asked; true by default.
+    /// Whether the lock may pass between tasks of this client without a round trip; true by default.
     ///
-    /// For that, a grant reserves 16 fencing tokens or more. Without it a grant reserves its own only, and
-    /// ``LockStatus/holderFencingToken`` shows that token.
+    /// If true, each grant reserves 16 or more fencing tokens. If false, each task costs a round trip, and a grant
+    /// reserves one token, which ``LockStatus/holderFencingToken`` shows.
     public var allowsHandOver: Bool
 
-    /// The priority among the waiters that wait in order (``isFair``), from -100 to 100: the highest goes first; 0 by
-    /// default.
+    /// The priority among fair waiters (``isFair``), from -100 to 100, highest first; 0 by default.
     ///
-    /// It does not take the lock from its holder. A client is in the order once for each lock, with the priority of the
-    /// first of its tasks that wait. A waiter that has waited for over a year longer goes before one whose priority is
-    /// higher by one.
+    /// It never preempts a holder. A client has one place in each queue, with the priority of its first waiting task.
+    /// One priority level outweighs about a year of waiting.
     public var priority: Int
 
-    /// How many of the last grants of this lock the nodes keep a record of, 32 at most; none by default.
+    /// The number of recent grants that the nodes keep in the lock's history, from 0 to 32; 0 by default.
     ///
-    /// For people, after something went wrong: see ``RedlockClient/recordedGrants(of:)``. The client writes the record
-    /// at the beginning and the end of each lease, on every node that can be asked; no caller waits for that. The
-    /// option is for one name, to be had alone; a client of the compatible profile refuses it.
+    /// Read the history with ``RedlockClient/recordedGrants(of:)``. Recording costs two background writes per lease on
+    /// each reachable node. It requires an exclusive lock on one name; ``CompatibleRedlockClient`` rejects it.
     public var recordedGrants: Int
 
     /// Whether a release waits for the servers; true by default.
@@ -115,7 +112,7 @@ public struct LockOptions: Sendable {
         return options
     }
 
-    /// Options with the given values.
+    /// Creates lock options.
     @inline(never)  // An async caller would keep room for each piece for as long as it waits.
     public init(
         ttl: Duration = .seconds(10),

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension LockStatus.Holder: CustomStringConvertible {
-    /// Who it is, where it runs, since when it has the lock (UTC), how long the key lives, and the note; the secret part of
-    /// the owner token is not kept.
+    /// A summary of the holder's label, location, start time (UTC), remaining TTL and note.
     public var description: String {
         [
             label ?? "a client of another kind",
@@ -22,7 +21,7 @@ extension LockStatus.Holder: CustomStringConvertible {
 }
 
 extension LockStatus.NodeState: CustomStringConvertible {
-    /// What the node says, in a few words.
+    /// A short description of the state.
     public var description: String {
         switch self {
         case .free: "free"
@@ -35,12 +34,12 @@ extension LockStatus.NodeState: CustomStringConvertible {
 }
 
 extension LockStatus.Node: CustomStringConvertible {
-    /// The node and what it says.
+    /// The node's name and state.
     public var description: String { "\(name): \(state)" }
 }
 
 extension LockStatus: CustomStringConvertible {
-    /// The name, who holds the lock, the tokens and the clients that wait; where no quorum agrees, what each node says.
+    /// A summary of the holder, tokens and waiters, with each node's state if no quorum agrees.
     public var description: String {
         let token = lastFencingToken.map { "fencing tokens reserved up to \($0)" }
         let waiting = waitingClients.flatMap { $0 > 0 ? ($0 == 1 ? "1 client waits" : "\($0) clients wait") : nil }
@@ -60,7 +59,7 @@ extension LockStatus: CustomStringConvertible {
 }
 
 extension RecordedGrant: CustomStringConvertible {
-    /// The token, who had the lock from when to when (UTC), and why the lease ended.
+    /// A summary of the token, holder, start and end times (UTC), and end reason.
     public var description: String {
         var text = "token \(fencingToken): \(holder)"
         if let ended { text += ", until \(ended.timeText)" }

@@ -1,29 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What the nodes say about one lock, at the moment they were asked.
+/// A snapshot of one lock's state on the nodes.
 ///
-/// It is a picture of the past: by the time it is read, the lock may have changed hands.
+/// The lock may have changed hands by the time you read it.
 public struct LockStatus: Hashable, Sendable {
-    /// Who holds a lock.
+    /// The holder of a lock.
     public struct Holder: Hashable, Sendable {
         /// The label in the owner token; nil if another kind of client holds the lock.
         public let label: String?
         /// The remaining life of the key without an extension, the shortest of the quorum; nil if no node reported it.
         public let remaining: Duration?
-        /// The machine that the holder says it runs on; nil if it does not say.
+        /// The host name that the holder reported, if any.
         public let host: String?
-        /// The id of the process that the holder says it is, on that machine; nil if it does not say.
+        /// The process ID that the holder reported, if any.
         public let process: Int32?
-        /// When the attempt began by which the holder got the lock, since 1970 (Unix time); nil if it does not say.
+        /// The Unix time at which the holder's successful attempt began, if reported.
         ///
-        /// It is what the wall clock of the holder showed, in milliseconds. That clock and yours may differ, and either may
-        /// have been set since, so that this may even lie in the future: it is for people, and nothing follows from it. A
-        /// lock that was handed over from one task of a client to the next shows when the client got it.
+        /// It comes from the holder's wall clock, in milliseconds, and may even lie in the future: use it only for
+        /// display. After a hand-over between tasks, it is the time at which the client acquired the lock.
         public let since: Duration?
-        /// Until when the lock stays at least, even if its holder is gone, since 1970 by the clock of the holder; nil without a
-        /// minimum hold (``LockOptions/minimumHold``).
+        /// The Unix time, by the holder's clock, at which the ``LockOptions/minimumHold`` ends; nil without one.
         public let keptUntil: Duration?
-        /// What the holder noted, see ``LockOptions/note``; nil if it noted nothing.
+        /// The holder's ``LockOptions/note``, if any.
         public let note: String?
 
         init(
@@ -45,25 +43,25 @@ public struct LockStatus: Hashable, Sendable {
         }
     }
 
-    /// What one node says.
+    /// The state of a lock on one node.
     @nonexhaustive(warn) public enum NodeState: Hashable, Sendable {
-        /// The key is not there.
+        /// The lock's key does not exist.
         case free
-        /// The key is there. Equal numbers mean equal owner tokens; the number tells nothing else.
+        /// The lock is held; equal owner numbers mean equal owner tokens, and reveal nothing else.
         case held(Holder, ownerNumber: Int)
-        /// So many share the lock there; 32 at most are counted.
+        /// The lock is shared; at most 32 holders are counted.
         case shared(holderCount: Int)
-        /// The node has something in place of the lock that is none, so that the lock can be granted to no client there.
+        /// The lock's key contains foreign data, so this node cannot grant it.
         case notALock
-        /// The node did not say, for this reason.
+        /// The node did not report a state.
         case unavailable(reason: String)
     }
 
-    /// One node and what it says.
+    /// A node and the state that it reported.
     public struct Node: Hashable, Sendable {
         /// The node's address.
         public let name: String
-        /// What it says.
+        /// The lock's state on the node.
         public let state: NodeState
     }
 
@@ -73,13 +71,13 @@ public struct LockStatus: Hashable, Sendable {
     /// The number of the slot, if it is one of several under the name.
     public let slot: Int?
 
-    /// The name, and the number of the slot if it is one, for people to read.
+    /// The display name, including the slot number if there is one.
     public var title: String { slot.map { "\(resource) slot \($0)" } ?? resource }
 
     /// Every configured node, in the order of the configuration.
     public let nodes: [Node]
 
-    /// Who has the lock alone, as a quorum of nodes agrees.
+    /// The exclusive holder, if a quorum agrees on it.
     public let holder: Holder?
 
     /// The most holders of a shared lock that one node reports.
@@ -99,10 +97,10 @@ public struct LockStatus: Hashable, Sendable {
     /// The token of the holder, if it set ``LockOptions/allowsHandOver`` to false; otherwise nil.
     public let holderFencingToken: FencingToken?
 
-    /// How many clients wait for the lock in the queues, on the node that knows of most; each may have many tasks that do.
+    /// The number of clients, not tasks, in the longest wait queue on any node.
     ///
-    /// Nil where no node may tell, and in the compatible profile. Clients that poll are not counted; those that are gone
-    /// still are, for 12 s and more.
+    /// It is nil if no node may report it, and for ``CompatibleRedlockClient``. Polling clients are not counted, and
+    /// departed clients still count for 12 s or more.
     public let waitingClients: Int?
 
     /// The owner tokens that nodes showed, each once; what could be none of this package is left out.
@@ -119,11 +117,10 @@ public struct LockStatus: Hashable, Sendable {
     /// Whether a quorum of nodes agrees that the lock is held, by one holder alone or by several that share it.
     public var isHeld: Bool { holder != nil || !sharers.isEmpty }
 
-    /// How many nodes have something in place of the lock that is none.
+    /// The number of nodes on which the lock's key contains foreign data.
     public var notALockCount: Int { nodes.count { $0.state == .notALock } }
 
-    /// Whether the lock has no holder, and a node or more has something in place of it that is none: data that others wrote
-    /// below the prefix.
+    /// Whether the lock has no holder, and its key contains foreign data on at least one node.
     public var isNotALock: Bool { !isHeld && notALockCount > 0 }
 
     /// How to delete foreign data in the lock's key.
@@ -131,10 +128,10 @@ public struct LockStatus: Hashable, Sendable {
         "`redlock release --force\(slot.map { " --slot \($0)" } ?? "")` deletes it"
     }
 
-    /// Whether enough nodes answered for any statement.
+    /// Whether enough nodes responded to determine the lock's state.
     public let isQuorumReachable: Bool
 
-    /// Why the lock cannot be granted, and what to do, if too many nodes have foreign data in place of their tokens.
+    /// The failure reason and remedy if foreign data in too many nodes' token counters prevents a grant.
     public internal(set) var counterProblem: String?
 }
 

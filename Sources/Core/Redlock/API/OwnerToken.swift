@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What a lock's key holds in Redis: 128 random bits, fresh for every attempt, a label that people can read, and who holds
-/// it since when.
+/// The value of a lock's Redis key: 128 random bits that are new for each attempt, a label and holder details.
 ///
 /// A client that knows the token can extend and release the lock, so it is a secret: printing it shows only the label.
 public struct OwnerToken: Hashable, Sendable {
-    /// The token as it stands in Redis; U+001F separates what stands behind the label.
+    /// The token as stored in Redis, with U+001F separating the fields after the label.
     ///
     /// Keep it out of logs and of the arguments of processes.
     public let secretText: String
 
-    /// The token in a text that was kept; nil if the text is empty, over 4096 bytes, or has control characters other
-    /// than U+001F.
+    /// Creates a token from its stored text.
+    ///
+    /// Returns nil if the text is empty, exceeds 4,096 bytes, or has control characters other than U+001F.
     public init?(secretText: String) {
         guard (1...4096).contains(secretText.utf8.count) else { return nil }
         let spaced: [UInt8] = secretText.utf8.map { $0 == OwnerField.separator ? UInt8(ascii: " ") : $0 }

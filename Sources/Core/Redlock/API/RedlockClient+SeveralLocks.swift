@@ -11,10 +11,10 @@ extension RedlockClient {
     ///
     /// - Parameters:
     ///   - resources: the names of the locks, 64 at most.
-    ///   - options: TTL, waiting and more; `isFair` is for one name only.
-    ///   - isolation: the actor that the caller runs on; the body runs where it was written.
-    ///   - body: the work; it is given the lease.
-    /// - Returns: what the body returned.
+    ///   - options: the TTL, wait policy and other options; `isFair` is for one name only.
+    ///   - isolation: the actor of the caller; keep the default.
+    ///   - body: the work, which receives the lease.
+    /// - Returns: the result of the body.
     /// - Throws: as `withLock` with one name; `invalidArgument` without a name.
     public func withLock<Result>(
         _ resources: [String],
@@ -29,7 +29,7 @@ extension RedlockClient {
     ///
     /// - Parameters:
     ///   - resources: the names of the locks, 64 at most; see ``withLock(_:options:isolation:_:)``.
-    ///   - options: TTL, waiting and more; `isFair` is for one name only.
+    ///   - options: the TTL, wait policy and other options; `isFair` is for one name only.
     ///   - renewal: whether the client keeps the lease alive until it is released.
     /// - Returns: the lease of all of them; release it when the work is done.
     /// - Throws: as `acquire` with one name; `invalidArgument` without a name.
@@ -44,7 +44,7 @@ extension RedlockClient {
     /// Acquires several locks if all of them are free.
     ///
     /// - Returns: the lease of all of them, or nil if one of them is held.
-    /// - Throws: as `acquire`, but for `timedOut`.
+    /// - Throws: as `acquire`, except for `timedOut`.
     public func tryAcquire(
         _ resources: [String],
         options: LockOptions = LockOptions(),

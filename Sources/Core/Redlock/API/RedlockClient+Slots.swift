@@ -4,20 +4,20 @@ internal import Hiredis
 internal import LockCore
 
 extension RedlockClient {
-    /// Runs the body while holding one of several slots, so that no more than so many bodies run at a time.
+    /// Runs the body while holding a slot of a semaphore, which limits the number of concurrent holders.
     ///
-    /// Each slot is a lock of its own on a quorum of nodes, with its own fencing tokens: counting holders by majority would let
-    /// too many in. ``Lease/slot`` tells which it is, from 0; a store compares the tokens of each slot by itself. Slots have nothing to do with a lock of the same name.
+    /// Each slot is a separate lock with its own fencing tokens, and is independent of a lock of the same name.
+    /// ``Lease/slot`` is its number, from 0; a store compares the tokens of each slot separately.
     ///
     /// The first client to take a slot decides on the limit: another one is refused as long as a slot is held.
     ///
     /// - Parameters:
-    ///   - resource: the name of what there are several of.
-    ///   - limit: how many there are, 1 to 256.
-    ///   - options: TTL, waiting and more.
-    ///   - isolation: the actor that the caller runs on; the body runs where it was written.
-    ///   - body: the work; it is given the lease of the slot.
-    /// - Returns: what the body returned.
+    ///   - resource: the name of the semaphore.
+    ///   - limit: the number of slots, 1 to 256.
+    ///   - options: the TTL, wait policy and other options.
+    ///   - isolation: the actor of the caller; keep the default.
+    ///   - body: the work, which receives the lease of the slot.
+    /// - Returns: the result of the body.
     /// - Throws: as `withLock`; `slotCountRefused` if the holders of slots have agreed on another limit.
     public func withSlot<Result>(
         of resource: String,
@@ -29,12 +29,12 @@ extension RedlockClient {
         try await withLock(LockKind.slot(named: resource, count: limit), options: options, body)
     }
 
-    /// Acquires one of several slots, waiting for it as the options say.
+    /// Acquires a slot of a semaphore, waiting as the options specify.
     ///
     /// - Parameters:
-    ///   - resource: the name of what there are several of.
-    ///   - limit: how many there are, 1 to 256; see ``withSlot(of:limit:options:isolation:_:)``.
-    ///   - options: TTL, waiting and more.
+    ///   - resource: the name of the semaphore.
+    ///   - limit: the number of slots, 1 to 256; see ``withSlot(of:limit:options:isolation:_:)``.
+    ///   - options: the TTL, wait policy and other options.
     ///   - renewal: whether the client keeps the lease alive until it is released.
     /// - Returns: the lease of the slot; release it when the work is done.
     /// - Throws: as `acquire`; `slotCountRefused` if the holders of slots have agreed on another limit.
@@ -47,10 +47,10 @@ extension RedlockClient {
         try await core.acquire(core.operation(.slot(named: resource, count: limit), options, renewal))
     }
 
-    /// What the nodes say about one slot now, as `inspect(_:)` does about a lock.
+    /// Returns the current status of one slot of a semaphore.
     ///
     /// - Parameters:
-    ///   - resource: the name of what there are several of.
+    ///   - resource: the name of the semaphore.
     ///   - slot: the number of the slot, 0 to 255.
     /// - Throws: `RedlockError` with `invalidArgument` for a name or a number that cannot be used.
     public func inspect(_ resource: String, slot: Int) async throws -> LockStatus {
@@ -61,9 +61,9 @@ extension RedlockClient {
         return try await inspect(.slot(slot, of: ResourceName(resource)))
     }
 
-    /// What the nodes say about every slot of a name; empty if there are none, as far as the nodes remember.
+    /// Returns the status of every slot of a semaphore, or an empty array if the nodes have no record of it.
     ///
-    /// - Parameter resource: the name of what there are several of.
+    /// - Parameter resource: the name of the semaphore.
     /// - Throws: `RedlockError` with `invalidArgument` for a name that cannot be used, `quorumUnavailable` if no node answers.
     public func inspectSlots(of resource: String) async throws -> [LockStatus] {
         try await inspect(slots(of: ResourceName(validating: resource)))
@@ -85,10 +85,10 @@ extension RedlockClient {
         return LockKind.slots(0..<min(count, LockKind.maximumSlotCount), of: name)
     }
 
-    /// Acquires one of several slots if one is free.
+    /// Acquires a slot of a semaphore without waiting.
     ///
     /// - Returns: the lease of the slot, or nil if all are held.
-    /// - Throws: as `acquireSlot`, but for `timedOut`.
+    /// - Throws: as `acquireSlot`, except for `timedOut`.
     public func tryAcquireSlot(
         of resource: String,
         limit: Int,

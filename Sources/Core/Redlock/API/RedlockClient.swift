@@ -5,20 +5,19 @@ public import NIOCore
 public import NIOPosix
 public import RedisTransport
 
-/// A client of N independent Redis servers that grant locks by quorum, with fencing tokens, and with votes only from
-/// nodes that can be trusted.
+/// A client that acquires locks with fencing tokens from a quorum of independent Redis servers.
 ///
-/// A node that restarted without being provably durable, was emptied, evicts keys, is a replica, was enrolled for other
-/// members, or whose clock jumped has no vote until whatever it may have forgotten has ended. A brand-new set of nodes
-/// is enrolled by `enrolNewSet`, once; otherwise it serves that time too.
+/// Only trusted nodes vote. A node that restarted without proven durability, was emptied, evicts keys, is a replica,
+/// was enrolled for other members, or had a clock jump has no vote until any locks that it may have lost have expired.
+/// Call `enrolNewSet` once to skip this quarantine for new servers.
 ///
-/// Its keys begin with ``RedlockConfiguration/keyPrefix``. For locks that exclude clients of other kinds, use
-/// `CompatibleRedlockClient`.
+/// Keys begin with ``RedlockConfiguration/keyPrefix``. To share locks with other Redlock libraries, use
+/// ``CompatibleRedlockClient``.
 public final class RedlockClient: LockClient {
     /// Every lease has a fencing token.
     public typealias Fencing = Fenced
 
-    /// What the client is made of.
+    /// The client's internal state, which has no public API.
     public let core: LockClientCore
 
     /// A client around a core that is there already.
@@ -26,7 +25,7 @@ public final class RedlockClient: LockClient {
         self.core = core
     }
 
-    /// A client of the given servers; see `LockClient`.
+    /// Creates a client for the given servers; see ``LockClient``.
     public init(
         endpoints: [RedisEndpoint],
         configuration: RedlockConfiguration = RedlockConfiguration(),
@@ -43,7 +42,7 @@ public final class RedlockClient: LockClient {
     }
 }
 
-/// A client that speaks the published Redlock algorithm and nothing else, to share locks with clients of other kinds.
+/// A client that implements only the published Redlock algorithm, to share locks with other libraries.
 ///
 /// The key of a lock is exactly its name, so it excludes every other client that follows the algorithm. It has no
 /// fencing tokens, and it trusts every node: a node that restarts without its data, evicts keys or has a clock that
@@ -52,7 +51,7 @@ public final class CompatibleRedlockClient: LockClient {
     /// No lease has a fencing token.
     public typealias Fencing = Unfenced
 
-    /// What the client is made of.
+    /// The client's internal state, which has no public API.
     public let core: LockClientCore
 
     /// A client around a core that is there already.
@@ -60,7 +59,7 @@ public final class CompatibleRedlockClient: LockClient {
         self.core = core
     }
 
-    /// A client of the given servers; see `LockClient`.
+    /// Creates a client for the given servers; see ``LockClient``.
     public init(
         endpoints: [RedisEndpoint],
         configuration: RedlockConfiguration = RedlockConfiguration(),

@@ -4,26 +4,24 @@ internal import LockCore
 import PlatformLibc
 package import RedisTransport
 
-/// How far the clocks of nodes and clients may run apart while a lease lasts.
+/// The allowance for clock drift between clients and nodes, which is deducted from each lease's validity.
 public struct DriftProfile: Hashable, Sendable {
-    /// The part of the TTL that is set aside for clocks that run at different rates: 0.01 is 1 %.
+    /// The fraction of the TTL to deduct, from 0 to 0.4; 0.01 is 1 %.
     public var rate: Double
 
-    /// What is set aside besides, whatever the TTL.
+    /// The fixed time to deduct in addition; 2 ms by default, which is also the minimum.
     public var constant: Duration
 
-    /// Clocks that may run apart by the given part of the time, from 0 to 0.4, and the given constant.
-    ///
-    /// No more, because a grant needs half of its TTL left.
+    /// Creates a drift allowance with a rate from 0 to 0.4 and a constant of at least 2 ms.
     public init(rate: Double, constant: Duration = .milliseconds(2)) {
         self.rate = rate
         self.constant = constant
     }
 
-    /// 1 % and 2 ms: the customary numbers, ample for clocks that ntpd slews.
+    /// The default allowance of 1 % plus 2 ms, enough for clocks that ntpd slews.
     public static let standard = DriftProfile(rate: 0.01)
 
-    /// 16 % and 2 ms: enough where chrony slews with its defaults, by up to 8.3 % on either side.
+    /// An allowance of 16 % plus 2 ms, enough for chrony's default slew of up to 8.3 % in either direction.
     public static let strict = DriftProfile(rate: 0.16)
 
     var lockCore: ClockDrift {
@@ -31,15 +29,17 @@ public struct DriftProfile: Hashable, Sendable {
     }
 }
 
-/// What a client needs to know besides the addresses of the nodes; every value has a default.
+/// The settings of a lock client.
+///
+/// The client's initializer throws ``RedlockError/Code/invalidConfiguration`` for a value outside its range.
 public struct RedlockConfiguration: Sendable {
-    /// How long each reply of a node may take; 100 ms by default, plus an allowance for distant nodes.
+    /// The timeout for each reply from a node, from 1 ms to 60 s; 100 ms by default.
     ///
-    /// The allowance is twice the measured round trip, from a round trip of 20 ms, and at most 1 s. A reply that the
-    /// quorum needs is awaited while the lease can still be useful, for up to 5 s. Both also apply to a value that you set.
+    /// The value is a minimum. From a round trip of 20 ms, the client adds twice the measured round trip, up to 1 s. It
+    /// awaits a reply that the quorum needs for up to 5 s, while the lease can still be useful.
     ///
-    /// Raising it tolerates slower nodes and networks, and makes every operation that meets a dead node that much
-    /// slower. No TTL may be shorter than ten times this.
+    /// Raising it tolerates slower nodes and networks, but delays operations that meet a dead node. Every TTL must be
+    /// at least ten times this value.
     public var nodeTimeout: Duration = defaultNodeTimeout
 
     static let defaultNodeTimeout: Duration = .milliseconds(100)
@@ -50,21 +50,23 @@ public struct RedlockConfiguration: Sendable {
     /// What error messages call the options; the command has its own names.
     package var optionNames: (nodeTimeout: String, connectTimeout: String) = ("nodeTimeout", "connectTimeout")
 
-    /// How long an attempt to connect may take, from the name to the end of the handshake; 2 s by default.
+    /// The timeout for connecting to a node, including DNS and TLS, from 1 ms to 600 s; 2 s by default.
     public var connectTimeout: Duration = .seconds(2)
 
-    /// The longest TTL that may be asked for; 30 s by default.
+    /// The longest TTL that a lock may request, from ten node timeouts to one year; 30 s by default.
     ///
-    /// Raising it lets a lock outlive its crashed holder for longer. All clients of a set of nodes should agree on it.
+    /// A node that may have lost locks is quarantined for slightly longer than this, so raising it delays recovery. Use
+    /// one value for all clients: a client above the enrolled value gets no votes.
     public var maximumTTL: Duration = .seconds(30)
 
-    /// How long a waiting call tolerates a missing quorum.
+    /// The time for which a waiting call tolerates a missing quorum; zero or more.
     ///
-    /// Unless you set it, a call with ``WaitPolicy/atMost(_:)`` waits for its whole time, and an unlimited one for 5 s.
+    /// By default, a call with ``WaitPolicy/atMost(_:)`` waits for its whole time, and an unlimited call for 5 s. A
+    /// value that you set applies to both.
     ///
-    /// Every call fails immediately if too many nodes reject the client's password, permissions or TLS, or, before the client's
-    /// first quorum, have no vote until an operator acts. Where this tolerance applies, refused connections and unknown
-    /// host names before the first quorum also fail immediately.
+    /// Every call fails immediately if too many nodes reject the client's password, permissions or TLS, or, before the
+    /// client's first quorum, have no vote until an operator acts. Where this tolerance applies, refused connections
+    /// and unknown host names before the first quorum also fail immediately.
     public var outageTolerance: Duration = .seconds(5) {
         didSet { hasExplicitOutageTolerance = true }
     }
@@ -72,18 +74,17 @@ public struct RedlockConfiguration: Sendable {
     /// Whether ``outageTolerance`` also covers nodes that this client has never reached.
     package var toleratesOutageAtStart: Bool = false
 
-    /// How long tasks of this client may hand one lock over to each other before it is released, so that other processes
-    /// get their turn; 200 ms by default, and not at all if zero.
+    /// The time for which this client's tasks may pass a lock among themselves; 200 ms by default.
     ///
-    /// A lock that is handed over is not asked for: that takes no round trip. It happens between tasks that wait for the
-    /// same name with the same TTL, label and note; and where there are fencing tokens, 15 times in a row, or up to 255 times
-    /// if no other client waited when the lock was last released.
+    /// A hand-over needs no round trip, so raising it speeds up local waiters and delays other processes. Zero disables
+    /// hand-overs, and negative values are invalid. The tasks must use the same name, TTL, label and note. A fenced
+    /// lock is handed over up to 15 times in a row, or 255 times if no other client waited at its last release.
     public var handOverTime: Duration = .milliseconds(200)
 
-    /// Q: how many nodes must agree; a majority if nil, and never less.
+    /// The number of nodes that must agree, from a majority to all nodes; nil, the default, means a majority.
     ///
-    /// A higher quorum survives nodes that forget what they granted, unseen: 2Q - N - 1 of them. It tolerates fewer nodes
-    /// that fail: N - Q. Clients of one set of nodes may differ in it.
+    /// With N nodes, a quorum of Q tolerates N - Q failed nodes, and undetected data loss on 2Q - N - 1. Clients of one
+    /// set of nodes may use different values.
     public var quorum: Int?
 
     /// Whether the uptime that a restarted server reports counts towards its quarantine; false by default.
@@ -97,45 +98,50 @@ public struct RedlockConfiguration: Sendable {
     /// If such a server does evict keys, two clients can hold one lock.
     public var assumesNoEviction: Bool = false
 
-    /// How long a replaced primary can stay writable after a failover; nil uses the bound in the node records.
+    /// The longest time that a replaced primary can stay writable after a failover, from zero to one day.
     ///
-    /// Without a bound, a vote on a server with replicas counts only when they have it. Enrolment records the bound for all
-    /// clients. After a failover that is not proved lossless, the node has no vote for this time plus the quarantine.
+    /// The default, nil, uses the bound that enrolment recorded for all clients. Without a bound, a vote on a server
+    /// with replicas counts only after they acknowledge it. After a failover that is not proved lossless, the node has
+    /// no vote for this time plus the quarantine. Too low a bound can give a lock two holders.
     public var failoverBound: Duration?
 
-    /// Set to true to have replicas acknowledge votes even under a ``failoverBound``.
+    /// Whether replicas must acknowledge each vote; by default, they must unless there is a ``failoverBound``.
     ///
-    /// A client that sets it refuses replicated nodes that were enrolled without acknowledged votes.
+    /// If true, the client refuses replicated nodes that were enrolled without acknowledged votes. False requires a
+    /// ``failoverBound`` or ``isBestEffort``.
     public var acknowledgesVotes: Bool?
 
     /// Whether servers vote without a quarantine, although they may have lost locks; false by default.
     ///
-    /// An eviction, a restart or a failover can then give a lock two holders, so use it only where that merely wastes work.
-    /// Enrolment records it, and the nodes refuse clients that disagree.
+    /// An eviction, a restart or a failover can then give a lock two holders, so use it only where that merely wastes
+    /// work. Enrolment records it, and the nodes refuse clients that disagree. It cannot be combined with a
+    /// ``failoverBound`` or with acknowledged votes.
     public var isBestEffort: Bool = false
 
-    /// Over how many hash slots of a Redis Cluster a new set spreads its lock names, from 1 to 16.
+    /// The number of Redis Cluster hash slots over which a new set spreads its locks, from 1 to 16; 1 by default.
     ///
-    /// It applies only when a set is enrolled; afterwards clients read the number from the records.
+    /// It applies only at enrolment; afterwards clients read the number from the nodes. More than 1 requires a
+    /// `redis+cluster://` node and a ``keyPrefix`` without a `{tag}`.
     public var partitions: Int = 1
 
-    /// How far clocks may run apart.
+    /// The allowance for clock drift; ``DriftProfile/standard`` by default.
+    ///
+    /// A larger allowance tolerates less accurate clocks, and shortens the validity of each lease.
     public var drift: DriftProfile = .standard
 
-    /// What the keys begin with; `redlock:` by default.
+    /// The prefix of all Redis keys, at most 128 bytes without control characters; `redlock:` by default.
     ///
-    /// Locks under different prefixes have nothing to do with each other.
-    ///
-    /// `CompatibleRedlockClient` has no prefix.
+    /// Each prefix is an independent set of locks. In a cluster, a `{` must begin a `{tag}`.
+    /// ``CompatibleRedlockClient`` uses no prefix.
     public var keyPrefix: String = "redlock:"
 
-    /// What stands in the owner token for people to read; host and process by default.
+    /// The holder name that operators see, at most 128 bytes without control characters; `host:pid` by default.
     public var label: String = Self.defaultLabel
 
-    /// How many acquires may be queued in this client for room on its connections; 250,000 by default.
+    /// The maximum number of acquisitions queued for this client's connections, at least 1; 250,000 by default.
     ///
-    /// Further calls fail immediately with ``RedlockError/Code/overloaded``. Calls for the same lock count once, and calls that
-    /// wait for a holder do not count.
+    /// It bounds the memory that a burst uses: further calls fail immediately with ``RedlockError/Code/overloaded``.
+    /// Calls for the same lock count once, and calls that wait for a holder do not count.
     public var maximumQueuedAcquires: Int = 250_000
 
     /// Replaces the limit on commands in flight that the node timeout implies, for tests and the simulator.
@@ -152,7 +158,7 @@ public struct RedlockConfiguration: Sendable {
     /// The simulator lowers it for some clients, as they have few tasks.
     package var tasksWorthAWrite = 4
 
-    /// The default configuration.
+    /// Creates the default configuration.
     public init() {}
 
     /// Creates settings in which each omitted argument keeps its default.

@@ -3,7 +3,7 @@
 import FoundationSubset
 public import RedlockSupport
 
-/// Why a lock was not obtained, not kept, or not even tried.
+/// An error from a lock operation or from the configuration of a client.
 public struct RedlockError: CodedError {
     /// The kinds of errors; more may come.
     public struct Code: ErrorCode, CustomStringConvertible {
@@ -12,43 +12,65 @@ public struct RedlockError: CodedError {
 
         private init(_ name: String) { description = name }
 
-        /// Others hold the lock, and the time to wait for it is over; the nodes work.
+        /// The wait ended while another holder had the lock, or a writer was waiting for it.
+        ///
+        /// The nodes are working. Retry later.
         public static let timedOut = Code("timedOut")
-        /// Too few nodes answered for any decision; the lock may be held or free.
+        /// Too few nodes responded or could vote, so the lock may be held or free.
+        ///
+        /// A failed extension keeps the previous expiry, and a failed release may take up to the TTL. Retry, and run
+        /// `redlock doctor` if the error persists.
         public static let quorumUnavailable = Code("quorumUnavailable")
-        /// The call never reached the nodes: the queue of this client was full, or the wait ended while the call was in it.
+        /// The client's queue was full, or the wait ended while the call was queued.
+        ///
+        /// Nothing was sent. Back off and retry.
         public static let overloaded: Code = Code("overloaded")
-        /// The lease ended before the work under it did.
+        /// The lease ended before its work did, so the work may be incomplete.
+        ///
+        /// Stop, check the data, and restart under a new lease.
         public static let lost = Code("lost")
-        /// What was to be done does not fit into what is left of the lease.
+        /// The lease has too little validity left for ``Lease/requireValid(for:)``.
+        ///
+        /// Extend the lease, or raise the TTL.
         public static let leaseEnds = Code("leaseEnds")
-        /// The task that asks runs under the lock already, so that waiting for it would never end.
+        /// The task already holds the lock in an enclosing body, so waiting would deadlock.
+        ///
+        /// Use the enclosing lease, ``LockOptions/isReentrant`` or `Task.detached`.
         public static let heldByTask = Code("heldByTask")
-        /// There are more or fewer slots than were asked for, and some of them are held.
+        /// The semaphore's current holders use a different limit.
+        ///
+        /// Use the same limit in all clients.
         public static let slotCountRefused = Code("slotCountRefused")
-        /// So many nodes have something in place of the lock that is none that no client can be granted it; forced release
-        /// deletes that.
+        /// The lock's key contains foreign data on so many nodes that it cannot be granted.
+        ///
+        /// Find the writer, then delete the data with `redlock release --force`; with ``CompatibleRedlockClient``, use
+        /// another name. A foreign string counts as another client's lock instead. If the data has an expiry,
+        /// `tryAcquire` returns nil.
         public static let notALock = Code("notALock")
-        /// The owner token does not hold the lock.
+        /// The owner token does not hold the lock, so work under it may be incomplete.
+        ///
+        /// Stop, check the data, and restart under a new lease.
         public static let notHeld = Code("notHeld")
-        /// The configuration of the client cannot be used.
+        /// A URL or setting of the client is invalid; correct the value that the message names.
         public static let invalidConfiguration = Code("invalidConfiguration")
-        /// An argument of this call cannot be used.
+        /// An argument is invalid and nothing was sent; correct the value that the message names.
         public static let invalidArgument = Code("invalidArgument")
-        /// The nodes cannot be enrolled as they were to be; nothing was changed unless the message says so.
+        /// Enrolment was refused, for the reasons in ``RedlockError/nodes`` and the message.
+        ///
+        /// Nothing changed, unless the message says so.
         public static let enrolmentRefused = Code("enrolmentRefused")
-        /// The client was shut down.
+        /// The client was shut down; create a new one.
         public static let clientShutDown = Code("clientShutDown")
 
         /// Whether the nodes gave no decision, so that a later retry may succeed.
         package var isOutage: Bool { self == .quorumUnavailable || self == .overloaded }
     }
 
-    /// What one node contributed to the failure.
+    /// One node's part in a failure.
     public struct NodeReport: Hashable, Sendable, CustomStringConvertible {
         /// The node's address.
         public let node: String
-        /// What the node answered, or why it did not.
+        /// The node's response, or the reason why it gave none.
         public let outcome: String
 
         /// The address and the outcome.
@@ -61,22 +83,22 @@ public struct RedlockError: CodedError {
     /// Whether a retry can help.
     public var isTransient: Bool { code.isOutage || [.timedOut, .lost, .leaseEnds].contains(code) }
 
-    /// The resource that the call was about, if it was about one.
+    /// The name of the lock, if the call concerned one.
     public let resource: String?
 
-    /// What happened, without the nodes' reasons.
+    /// A description of the failure, without the node reports.
     public let message: String
 
-    /// What each node contributed, where nodes were asked.
+    /// The report of each node; empty if no node was contacted.
     public let nodes: [NodeReport]
 
-    /// Who holds the lock, or the first of the slots, if a quorum of nodes said so in time.
+    /// The holder of the lock or of the first slot, if a quorum reported it in time.
     public let holder: LockStatus.Holder?
 
-    /// The holders of the other slots, if all slots are held; of many slots, 16 are looked at.
+    /// The holders of the other slots if all are held; at most 16 slots are checked.
     public let otherHolders: [LockStatus.Holder]
 
-    /// For `lost`: what the body of `withLock` threw, unless that was its cancellation.
+    /// The error that the body of `withLock` threw after a loss, unless it was a cancellation.
     public internal(set) var underlyingError: (any Error)?
 
     /// Why a lease was lost, as the message says it; nil for other errors.
@@ -105,7 +127,7 @@ public struct RedlockError: CodedError {
 }
 
 extension RedlockError {
-    /// One line: what happened, and what each node said.
+    /// The message and the node reports, on one line.
     public var description: String {
         // The description of an unknown error can contain secrets.
         message + nodesText + (underlyingError.map { "; the body threw \(type(of: $0))" } ?? "")

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension RedlockEvent: CustomStringConvertible {
-    /// What happened, in one line.
+    /// A one-line description of the event.
     public var description: String {
         switch self {
         case .granted(let resource, let token, let waited):

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Something that happened to the locks or the nodes of a client.
+/// An event concerning a client's locks or nodes.
 @nonexhaustive(warn) public enum RedlockEvent: Hashable, Sendable {
     /// A lock was granted to this client; the token is nil in the compatible profile.
     case granted(resource: String, fencingToken: FencingToken?, waited: Duration)
@@ -10,18 +10,18 @@
     case lost(resource: String, reason: String)
     /// No quorum of nodes confirmed the release of a lease of this client, so that the lock may still be held.
     case releaseUnconfirmed(UnconfirmedRelease)
-    /// A node did not write down a grant (``LockOptions/recordedGrants``), for this reason.
+    /// A node failed to record a grant in the history (``LockOptions/recordedGrants``).
     case grantNotRecorded(resource: String, node: String, reason: String)
     /// The vote of a node counts from now on.
     case nodeAdmitted(node: String)
     /// The vote of a node does not count, for this reason, until further notice.
     case nodeRefused(node: String, reason: String)
-    /// The clock of a node jumped, by about so much; it is enrolled anew.
+    /// A node's clock jumped by about the given duration, so the node is enrolled again.
     case clockJumped(node: String, by: Duration)
-    /// The clock of this client stood still or jumped, by about so much; all its leases were dropped.
+    /// The client's clock stalled or jumped by about the given duration, so all its leases were dropped.
     case ownClockJumped(by: Duration)
-    /// A node that had lost the key of a lease has it again.
+    /// The key of a lease was restored on a node that had lost it.
     case repaired(resource: String, node: String)
-    /// It is unknown whether a node carried a command out; what it may have set is taken back.
+    /// The outcome of a command on a node is unknown, so the client undoes its possible effect.
     case unknownReply(resource: String, node: String, reason: String)
 }

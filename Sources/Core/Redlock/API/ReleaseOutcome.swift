@@ -1,17 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What came of the release of a lease.
+/// The result of releasing a lease.
 @nonexhaustive public enum ReleaseOutcome: Hashable, Sendable {
-    /// The lock is free, as far as this lease is concerned: a quorum of nodes said that they do not have it any more, or
-    /// another task of the client has it now.
+    /// A quorum confirmed the release, or the lock passed to another task of this client.
     case released
-    /// The minimum hold is not over: a quorum of nodes keeps the lock for so much longer, under the same owner token.
+    /// A quorum keeps the lock for the rest of its minimum hold, under the same owner token.
     case kept(for: Duration)
     /// The release found that a quorum no longer had the lock, although the lease was still valid.
     ///
     /// It was released by force, or the nodes lost it. Another holder may have run at the same time.
     case lost
-    /// No quorum of nodes did, or confirmed, what was asked for.
+    /// No quorum confirmed the release, so the lock may still be held.
     indirect case unconfirmed(UnconfirmedRelease)
 }
 
@@ -19,18 +18,16 @@
 ///
 /// The client tries again until the keys must have expired, unless it is shut down.
 public struct UnconfirmedRelease: Hashable, Sendable {
-    /// The name of what was locked; of several, all of them.
+    /// The name of the lock, or the names of all locks in the lease.
     public let resource: String
-    /// What each node did or said, or why it did not.
+    /// Each node's response, or the reason why it gave none.
     public let nodes: [RedlockError.NodeReport]
-    /// For how long the lock may still be held at most, counted from the release, if no later attempt reaches the nodes.
+    /// The longest time after the release for which the lock may stay held if no retry succeeds.
     public let longestRemaining: Duration
-    /// For how long the lock was to stay, where its minimum hold was not over; nil where it was to be released at once.
-    ///
-    /// It may end before that.
+    /// The remaining minimum hold, which the nodes may not honour; nil for an immediate release.
     public let restOfMinimumHold: Duration?
 
-    /// What happened, without the nodes' reasons.
+    /// A description of the failure, without the node reports.
     public var message: String {
         let most = "it may be held for another \(longestRemaining.briefText) at most"
         let subject: String = nodes.count == 1 ? "the server did not confirm" : "no quorum confirmed"
@@ -44,6 +41,6 @@ public struct UnconfirmedRelease: Hashable, Sendable {
 }
 
 extension UnconfirmedRelease: CustomStringConvertible {
-    /// One line: what happened, and what each node said.
+    /// The message and the node reports, on one line.
     public var description: String { message + " (" + nodes.map(\.description).joined(separator: "; ") + ")" }
 }

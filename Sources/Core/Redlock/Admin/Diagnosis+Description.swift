@@ -6,7 +6,7 @@ extension Assumption: CustomStringConvertible {
 }
 
 extension Diagnosis.Finding: CustomStringConvertible {
-    /// The assumption, what is known of it, how, and what to do.
+    /// The assumption, verdict, reason and remedy, on one line.
     public var description: String {
         "\(assumption): \(verdict.rawValue), \(reason)" + (remedy.map { " -> \($0)" } ?? "")
     }
@@ -26,7 +26,7 @@ extension Diagnosis: CustomStringConvertible {
         return "\(nodes.count(where: \.hasVote)) of \(nodes.count { !$0.isStandby }) votes count, \(quorum) are needed"
     }
 
-    /// How many votes count, the nodes whose votes do not, and what does not hold.
+    /// A summary of the vote count, the nodes without a vote, and the failed checks.
     public var description: String {
         let missing = nodes.filter { !$0.hasVote }.map(\.description)
         let failures = nodes.flatMap { node in

@@ -2,7 +2,7 @@
 
 package import LockCore
 
-/// What the promises of this package rest on, for one node or for the client.
+/// A condition on a node or the client that the lock guarantees depend on.
 @nonexhaustive(warn) public enum Assumption: String, Hashable, Sendable, CaseIterable {
     // Of nodes.
     /// Every node of the list is a server of its own.
@@ -32,9 +32,9 @@ package import LockCore
     case holderStops
     /// A reply belongs to its request.
     case repliesMatch
-    /// A command that was given up is undone if it is carried out later.
+    /// An abandoned command is undone if it executes later.
     case givenUpCommands
-    /// An error is not taken for a promise that nothing was set.
+    /// An error reply is not treated as proof that nothing was written.
     case errorsAreDoubtful
     /// Other clients cannot guess an owner token.
     case unguessableTokens
@@ -62,36 +62,36 @@ package import LockCore
     }
 }
 
-/// Whether the votes of the nodes count, and what that rests on.
+/// A report on which nodes can vote and which assumptions hold.
 public struct Diagnosis: Hashable, Sendable {
     /// The result of checking an assumption.
     public typealias Verdict = CheckVerdict
 
-    /// One assumption and what is known of it.
+    /// The result of checking one assumption.
     public struct Finding: Hashable, Sendable {
         /// The assumption.
         public let assumption: Assumption
-        /// What is known of it.
+        /// The verdict of the check.
         public let verdict: Verdict
-        /// How it is known, or why not.
+        /// The evidence for the verdict.
         public let reason: String
-        /// What to do about it; nil where there is nothing to do.
+        /// The suggested fix, if any.
         public let remedy: String?
     }
 
-    /// One node.
+    /// The diagnosis of one node.
     public struct Node: Hashable, Sendable {
         /// The node's name.
         public let name: String
-        /// What the server calls itself, with its version, as in "Redis 7.0.15"; nil if it is not known.
+        /// The server's product and version, such as "Redis 7.0.15"; nil if unknown.
         public let server: String?
         /// Whether its vote counts now.
         public let hasVote: Bool
-        /// Why its vote does not count.
+        /// The reason why the node has no vote, if any.
         public let reason: String?
-        /// What to do so that the node answers; nil if it does.
+        /// The suggested fix for a node that does not respond; otherwise nil.
         public let remedy: String?
-        /// How much longer the node is in quarantine, if that is why its vote does not count: it counts again by itself.
+        /// The time until the node's quarantine ends and it votes again automatically; nil outside a quarantine.
         public let quarantineRemaining: Duration?
         /// Its assumptions; empty if it cannot be reached.
         public let findings: [Finding]
@@ -106,16 +106,16 @@ public struct Diagnosis: Hashable, Sendable {
     /// Every configured node, in the order of the configuration.
     public let nodes: [Node]
 
-    /// What depends on the client.
+    /// The findings for the client.
     public let client: [Finding]
 
-    /// Q: the votes that are needed.
+    /// The number of votes that a grant needs.
     public let quorum: Int
 
-    /// How many more nodes may fail before nothing is granted: the votes that count now, less Q, and 0 at least.
+    /// The number of further node failures that still leave a quorum.
     public let nodesThatMayFail: Int
 
-    /// 2Q - N - 1: how many nodes may forget their grants unnoticed before two clients may hold one lock.
+    /// The number of nodes that can lose data undetected without allowing two holders: 2Q - N - 1.
     public let nodesThatMayForget: Int
     var hasJointQuorum: Bool = true
 

@@ -4,12 +4,12 @@ internal import Hiredis
 internal import LockCore
 
 extension RedlockClient {
-    /// Looks at every node and says of each assumption whether it holds.
+    /// Checks each assumption on every node, without changing any data.
     ///
-    /// Nothing is changed on the nodes. Whether one takes writes is told by a command that a server refuses as it refuses
-    /// every write, and that changes nothing: to replace a key that is not there.
+    /// To test whether a node accepts writes, it tries to replace a key that does not exist. Nodes that do not respond
+    /// are included in the diagnosis.
     ///
-    /// - Throws: `RedlockError` with `clientShutDown`; `CancellationError`. Nodes that do not answer are part of the diagnosis.
+    /// - Throws: ``RedlockError`` with `clientShutDown`; `CancellationError`.
     public func diagnose() async throws -> Diagnosis {
         var partitions: [Diagnosis] = []
         var engines: [LockEngine] = [engine]

@@ -8,18 +8,15 @@ public import NIOPosix
 public import RedisTransport
 
 extension RedlockClient {
-    /// Enrols a brand-new set of nodes, so that their votes count at once.
+    /// Enrols a new set of nodes, so that they can vote immediately.
     ///
-    /// The caller vouches for what no client can know: that none of the servers has ever granted a lock that may still
-    /// be held, for example before it was restarted without its data. Without this call, the first client that wants a
-    /// lock of the nodes enrols them. They then have no vote until every lock that they may have forgotten has ended: a
-    /// little longer than ``RedlockConfiguration/maximumTTL``.
+    /// Call it only if no server has granted a lock that may still be held, for example before a restart without its
+    /// data; the client cannot verify this. Without this call, the first lock request enrols the nodes, and they are
+    /// quarantined for slightly longer than ``RedlockConfiguration/maximumTTL``. Nodes enrolled that way are refused
+    /// here, and vote automatically after the quarantine.
     ///
-    /// Nodes that a client has enrolled are refused: they may have lost locks that are still held. Their votes count by
-    /// themselves at the end of that time.
-    ///
-    /// - Throws: `RedlockError` with `quorumUnavailable` if a node cannot be reached, and `enrolmentRefused` if one is
-    ///   enrolled already, holds locks, or could not be trusted anyway; then no node was changed.
+    /// - Throws: ``RedlockError`` with `quorumUnavailable` if a node is unreachable, or `enrolmentRefused` if a node is
+    ///   already enrolled, holds locks or cannot be trusted; no node is changed then.
     public static func enrolNewSet(
         endpoints: [RedisEndpoint],
         configuration: RedlockConfiguration = RedlockConfiguration(),
@@ -39,16 +36,14 @@ extension RedlockClient {
         try await enrolNewSet(endpoints: endpoints, configuration: configuration, logger: logger)
     }
 
-    /// Enrols the nodes anew, as the set that a client of this list and configuration expects: for nodes that join or
-    /// are replaced, another number of nodes, other names, or another maximum TTL.
+    /// Enrols the nodes again after a change of members, node names or maximum TTL.
     ///
-    /// Clients with the old list have no quorum from then on, and those with the new one have none until every lock that
-    /// was granted under the old list has ended: a little longer than the larger of the two maximum TTLs. That time is
-    /// returned.
+    /// Clients with the previous list lose their quorum. Clients with the new list have none until all earlier locks
+    /// have expired.
     ///
-    /// - Throws: `RedlockError` with `quorumUnavailable` if a node cannot be reached, and `enrolmentRefused` if one cannot
-    ///   be trusted, or if the new list leaves so many nodes of the old one out that clients which still have the old
-    ///   list could go on without the new one: change at most a minority at a time.
+    /// - Returns: the time without grants, slightly longer than the larger of the two maximum TTLs.
+    /// - Throws: ``RedlockError`` with `quorumUnavailable` if a node is unreachable, or `enrolmentRefused` if a node
+    ///   cannot be trusted or the omitted nodes could still form a quorum. Change at most a minority at a time.
     public static func updateSet(
         endpoints: [RedisEndpoint],
         configuration: RedlockConfiguration = RedlockConfiguration(),
@@ -135,7 +130,7 @@ extension RedlockClient {
         return try outcome.get()
     }
 
-    /// Raises the fence of a resource by hand: every token that is granted from now on is higher than the number.
+    /// Raises a resource's fencing counter, so that every later token is higher than the given one.
     ///
     /// For a store that has seen higher tokens than the nodes remember, for example after all of them were replaced.
     /// Names share their counters, so about one in 4,096 other names gets the higher tokens too.

@@ -9,16 +9,15 @@ extension RedlockClient {
     /// How many locks are read in one step.
     private static let pageSize: Int = 500
 
-    /// The locks that have a holder, sorted by name; the names of locks in place of which a node has something that is none, see
-    /// ``LockStatus/isNotALock``; and those that too few nodes let this client read (``LockStatus/isQuorumReachable``).
+    /// Returns the held locks that match a pattern, sorted by name.
     ///
-    /// It is a picture of the past, and not of one moment: the nodes are read step by step, so that they serve others in
-    /// between, and each lock by itself. A lock that one owner holds all the time is in it.
+    /// The result also includes keys with foreign data (``LockStatus/isNotALock``) and locks that too few nodes
+    /// reported (``LockStatus/isQuorumReachable``). The scan is incremental, not an atomic snapshot, but includes every
+    /// lock that one owner holds throughout.
     ///
-    /// - Parameter pattern: which names; `*` stands for any characters, `?` for one, `[ab]` for one of several, and a
-    ///   backslash before a character for itself, as in Redis.
-    /// - Throws: `RedlockError` with `quorumUnavailable` if too few nodes let their keys be read, which takes the right
-    ///   `+scan`, or too few answered for any of the locks.
+    /// - Parameter pattern: a Redis glob pattern, with `*`, `?`, `[ab]` and backslash escapes; all names by default.
+    /// - Throws: ``RedlockError`` with `quorumUnavailable` if too few nodes allow the scan, which needs `+scan`, or if
+    ///   no lock could be read from a quorum.
     public func locks(matching pattern: String = "*") async throws -> [LockStatus] {
         var locks: [LockStatus] = []
         try await forEachPageOfLocks(matching: pattern) { locks += $0 }

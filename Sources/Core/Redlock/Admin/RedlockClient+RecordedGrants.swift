@@ -4,19 +4,19 @@ internal import Hiredis
 internal import LockCore
 import RedisTransport
 
-/// A grant that was written down, see ``LockOptions/recordedGrants``.
+/// An entry in a lock's history; see ``LockOptions/recordedGrants``.
 ///
-/// It is for people. Times are what the wall clock of the holder showed, since 1970 (Unix time).
+/// Times are Unix times from the holder's wall clock; use them only for display.
 public struct RecordedGrant: Hashable, Sendable {
     /// The token of the grant.
     public let fencingToken: FencingToken
-    /// Who had the lock; `remaining` is nil, and `since` is when the lease began.
+    /// The holder, whose `since` is the start of the lease and whose `remaining` is nil.
     public let holder: LockStatus.Holder
-    /// When the lease ended; nil if its holder has not said so: it has the lock still, or ended without being able to.
+    /// The time at which the lease ended; nil if it is still held or the holder could not record the end.
     public let ended: Duration?
-    /// Why it ended, as the holder told; nil if it did not.
+    /// The end reason that the holder recorded, if any.
     public let ending: String?
-    /// Until when the lock was to stay after that, for its minimum hold; nil if it was not.
+    /// The end of the minimum hold, if it outlasted the lease.
     public let keptUntil: Duration?
     /// How many of the last grants its holder wanted to have on record.
     let recordedGrantCount: Int
@@ -35,13 +35,11 @@ public struct RecordedGrant: Hashable, Sendable {
 }
 
 extension RedlockClient {
-    /// The last grants of a lock, as far as their holders had them written down, in the order of their tokens.
+    /// Returns the recorded grants of a lock, ordered by fencing token.
     ///
-    /// What one node has is enough, so that a grant is here even if most nodes were out of reach when it began or ended. What
-    /// no node was told is not.
+    /// A grant appears if at least one responding node recorded it.
     ///
-    /// - Parameter resource: the name of the lock.
-    /// - Throws: `RedlockError` with `quorumUnavailable` if too few nodes answered.
+    /// - Throws: ``RedlockError`` with `quorumUnavailable` if too few nodes responded.
     public func recordedGrants(of resource: String) async throws -> [RecordedGrant] {
         try ResourceName.validate(resource)
         let engine: LockEngine = try await core.engine(for: .exclusive(ResourceName(resource)))

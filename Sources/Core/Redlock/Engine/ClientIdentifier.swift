@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What other clients know a client by, to hand a lock to it; see `Lease.release(to:)`.
+/// The identifier of a client, used to pass a lock to it with `Lease.release(to:)`.
 ///
-/// It is random, another one for each client, and no secret. Tell it to others by whatever way they share.
+/// It is random, unique to each client and not secret. Share it through any channel.
 public struct ClientIdentifier: Hashable, Sendable, Codable, CustomStringConvertible {
     /// 16 hexadecimal digits.
     public let rawValue: String
@@ -12,7 +12,7 @@ public struct ClientIdentifier: Hashable, Sendable, Codable, CustomStringConvert
         rawValue = String(repeating: "0", count: 16 - digits.count) + digits
     }
 
-    /// The identifier that the text spells; nil if the text is no identifier.
+    /// Parses an identifier, or returns nil unless the text is 16 lowercase hexadecimal digits.
     public init?(_ text: String) {
         guard text.utf8.count == 16, text.utf8.allSatisfy(Self.isDigit) else { return nil }
         rawValue = text
@@ -22,9 +22,7 @@ public struct ClientIdentifier: Hashable, Sendable, Codable, CustomStringConvert
         (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(byte) || (UInt8(ascii: "a")...UInt8(ascii: "f")).contains(byte)
     }
 
-    /// Reads the digits.
-    ///
-    /// - Throws: `DecodingError` for what is no identifier.
+    /// Decodes an identifier from a string, and throws `DecodingError` if it is malformed.
     public init(from decoder: any Decoder) throws {
         let container = try decoder.singleValueContainer()
         guard let identifier = ClientIdentifier(try container.decode(String.self)) else {
@@ -44,6 +42,6 @@ public struct ClientIdentifier: Hashable, Sendable, Codable, CustomStringConvert
 }
 
 extension RedlockClient {
-    /// What other clients know this one by.
+    /// The identifier with which other clients can pass a lock to this client.
     public var identifier: ClientIdentifier { engine.context.identifier }
 }

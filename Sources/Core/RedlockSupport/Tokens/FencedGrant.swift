@@ -1,40 +1,40 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A grant that a store can tell from an earlier one: what was locked, and the fencing token of the grant.
+/// A lock grant with a fencing token, which lets a store reject stale writes.
 ///
-/// An exclusive lease is one, however it was obtained; a shared lease has no token and is none, by its type. A service that
-/// is told the token by another, for example in a header, makes a ``ReceivedGrant`` of it.
+/// Exclusive leases conform; shared leases have no token and do not. A service that receives a token from another, for
+/// example in a header, wraps it in a ``ReceivedGrant``.
 public protocol FencedGrant: Sendable {
-    /// What the token is compared for.
+    /// The resources to which the token applies.
     ///
     /// Where several resources were locked at once, the token is that of each, and a store compares it for all of them.
     var fencedResources: [FencedResource] { get }
 
-    /// The number of the grant.
+    /// The fencing token of the grant.
     var fencingToken: FencingToken { get }
 
-    /// Until when the holder may count on the grant, as far as is known now; nil if that is not known here.
+    /// The instant at which the grant expires unless it is extended; nil if unknown.
     ///
-    /// A store with limits of time lets no transaction go on beyond it.
+    /// A store with time limits lets no transaction run beyond it.
     var endOfValidity: ContinuousClock.Instant? { get }
 }
 
 extension FencedGrant {
-    /// Not known.
+    /// Nil by default, because the expiry is unknown.
     public var endOfValidity: ContinuousClock.Instant? { nil }
 }
 
-/// A grant of another holder, in whose name something is written.
+/// A grant received from another holder, on whose behalf the caller writes.
 public struct ReceivedGrant: FencedGrant, Hashable {
-    /// What the token is compared for.
+    /// The resource to which the token applies.
     public let resource: FencedResource
-    /// The number of the grant.
+    /// The fencing token of the grant.
     public let fencingToken: FencingToken
 
-    /// The resource alone.
+    /// An array that contains only ``resource``.
     public var fencedResources: [FencedResource] { [resource] }
 
-    /// The grant of one resource.
+    /// Creates a grant for one resource.
     public init(_ resource: FencedResource, _ fencingToken: FencingToken) {
         self.resource = resource
         self.fencingToken = fencingToken

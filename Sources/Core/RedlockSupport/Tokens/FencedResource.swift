@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What a fencing token is compared for: a lock by its name, or one slot of those under a name.
+/// The lock or semaphore slot to which a fencing token applies.
 ///
 /// ```swift
 /// let stock = FencedResource("stock/berlin")
@@ -15,13 +15,13 @@ public struct FencedResource: Hashable, Sendable {
     /// The number of the slot, from 0; nil for a lock.
     public let slot: Int?
 
-    /// A lock, or one slot of those under its name.
+    /// Creates a resource for a lock, or for one slot of a semaphore.
     public init(_ name: String, slot: Int? = nil) {
         self.name = name
         self.slot = slot
     }
 
-    /// The text by which a store finds the token: different for different resources.
+    /// The unique key under which a store keeps the resource's token.
     ///
     /// For a lock it is the name; for a slot the number follows, behind a control character, which no name has.
     public var storageKey: String { slot.map { "\(name)\u{1F}\($0)" } ?? name }
@@ -39,7 +39,7 @@ public struct FencedResource: Hashable, Sendable {
 }
 
 extension FencedResource: ExpressibleByStringLiteral {
-    /// A lock of that name.
+    /// Creates a resource for the named lock.
     public init(stringLiteral name: String) {
         self.init(name)
     }

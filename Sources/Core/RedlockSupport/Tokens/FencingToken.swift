@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A number that grows with every grant of a resource to one holder alone: what a store compares to refuse a holder that came too late.
+/// A number that increases with every exclusive grant of a resource, so that a store can reject stale holders.
 ///
 /// The store keeps the highest token that it saw for the resource and refuses a lower one, in the same step as the
 /// write. Then a holder that was paused, and writes after another client was granted the lock, changes nothing.
@@ -18,7 +18,7 @@ public struct FencingToken: Hashable, Sendable, Comparable {
     /// The limit of the counters on the nodes: a resource that has reached the highest token gets none any more.
     package static let highestOnNodes: Int64 = 1 << 53
 
-    /// The token of a number that was kept, for example by a store.
+    /// Creates a token from a stored number.
     public init(rawValue: Int64) {
         self.rawValue = rawValue
     }
@@ -43,7 +43,7 @@ extension FencingToken: Codable {
 }
 
 extension FencingToken: CustomStringConvertible, LosslessStringConvertible {
-    /// The token that was printed; nil for a text that is not a positive number.
+    /// Parses a token, or returns nil if the text is not a positive integer.
     public init?(_ description: String) {
         guard let number = Int64(description), number > 0 else { return nil }
         self.init(rawValue: number)

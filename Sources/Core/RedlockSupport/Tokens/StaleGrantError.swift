@@ -2,12 +2,12 @@
 
 import FoundationSubset
 
-/// A later holder of the resource has written already; nothing was changed.
+/// The error for a write that was rejected because a later holder has already written.
 ///
-/// A holder that gets this has lost the lock, even if nothing else told so: what it knows about the data is old. It ends its
-/// work and, where that is still to be done, begins again under a new lease.
+/// Nothing was changed. The caller has lost the lock, and the data that it read is stale. Stop the work, and restart it
+/// under a new lease if it is still needed.
 public struct StaleGrantError: DescribedError, RetryableError, Hashable {
-    /// What the token was compared for.
+    /// The resource whose token was compared.
     public let resource: FencedResource
     /// The token of the write that was refused.
     public let token: FencingToken
@@ -17,14 +17,14 @@ public struct StaleGrantError: DescribedError, RetryableError, Hashable {
     /// True, because a new grant has a higher token.
     public var isTransient: Bool { true }
 
-    /// An error of a store that keeps tokens.
+    /// Creates an error for a rejected write.
     public init(resource: FencedResource, token: FencingToken, highestToken: FencingToken) {
         self.resource = resource
         self.token = token
         self.highestToken = highestToken
     }
 
-    /// What happened and why.
+    /// A description with the resource and both tokens.
     public var description: String {
         "stale write to \(resource) refused: its fencing token is \(token), and \(highestToken) has written since"
     }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension LockChange: CustomStringConvertible {
-    /// What happened to which lock or node, in one line.
+    /// A one-line description of the change.
     public var description: String {
         switch self {
         case .held(let status): "already held: \(status)"

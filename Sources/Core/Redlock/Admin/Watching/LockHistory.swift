@@ -20,7 +20,7 @@ struct LockPicture: Sendable {
     /// The locks that any node has a key for, and those that were asked for by name.
     enum Locks: Sendable {
         case seen([LockStatus])
-        /// Too few nodes answered.
+        /// Too few nodes responded.
         case unknown([RedlockError.NodeReport])
     }
 

@@ -4,15 +4,12 @@ internal import LockCore
 import RedisTransport
 
 extension RedlockClient {
-    /// What becomes of locks, from look to look.
+    /// Polls the locks that match a pattern, and returns their changes.
     ///
-    /// The nodes are looked at now and then: **what begins and ends between two looks is not seen**, nor are the
-    /// renewals of a lock, nor its hand-overs between the tasks of one client. Names are looked for step by step, as
-    /// `locks(matching:)` does, so that the servers do other things in between; that reads the names of all their keys
-    /// every time, and each lock that is held. A name without wildcards is looked at alone, which costs them next to
-    /// nothing. The pause after a look is at least as long as the look took.
-    ///
-    /// Too few nodes that answer are told once as a change, and the watching goes on.
+    /// **A lock that is acquired and released between two polls is not reported**, nor are renewals or hand-overs
+    /// within a client. With wildcards, each poll scans all keys as `locks(matching:)` does, and reads each held lock;
+    /// an exact name is much cheaper. The delay after a poll is at least as long as the poll took. A lost quorum is
+    /// reported once, and polling continues.
     ///
     /// ```swift
     /// for await change in try redlock.changes(matching: "invoices/*") {
@@ -21,11 +18,11 @@ extension RedlockClient {
     /// ```
     ///
     /// - Parameters:
-    ///   - pattern: which names, as for `locks(matching:)`.
-    ///   - interval: how long from one look to the next; at least 100 ms.
-    /// - Returns: the changes; they end when the task that iterates is cancelled or the client is shut down. Each iteration
-    ///   looks for itself, and only while it is asked for the next change.
-    /// - Throws: `RedlockError` with `invalidArgument` for a pattern or an interval that cannot be used.
+    ///   - pattern: a glob pattern, as for `locks(matching:)`.
+    ///   - interval: the time between polls; at least 100 ms.
+    /// - Returns: a sequence that ends on cancellation or client shutdown. Each iterator polls separately, and only
+    ///   while it awaits the next change.
+    /// - Throws: ``RedlockError`` with `invalidArgument` for an invalid pattern or interval.
     public func changes(
         matching pattern: String = "*",
         every interval: Duration = .seconds(1)
@@ -40,9 +37,9 @@ extension RedlockClient {
     }
 }
 
-/// What becomes of locks from the first call for a change on; see `RedlockClient.changes(matching:every:)`.
+/// An asynchronous sequence of lock changes; see `RedlockClient.changes(matching:every:)`.
 public struct LockChanges: AsyncSequence, Sendable {
-    /// What is iterated over.
+    /// The element type.
     public typealias Element = LockChange
     /// Never fails.
     public typealias Failure = Never
@@ -53,14 +50,14 @@ public struct LockChanges: AsyncSequence, Sendable {
     let pattern: String
     let interval: Duration
 
-    /// Begins with a first look, as soon as a change is asked for.
+    /// Creates an iterator, which starts polling on the first call to `next()`.
     public func makeAsyncIterator() -> Iterator {
         Iterator(client: client, pattern: pattern, interval: interval)
     }
 
     /// Watches the locks and returns their changes.
     public struct Iterator: AsyncIteratorProtocol {
-        /// What is iterated over.
+        /// The element type.
         public typealias Element = LockChange
         /// Never fails.
         public typealias Failure = Never
@@ -81,12 +78,12 @@ public struct LockChanges: AsyncSequence, Sendable {
             history = LockHistory(quorum: 1)
         }
 
-        /// The next change, as soon as a look shows one; nil when the task is cancelled or the client shut down.
+        /// Returns the next change, or nil after cancellation or client shutdown.
         public mutating func next() async -> LockChange? {
             await next(isolation: nil)
         }
 
-        /// The next change, as soon as a look shows one; nil when the task is cancelled or the client shut down.
+        /// Returns the next change, or nil after cancellation or client shutdown.
         public mutating func next(isolation actor: isolated (any Actor)?) async -> LockChange? {
             while untold.isEmpty, !isOver {
                 do {
