@@ -4,7 +4,7 @@
     public import HTTPTypes
     public import Hummingbird
 
-    /// An error of a handler, whose response gets the cache headers of a session route.
+    /// A wrapper that adds the cache headers of a session route to the response of a handler's error.
     public struct UncacheableError: HTTPResponseError {
         /// The error that the handler threw.
         public let underlying: any HTTPResponseError

@@ -10,7 +10,7 @@
 
     /// A context that carries the session of a request from the middleware to the handler.
     public protocol SharedSessionRequestContext: RequestContext {
-        /// The session of the request; nil where no ``SharedSessionMiddleware`` has found it. Handlers use ``session``.
+        /// The storage that ``SharedSessionMiddleware`` sets, or `nil` outside it; handlers use ``session``.
         var sessionOfRequest: Session? { get set }
     }
 
@@ -31,7 +31,7 @@
         }
     }
 
-    /// Gives requests their session, keeps what their handlers have changed in it, and tells browsers their cookie.
+    /// A middleware that loads the session of each request, saves its changes, and sets its cookies.
     ///
     /// ```swift
     /// router.group().add(middleware: SharedSessionMiddleware(sessions, .readOnly))
@@ -40,34 +40,33 @@
     ///     .post("/pay") { request, context in … }
     /// ```
     ///
-    /// The changes are kept when the handler has returned its response, before the head of it is sent: what a handler writes while it
-    /// streams a body comes too late, and throws. If they cannot be kept, the response is replaced:
+    /// Changes are saved when the handler returns, before the response head is sent, so a change from a streaming body
+    /// throws. A `SessionError` replaces the response:
     ///
-    /// | what happened | the answer |
+    /// | Error code | Response |
     /// | --- | --- |
-    /// | the cookie is none that the service gives out | 400 Bad Request, and the browser forgets it |
-    /// | the handler asks who has signed in, and no user has | 401 Unauthorized |
-    /// | a form came from another site, or from a page of another session | 403 Forbidden |
-    /// | another request changed the same, or the visitor has signed in meanwhile | 409 Conflict |
-    /// | the session would be too large | 413 Content Too Large |
-    /// | others have the session alone for too long; the store or the lock nodes fail | 503 Service Unavailable, with `Retry-After` |
-    /// | the store did not answer, and may have kept the changes | 503 without `Retry-After` |
+    /// | `malformedCookie` | 400 Bad Request, which deletes the cookie |
+    /// | `notSignedIn` | 401 Unauthorized |
+    /// | `invalidCSRFToken` | 403 Forbidden |
+    /// | `conflict`, `ended`, `stale` | 409 Conflict |
+    /// | `tooLarge` | 413 Content Too Large |
+    /// | `busy`, `storeUnavailable`, `locksUnavailable`, `newerSchema` | 503 Service Unavailable with `Retry-After` |
+    /// | `outcomeUnknown` | 503 without `Retry-After`; the changes may have been saved |
+    /// | any other | 500 Internal Server Error |
     ///
-    /// While the store fails, no request is treated as that of a new visitor. Responses have `Vary: Cookie`, and
-    /// `Cache-Control: no-store` unless the handler says otherwise; a response that sets a cookie is always private.
+    /// A store outage never turns a user into a new visitor. Responses and HTTP errors get `Vary: Cookie`, and
+    /// `Cache-Control: no-store` unless the handler sets that header. A response that sets a cookie is always private.
     ///
-    /// Nested instances with the same manager share one session, and the innermost decides the access.
+    /// Nested instances with the same manager share one session, which is saved when the outermost returns. The
+    /// innermost decides the access, and its lock is held until that save. A nested `.merge(attempts:)` reruns
+    /// everything inside the outermost.
     public struct SharedSessionMiddleware<Context: SharedSessionRequestContext>: RouterMiddleware {
         private let sessions: SessionManager
         private let access: SessionAccess
         private var convertsAllErrors: Bool = false
         private var wrapsResponseErrors: Bool = true
 
-        /// A middleware for the routes behind it.
-        ///
-        /// - Parameters:
-        ///   - sessions: of the service.
-        ///   - access: what the routes do with their sessions.
+        /// Creates a middleware whose routes use the given access mode, `.merge` by default.
         public init(_ sessions: SessionManager, _ access: SessionAccess = .merge) {
             self.sessions = sessions
             self.access = access
@@ -82,7 +81,7 @@
             return middleware
         }
 
-        /// Rethrows your own `HTTPResponseError` unchanged, as 0.2.0 did, so that outer middleware can catch it by type.
+        /// Rethrows your own `HTTPResponseError` unchanged, so that outer middleware can catch it by type.
         ///
         /// Its response then lacks the cache headers. Of nested instances, the outermost decides.
         public func rethrowingResponseErrors() -> Self {
@@ -91,10 +90,10 @@
             return middleware
         }
 
-        /// Runs the handler with the session.
+        /// Runs the handler with the request's session.
         ///
-        /// - Throws: what the handler throws, but for a `SessionError`, which becomes an `HTTPError`, and another
-        ///   `HTTPResponseError`, which is wrapped in ``UncacheableError``.
+        /// - Throws: `HTTPError` for a `SessionError` or `HTTPError`; by default, ``UncacheableError`` for any other
+        ///   `HTTPResponseError`, and all other errors unchanged.
         public func handle(
             _ request: Request,
             context: Context,

@@ -2,33 +2,40 @@
 
 import Redlock
 
-/// The times and limits of sessions; all servers of a service should agree on them.
+/// The timeouts and limits of sessions, which should be the same on all servers of a service.
 public struct SessionConfiguration: Hashable, Sendable {
-    /// After which time without a request a session ends; 30 minutes by default.
+    /// The time without a request after which a session expires; 30 minutes by default.
     ///
-    /// A request that changes nothing writes down that it was there when a twelfth of the time is over, and not each time.
+    /// It ranges from 1 s to ``absoluteTimeout``. Reads refresh the session in the background after a twelfth of this
+    /// time, so a lower value causes more writes.
     public var idleTimeout: Duration = .seconds(30 * 60)
 
-    /// How long a session lives at most, however much it is used; 12 hours by default, 400 days at most.
+    /// The maximum lifetime of a session, from ``idleTimeout`` to 400 days; 12 hours by default.
     public var absoluteTimeout: Duration = .seconds(12 * 3_600)
 
-    /// How long requests that are under way may go on with the former cookie after a renewal, or read with it after the visitor has
-    /// signed in; 30 s by default.
+    /// The time for which a replaced cookie remains usable; 30 s by default, and must not be negative.
+    ///
+    /// After a renewal it reaches the same session; after a sign-in it only reads the earlier values. A lower value can
+    /// fail requests in flight, and a higher value extends the use of a stolen cookie.
     public var formerCookieGracePeriod: Duration = .seconds(30)
 
-    /// How many sessions a user can have, of which the newest stay; nil for any number, the default.
+    /// The maximum number of sessions per user, at least 1, keeping the newest; unlimited (`nil`) by default.
     public var maximumSessionsPerUser: Int?
 
-    /// How many bytes the values of a session may take as JSON; 64 KiB by default.
+    /// The maximum JSON size of a session's values, above which a save throws `tooLarge`.
+    ///
+    /// The default is 64 KiB, and it must be positive.
     public var maximumValueBytes = 64 * 1024
 
-    /// The cookie that browsers keep.
+    /// The name and attributes of the session cookie; see ``SessionCookie`` for the defaults.
     public var cookie = SessionCookie()
 
-    /// How long the lock of a session outlives a server that died; 5 s by default.
+    /// The TTL of an exclusive request's lock; 5 s by default, and at most the client's maximum TTL.
+    ///
+    /// A higher value tolerates longer lock server outages, but blocks a session for longer after a server dies.
     public var lockTTL: Duration = .seconds(5)
 
-    /// The defaults.
+    /// Creates a configuration with the default values.
     public init() {}
 
     /// Creates settings in which each omitted argument keeps its default.

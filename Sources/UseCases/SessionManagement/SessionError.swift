@@ -4,9 +4,10 @@ package import FencedStorage
 import FoundationSubset
 public import RedlockSupport
 
-/// Why a request could not use its session, or not change it.
+/// An error from reading or changing a session.
 ///
-/// Nothing of the request's changes is kept then, but for what `close()` has kept before, and unless the code is `outcomeUnknown`.
+/// The request's changes are not saved, except for a sign-out or an earlier `close()`. After `outcomeUnknown`, they may
+/// have been saved.
 public struct SessionError: CodedError, Hashable {
     /// The kinds of errors; more may come.
     public struct Code: ErrorCode, CustomStringConvertible {
@@ -15,41 +16,39 @@ public struct SessionError: CodedError, Hashable {
 
         private init(_ name: String) { description = name }
 
-        /// The session is over.
-        ///
-        /// ``SessionError/endReason`` tells why. A browser with its new cookie may try again.
+        /// The session has ended; see ``SessionError/endReason``, and retry with the browser's new cookie.
         public static let ended = Code("ended")
-        /// Another request has changed the same values meanwhile; the request may succeed when it is made again.
+        /// A concurrent request changed the same value; retry the request, or give the key a ``MergeRule``.
         public static let conflict = Code("conflict")
-        /// Others have the session alone for longer than the request may wait.
+        /// The wait for exclusive access timed out, or too many requests are waiting; retry later.
         public static let busy = Code("busy")
-        /// The request had the session alone, and has no more: another request has come after it.
+        /// The request lost its session lock, or the lock expires too soon; retry the request.
         public static let stale = Code("stale")
-        /// The values would take more room than they may.
+        /// The values exceed ``SessionConfiguration/maximumValueBytes``; store less, or raise the limit.
         public static let tooLarge = Code("tooLarge")
-        /// What was kept under a key is not of the type that the key has now.
+        /// A stored value does not match its key's type; add a migration or a fallback to the ``SessionKey``.
         public static let unreadable = Code("unreadable")
-        /// The cookie is none that this package gives out.
+        /// The cookie is invalid or duplicated; send ``SessionManager/setCookieHeaders(removingMalformedIn:)``.
         public static let malformedCookie = Code("malformedCookie")
-        /// The route is for users who are signed in.
+        /// The route requires a user; ask the visitor to sign in.
         public static let notSignedIn = Code("notSignedIn")
-        /// The request does not bring the token of its session, so that another site may have sent it.
+        /// The CSRF token is missing or wrong, so the request may be forged; reject it, and have the page reloaded.
         public static let invalidCSRFToken = Code("invalidCSRFToken")
-        /// The store cannot be used; nothing was changed.
+        /// The store is unavailable and nothing was changed; retry later.
         public static let storeUnavailable = Code("storeUnavailable")
         /// The store rejected the request, and a retry cannot help: a constraint, an encoding, a privilege or a full disk.
         public static let storeRejected: Code = Code("storeRejected")
-        /// A newer version of this package has written what was to be read: update this program.
+        /// A newer version of this package wrote the data; upgrade this program.
         public static let newerSchema = Code("newerSchema")
-        /// Too few lock nodes can be used for a request that needs its session alone.
+        /// The lock servers are unavailable for an exclusive request; retry later.
         public static let locksUnavailable = Code("locksUnavailable")
-        /// The store did not answer, and may have kept the changes: look before the request is made again.
+        /// The store did not respond and may have saved the changes; retry only if that is safe.
         public static let outcomeUnknown = Code("outcomeUnknown")
-        /// The access that the route declares does not allow it.
+        /// The route's access mode does not allow the change; declare a different ``SessionAccess``.
         public static let notAllowed = Code("notAllowed")
-        /// The changes of the request were kept already.
+        /// The changes were already saved; make all changes before closing the session or returning the response.
         public static let closed = Code("closed")
-        /// An argument or a setting cannot be used.
+        /// An argument or setting is invalid; correct it as the message says.
         public static let invalidArgument = Code("invalidArgument")
     }
 
@@ -61,11 +60,11 @@ public struct SessionError: CodedError, Hashable {
         [.storeUnavailable, .outcomeUnknown, .locksUnavailable, .busy, .conflict, .stale].contains(code)
     }
 
-    /// What happened, and what to do.
+    /// A description of the problem and its remedy.
     ///
     /// It may name values, routes and servers: it is for operators, not for visitors.
     public let message: String
-    /// Why the session is over, where the error is about that.
+    /// The reason why the session ended, if that caused the error.
     public let endReason: SessionEndReason?
 
     package init(_ code: Code, _ message: String, endReason: SessionEndReason? = nil) {
@@ -76,21 +75,21 @@ public struct SessionError: CodedError, Hashable {
 }
 
 extension SessionError {
-    /// What happened, and what to do.
+    /// The error's message.
     public var description: String { message }
 }
 
-/// Why a session is over.
+/// The reason why a session ended.
 @nonexhaustive public enum SessionEndReason: String, Hashable, Sendable, Codable {
-    /// It was not used for too long, or it reached its longest life.
+    /// The idle or absolute timeout elapsed.
     case expired
     /// Its user signed out.
     case signedOut
     /// Its user signed out everywhere, or an operator ended all sessions of the user.
     case signedOutEverywhere
-    /// The visitor has signed in, which gave the browser another cookie. A page that was loaded before has the old one.
+    /// A sign-in replaced the cookie, and the request still carries the previous cookie.
     case replacedBySignIn
-    /// The user has ended it from another device, an operator has, or the user has signed in on too many others.
+    /// The user or an operator ended the session remotely, or the user exceeded the session limit.
     case terminated
 }
 

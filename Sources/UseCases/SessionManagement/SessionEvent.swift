@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Something that requests of one server did to their sessions.
+/// A session event on one server.
 @nonexhaustive public enum SessionEvent: Hashable, Sendable {
     /// A user has signed in; the identifier is that of the new session.
     case signedIn(user: String, device: String?, SessionStatus.ID)
@@ -8,12 +8,12 @@
     case signedOut(user: String, SessionStatus.ID)
     /// A user has signed out on all other devices.
     case signedOutEverywhere(user: String)
-    /// A request could not use its session, or nothing of its changes was kept, unless the code is `outcomeUnknown`.
+    /// A request failed with a session error.
     case requestFailed(route: String, SessionError)
 }
 
 extension SessionEvent: CustomStringConvertible {
-    /// What happened, in one line.
+    /// A one-line description of the event.
     public var description: String {
         switch self {
         case .signedIn(let user, let device, let id):

@@ -6,16 +6,16 @@ import Synchronization
 import Tracing
 
 extension SessionManager {
-    /// Runs the handler of a request with its session, and keeps what it has changed.
+    /// Runs a request handler with its session, and saves the changes atomically.
     ///
     /// - Parameters:
-    ///   - cookieHeaders: the values of the headers `Cookie` of the request.
-    ///   - access: what the handler does with the session.
-    ///   - route: what operators know the handler by, in errors, logs and metrics: one of a few texts.
-    ///   - isolation: the actor that the caller runs on.
-    ///   - handler: the work. Its changes are kept when it returns, and only a sign-out if it throws.
-    /// - Returns: what the handler returned, once its changes are kept.
-    /// - Throws: ``SessionError``, and what the handler throws.
+    ///   - cookieHeaders: The values of the request's `Cookie` headers.
+    ///   - access: The access mode of the handler.
+    ///   - route: A low-cardinality label for errors, logs and metrics.
+    ///   - isolation: The actor that the caller runs on.
+    ///   - handler: The request handler. If it throws, its changes are discarded, except for a sign-out.
+    /// - Returns: The handler's result and the `Set-Cookie` values to send, once the changes are saved.
+    /// - Throws: ``SessionError``, or the handler's error.
     public func withSession<Value>(
         cookieHeaders: [String],
         access: SessionAccess = .merge,

@@ -5,7 +5,7 @@ public import Logging
 public import Redlock
 import Synchronization
 
-/// Gives the requests of a service their sessions, on any number of servers.
+/// A provider of sessions to the requests of a service, across any number of servers.
 ///
 /// ```swift
 /// let sessions = try SessionManager(store: store, redlock: redlock)
@@ -14,10 +14,10 @@ import Synchronization
 /// }
 /// ```
 ///
-/// The store refuses a change if the session is no longer as it was read; then the change is merged with what others have left. The lock
-/// orders requests that need their session alone, and the store compares their fencing tokens.
+/// Saves use optimistic concurrency, and merge concurrent changes by the rule of each key. Exclusive requests are
+/// ordered by a lock, whose fencing token the store checks.
 public final class SessionManager: Sendable {
-    /// Where the sessions are, also for looking at them.
+    /// The store that holds the sessions.
     public let store: SessionStore
 
     let configuration: SessionConfiguration
@@ -29,14 +29,14 @@ public final class SessionManager: Sendable {
     let retries: RetryQueue = RetryQueue()
     let eventHub = EventHub<SessionEvent>()
 
-    /// Sessions of one service.
+    /// Creates a session manager.
     ///
     /// - Parameters:
-    ///   - store: where they are kept: the same for all servers, and for no other service.
-    ///   - redlock: for routes that need their sessions alone; the others work without it, and while its nodes fail.
-    ///   - configuration: times and limits.
-    ///   - logger: takes what operators should know.
-    /// - Throws: ``SessionError`` with `invalidArgument`.
+    ///   - store: The store shared by all servers of this service, and by no other service.
+    ///   - redlock: The lock client, which only exclusive routes need.
+    ///   - configuration: The timeouts and limits.
+    ///   - logger: The logger for operational messages; nothing is logged by default.
+    /// - Throws: ``SessionError`` with `invalidArgument` for an invalid configuration.
     public init(
         store: SessionStore,
         redlock: RedlockClient? = nil,
@@ -54,24 +54,23 @@ public final class SessionManager: Sendable {
         cleanup = PeriodicCleanup(of: "ended sessions", every: .seconds(600), runtime, self.logger)
     }
 
-    /// What requests of this server do to their sessions, from the moment at which the iteration begins.
+    /// The session events of this server, from the start of an iteration.
     public var events: EventSequence<SessionEvent> { EventSequence(eventHub) }
 
-    /// The values of headers `Set-Cookie` that have a browser forget malformed cookies.
-    ///
-    /// - Parameter cookieHeaders: the values of the headers `Cookie` of its request.
+    /// Returns the `Set-Cookie` values that delete the malformed session cookies in a request's `Cookie` headers.
     public func setCookieHeaders(removingMalformedIn cookieHeaders: [String]) -> [String] {
         let cookie = configuration.cookie
         return [true, false].filter { cookie.isMalformed(ofUser: $0, in: cookieHeaders) }
             .map { cookie.headerForRemoval(ofUser: $0) }
     }
 
-    /// Signs a user out on all devices, also where a sign-in is under way at this moment.
+    /// Signs a user out on all other devices, including concurrent sign-ins.
     ///
     /// - Parameters:
-    ///   - user: as given to ``Session/signIn(as:device:)``.
-    ///   - session: the session of the request that asks for it, which goes on; also if it signs the user in.
-    /// - Throws: ``SessionError``, with `ended` if another device has signed this one out meanwhile; with `outcomeUnknown`, do it again.
+    ///   - user: The identifier passed to ``Session/signIn(as:device:)``.
+    ///   - session: The session to keep, even if this request signs it in.
+    /// - Throws: ``SessionError``, with `ended` if another device signed this session out; retry after
+    ///   `outcomeUnknown`.
     public func signOutEverywhere(_ user: String, except session: Session) async throws {
         let identifier = GeneratedIdentifiers.changeIdentifier(random: runtime.randomBits)
         let exception = session.state.withLock { state in
@@ -87,10 +86,10 @@ public final class SessionManager: Sendable {
     }
 }
 
-/// What came of a request, and what its browser is to be told.
+/// The result of a request handler, with the cookies to send.
 public struct SessionResult<Value> {
-    /// What the handler returned.
+    /// The value that the handler returned.
     public let value: Value
-    /// The values of headers `Set-Cookie`; empty if the browser has the right cookies.
+    /// The `Set-Cookie` header values to send; empty if the browser's cookies are current.
     public let setCookieHeaders: [String]
 }

@@ -5,13 +5,13 @@ public import FoundationSubset
 public import Redlock
 import Synchronization
 
-/// Why a run is to stop.
+/// The reason why a run is cancelled.
 @nonexhaustive public enum CancellationReason: String, Hashable, Sendable {
-    /// It has taken longer than it may.
+    /// The run exceeded its time limit.
     case timeLimit
-    /// A newer occurrence is due, and the rule of the task has that take its place.
+    /// A newer occurrence is due, and the task uses ``WhileRunning/cancelOther(grace:)``.
     case newerOccurrence
-    /// Its worker is to end.
+    /// The worker is shutting down.
     case shutdown
     /// The lock could not be renewed, or was taken away: another worker may run the task soon.
     case lockLost
@@ -37,9 +37,9 @@ final class RunCancellation: Sendable {
     func tell(_ reason: CancellationReason) { told.withLock { $0 = $0 ?? reason } }
 }
 
-/// One attempt to run an occurrence, as the body of its task is given it.
+/// One attempt to run an occurrence, passed to the body of a task.
 ///
-/// It is a grant: stores that compare its token refuse what a worker writes that was paused, while another one has taken over.
+/// A run is a fenced grant: a store that checks its token rejects writes from a stalled worker after a takeover.
 ///
 /// ```swift
 /// try await database.write(under: run) { transaction in
@@ -50,55 +50,52 @@ final class RunCancellation: Sendable {
 public struct Run: FencedGrant {
     /// The name of the task.
     public let task: String
-    /// What is run.
+    /// The occurrence being run.
     public let occurrence: Occurrence
     /// The number of the attempt, from 1; each has a higher fencing token than those before.
     public let attempt: Int
-    /// Whether the worker of the attempt before was gone before it told the end: its work may be done, in part or as a whole.
+    /// Whether the previous attempt was lost with its worker, so that its work may be partly or fully done.
     public let isRecovery: Bool
-    /// What the last run that succeeded was scheduled for; nil if there was none.
-    ///
-    /// Backfills do not count.
+    /// The scheduled time of the last successful run, excluding backfills, or `nil` if there was none.
     public let previousSuccess: Date?
-    /// Which of the places it has in which occurrences run at the same time, from 0; nil if the task runs one at a time.
+    /// The zero-based concurrency slot of this run, or `nil` if the task runs one occurrence at a time.
     public let slot: Int?
 
     let cancellation: RunCancellation
     let lease: Lease<Fenced>
     let completion: RunCompletion
 
-    /// The number of the grant.
+    /// The fencing token of this attempt.
     public var fencingToken: FencingToken { lease.fencingToken }
 
     /// The lock of the task.
     public var fencedResources: [FencedResource] { lease.fencedResources }
 
-    /// Why this run is to stop; nil while it may go on.
+    /// The reason why this run is cancelled, or `nil` if it may continue.
     ///
-    /// Ask it in the task of the run, once `Task.isCancelled` is true or an error tells of it: to keep half of the work, for example, if
-    /// another worker is to go on with it.
+    /// Read it from the run's own task, once `Task.isCancelled` is true or a cancellation error is thrown.
     public var cancellationReason: CancellationReason? { cancellation.reason }
 
-    /// Until when no other worker can run the task, as far as is proved now; every renewal of the lock moves it.
+    /// The instant until which no other worker can run the task; each lock renewal extends it.
     public var endOfValidity: ContinuousClock.Instant? { lease.validUntil }
 
-    /// Throws unless a step of the given length fits into what is proved of the lock.
+    /// Checks that the lock remains valid for at least the given duration.
     ///
-    /// It says nothing of a step that takes longer than it was thought to: only a store that compares the token does.
+    /// Require at most 3 s with the default TTL of 5 s, because a healthy lease can have only about 3.3 s left. Only a
+    /// store that checks the fencing token protects against a step that takes longer than expected.
     ///
     /// - Throws: `RedlockError` with `leaseEnds`.
     public func requireValid(for duration: Duration = .zero) throws(RedlockError) {
         try lease.requireValid(for: duration)
     }
 
-    /// Records the success of the run in a transaction of the database that has the ledger, so that the effect and the record
-    /// are kept together or not at all.
+    /// Records the run's success in a transaction of the ledger's database, atomically with the run's effects.
     ///
-    /// Where the ledger is in the database that the work changes, this makes the work happen exactly once. Call it as the last
-    /// step: until the end of the transaction, no other run of the task can begin or end.
+    /// Those effects then happen exactly once. Call this last: no other run of the task can start or end until the
+    /// transaction ends.
     ///
-    /// - Throws: ``ScheduleError`` with `runIsOver` if another worker has taken over, and with `otherDatabase` if the ledger is not
-    ///   in a database with SQL; `StorageError`. The transaction is undone with the error, as long as its body does not catch it.
+    /// - Throws: ``ScheduleError`` with `runIsOver` if another worker has taken over, or `otherDatabase` if the ledger
+    ///   is not in this database; `StorageError`. Let the error propagate so that the transaction rolls back.
     public func complete(in transaction: any SQLTransaction) throws {
         try completion.complete(in: transaction)
     }

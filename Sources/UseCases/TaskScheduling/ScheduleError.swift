@@ -3,7 +3,7 @@
 import FoundationSubset
 public import RedlockSupport
 
-/// Why a schedule, a task or a ledger cannot be used.
+/// An error from a schedule, a task, a scheduler or a ledger.
 public struct ScheduleError: CodedError, Hashable {
     /// The kinds of errors; more may come.
     public struct Code: ErrorCode, CustomStringConvertible {
@@ -12,27 +12,27 @@ public struct ScheduleError: CodedError, Hashable {
 
         private init(_ name: String) { description = name }
 
-        /// The dialect does not allow the text of the expression.
+        /// The cron expression is invalid in its dialect; correct it as the message says, or change the dialect.
         public static let invalidExpression = Code("invalidExpression")
-        /// The expression is well formed and never matches, such as one for 30 February.
+        /// The expression is well formed but never matches, such as on 30 February; correct the date.
         public static let impossibleDate = Code("impossibleDate")
-        /// The time zone database of this machine has no such region, or its file cannot be read.
+        /// The time zone is missing or unreadable; correct its name, install `tzdata`, or set `TZDIR`.
         public static let unknownTimeZone = Code("unknownTimeZone")
-        /// The parts of the schedule do not fit together.
+        /// An interval, date or jitter is out of range for the schedule; correct it as the message says.
         public static let invalidSchedule = Code("invalidSchedule")
-        /// A name, a key, a time or a rule cannot be used.
+        /// A name, key, duration or policy is invalid; correct it as the message says.
         public static let invalidArgument = Code("invalidArgument")
-        /// The scheduler has a task of that name already.
+        /// The scheduler already has a task with this name; choose another name.
         public static let nameTaken = Code("nameTaken")
-        /// The ledger knows no task of that name.
+        /// The ledger has no such task; check the names of the task and the scheduler.
         public static let unknownTask = Code("unknownTask")
-        /// The scheduler runs already; it does so once at a time.
+        /// The scheduler is already running; call ``TaskScheduler/run()`` only once at a time.
         public static let runsAlready = Code("runsAlready")
-        /// The ledger has the end of the run already, or another worker has taken it over.
+        /// The run has already ended or was taken over by another worker; let the transaction roll back.
         public static let runIsOver = Code("runIsOver")
-        /// The ledger is in no database with SQL.
+        /// ``Run/complete(in:)`` found no ledger in the transaction's database; use one SQL database for both.
         public static let otherDatabase = Code("otherDatabase")
-        /// A newer version of this package wrote what the ledger has of a task.
+        /// A newer version of this package wrote the task's record; upgrade this program.
         ///
         /// Other tasks go on. If it made the tables, opening the ledger throws `StorageError` with the same code.
         public static let newerSchema = Code("newerSchema")
@@ -41,13 +41,13 @@ public struct ScheduleError: CodedError, Hashable {
     /// The kind of error.
     public let code: Code
 
-    /// Whether a retry can help.
+    /// Whether a retry can help, which is never the case.
     public var isTransient: Bool { false }
 
-    /// What is wrong, and what to write instead.
+    /// A description of the problem and its correction.
     public let message: String
 
-    /// Where in the expression the mistake begins, in characters from 1; nil if it is not in one place.
+    /// The one-based character position of the error in the expression, or `nil` if it has no single position.
     public let column: Int?
 
     init(_ code: Code, _ message: String, column: Int? = nil) {

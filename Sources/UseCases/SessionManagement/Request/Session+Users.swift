@@ -7,7 +7,7 @@ extension Session {
     /// ``SessionStatus/id`` of the session, as it was when the request began; nil for a visitor without a session.
     public var id: SessionStatus.ID? { state.withLock { $0.found?.snapshot.digest.text } }
 
-    /// Who has signed in; nil for a visitor who has not.
+    /// The signed-in user, or `nil` for an anonymous visitor.
     public var user: String? {
         state.withLock { state in
             if case .signIn(let user, _) = state.changes.transition { return user }
@@ -16,9 +16,9 @@ extension Session {
         }
     }
 
-    /// Who has signed in.
+    /// Returns the signed-in user.
     ///
-    /// - Throws: ``SessionError`` with `notSignedIn`, which tells why a former session is over.
+    /// - Throws: ``SessionError`` with `notSignedIn`, and with an end reason if a previous session has ended.
     public func requireUser() throws(SessionError) -> String {
         if let user { return user }
         let reason = endReason
@@ -26,16 +26,15 @@ extension Session {
         throw SessionError(.notSignedIn, "sign in first" + end, endReason: reason)
     }
 
-    /// Has the visitor be signed in as a user from the end of this request.
+    /// Signs a user in, and issues a new cookie to prevent session fixation.
     ///
-    /// The browser gets a new cookie. The former one never leads to the user: it may have been planted by another site, or stolen. It
-    /// reads what was there before for a moment, and changes nothing any more. The values stay; but if another user was signed in, the
-    /// session has only what the handler sets after this.
+    /// The previous cookie can read the earlier values during ``SessionConfiguration/formerCookieGracePeriod``, but
+    /// never identifies the user. Values carry over, unless a different user was signed in.
     ///
     /// - Parameters:
-    ///   - user: the name or number of the user, 1 to 512 bytes without control characters.
-    ///   - device: what the user knows this session by in a list, such as the name of the browser; 200 characters of it are kept.
-    /// - Throws: ``SessionError``, as ``set(_:to:)``.
+    ///   - user: The user's identifier, 1 to 512 bytes without control characters.
+    ///   - device: A label for session lists, such as the browser's name, truncated to 200 characters.
+    /// - Throws: ``SessionError`` with `invalidArgument` for an invalid user, or as ``set(_:to:)``.
     public func signIn(as user: String, device: String? = nil) throws(SessionError) {
         guard (1...512).contains(user.utf8.count) else {
             throw SessionError(.invalidArgument, "the name of a user must have 1 to 512 bytes, not \(user.utf8.count)")
@@ -51,9 +50,10 @@ extension Session {
         }
     }
 
-    /// Ends the session with this request, whatever others do with it at the same moment.
+    /// Ends the session, regardless of concurrent requests.
     ///
-    /// The sign-out is saved even if the handler throws. What the handler sets after it is for the visitor who goes on.
+    /// The sign-out is saved even if the handler throws. Values set afterwards belong to a new anonymous session. The
+    /// previous cookie reports the sign-out for ten minutes.
     ///
     /// - Throws: ``SessionError``, as ``set(_:to:)``.
     public func signOut() throws(SessionError) {
@@ -63,11 +63,10 @@ extension Session {
         }
     }
 
-    /// Gives the browser a new cookie for the same session.
+    /// Issues a new cookie for the same session.
     ///
-    /// Requests that are under way with the former cookie go on in the session, and so does whatever else has that cookie. After a
-    /// change of the password, call ``signIn(as:device:)`` again, which shuts all others out. Of requests that renew at the same
-    /// moment, one does it, and the browser gets that cookie from all of them.
+    /// The previous cookie reaches the session during ``SessionConfiguration/formerCookieGracePeriod``, so after a
+    /// password change call ``signIn(as:device:)`` instead. Concurrent renewals all return the same cookie.
     ///
     /// - Throws: ``SessionError``, as ``set(_:to:)``.
     public func renew() throws(SessionError) {
@@ -79,11 +78,11 @@ extension Session {
 
     // MARK: Forgery
 
-    /// What forms of this session send back, so that no other site can send them in the name of the user.
+    /// The token to include in each form as protection against cross-site request forgery.
     ///
-    /// It stays until the user signs in or out.
+    /// It changes at sign-in and sign-out. Reading it may start a session, so a page for visitors needs write access.
     ///
-    /// - Throws: ``SessionError`` with `notAllowed` if the visitor has no session, and the route must not begin one.
+    /// - Throws: ``SessionError`` with `notAllowed` if there is no session and the route is read-only.
     public var csrfToken: String {
         get throws(SessionError) {
             let kept = state.withLock { state -> String? in
@@ -96,10 +95,9 @@ extension Session {
         }
     }
 
-    /// Refuses a request that does not bring the token of its session.
+    /// Verifies the CSRF token that a form submitted; call it in every form handler, including the sign-in.
     ///
-    /// - Parameter token: what the form sent back; nil if it sent none.
-    /// - Throws: ``SessionError`` with `invalidCSRFToken`.
+    /// - Throws: ``SessionError`` with `invalidCSRFToken` if the token is `nil` or does not match.
     public func requireCSRFToken(_ token: String?) throws(SessionError) {
         let expected = state.withLock { $0.found?.snapshot.record?.csrfToken }
         // All bytes are looked at, so that the time tells nothing of where they differ.

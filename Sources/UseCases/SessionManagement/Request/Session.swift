@@ -3,10 +3,9 @@
 import Redlock
 import Synchronization
 
-/// The session of one request: its values, and who has signed in.
+/// The session of one request, with its values and signed-in user.
 ///
-/// What the handler changes is kept when it has returned, all in one step, or nothing of it: if the handler throws, only a
-/// sign-out is kept. So a request that was answered has its changes in, and a request that failed can be made again.
+/// Changes are saved atomically when the handler returns. If it throws, they are discarded, except for a sign-out.
 ///
 /// ```swift
 /// try session.update(.cart) { $0.append(item) }
@@ -72,9 +71,9 @@ public final class Session: Sendable {
 
     // MARK: Values
 
-    /// The value of a key, with the changes of this request.
+    /// The value of a key, including this request's changes.
     ///
-    /// - Throws: ``SessionError`` with `unreadable` if what was kept is not of the type that the key has now.
+    /// - Throws: ``SessionError`` with `unreadable` if the stored value does not match the key's type.
     public subscript<Value>(_ key: SessionKey<Value>) -> Value {
         get throws(SessionError) {
             try key.value(of: state.withLock { $0.text(of: key.name) }, logger: manager.logger)
@@ -83,19 +82,17 @@ public final class Session: Sendable {
 
     /// Sets the value of a key.
     ///
-    /// - Throws: ``SessionError`` with `notAllowed` if the route only reads, or the key may be changed only by a request that has the
-    ///   session alone; `ended` if the visitor has signed in meanwhile, so that this is the former cookie; `closed` after ``close()``.
+    /// - Throws: ``SessionError`` with `notAllowed` on a read-only route, or for an exclusive key without exclusive
+    ///   access; `ended` if a sign-in has replaced the cookie; `closed` after ``close()``.
     public func set<Value>(_ key: SessionKey<Value>, to value: Value) throws(SessionError) {
         try change { state throws(SessionError) in try state.set(key, to: value) }
     }
 
-    /// Changes the value of a key.
+    /// Modifies the value of a key in place, and returns the result of the closure.
     ///
-    /// - Parameters:
-    ///   - key: which value.
-    ///   - body: is given the value. It runs again if another task of the handler changes the same value meanwhile.
-    /// - Returns: what the body returned.
-    /// - Throws: as ``set(_:to:)`` and the subscript; what the body throws.
+    /// The closure runs again if another task of the same handler changes the value concurrently.
+    ///
+    /// - Throws: The errors of ``set(_:to:)`` and the subscript, or the closure's error.
     @discardableResult
     public func update<Value, Result>(
         _ key: SessionKey<Value>,
@@ -115,7 +112,7 @@ public final class Session: Sendable {
         }
     }
 
-    /// The value of a key, which is the default from then on: for messages that are shown once.
+    /// Returns the value of a key and resets it to the default, as for a flash message.
     ///
     /// - Throws: as ``set(_:to:)`` and the subscript.
     public func take<Value>(_ key: SessionKey<Value>) throws(SessionError) -> Value {
@@ -126,20 +123,20 @@ public final class Session: Sendable {
 
     // MARK: Time
 
-    /// Throws unless a step of the given length fits into the time for which the request surely has the session alone.
+    /// Checks that the session lock remains valid for at least the given duration.
     ///
-    /// It says nothing of routes that do not have it alone.
+    /// Keep the duration well below ``SessionConfiguration/lockTTL``. Without a lock, this checks nothing.
     ///
     /// - Throws: ``SessionError`` with `stale`.
     public func requireValid(for duration: Duration = .zero) throws(SessionError) {
         do { try lease?.requireValid(for: duration) } catch { throw SessionError(.stale, "\(error)") }
     }
 
-    /// Keeps the changes now, and lets the next request have the session, while the handler goes on.
+    /// Saves the changes and releases the session lock before the handler returns.
     ///
-    /// The browser hears of a new cookie only if the handler returns: after a sign-in, do nothing behind this that may throw.
+    /// A new cookie reaches the browser only if the handler returns, so after a sign-in, do not throw after this call.
     ///
-    /// - Throws: ``SessionError``, of which `outcomeUnknown` says that the changes may have been kept.
+    /// - Throws: ``SessionError``; after `outcomeUnknown`, the changes may have been saved.
     public func close() async throws {
         _ = try await manager.save(self)
         await lease?.release()
@@ -162,7 +159,7 @@ public final class Session: Sendable {
         }
     }
 
-    /// Why the session has ended that the browser has a cookie of; nil if it has not, or there is no cookie.
+    /// The reason why the session of the request's cookie ended, or `nil` if it is live or there is no cookie.
     public var endReason: SessionEndReason? {
         formerEndReason ?? state.withLock { $0.found?.snapshot.endReason }
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What a route does with the session of its requests.
+/// The way in which a route accesses its session.
 public struct SessionAccess: Hashable, Sendable {
     enum Kind: Hashable {
         case readOnly
@@ -10,26 +10,29 @@ public struct SessionAccess: Hashable, Sendable {
 
     let kind: Kind
 
-    /// It reads: nothing is locked or waited for.
+    /// Read-only access, which never locks or waits; a change throws `notAllowed`.
     public static let readOnly = SessionAccess(kind: .readOnly)
 
-    /// It changes values, which are merged with the changes of other requests by the rules of their keys.
+    /// Read-write access that merges concurrent changes by the rules of their keys.
     ///
     /// Nothing is locked or waited for. If a rule allows no merging, the request fails with `conflict`.
     public static let merge = SessionAccess(kind: .merge(attempts: 1))
 
-    /// The same for work that can be done again: after a conflict, the handler runs once more, with what the other request left.
+    /// Returns merging access that reruns the handler after a conflict, so the handler must be safe to repeat.
     ///
-    /// - Parameter attempts: how often it runs at most.
+    /// - Parameter attempts: The maximum number of runs; values below 1 count as 1.
     public static func merge(attempts: Int) -> SessionAccess {
         SessionAccess(kind: .merge(attempts: max(1, attempts)))
     }
 
-    /// It has the session alone among all routes with this access, on all servers, in the order in which requests came.
+    /// Returns access that runs one exclusive request per session at a time, in arrival order across all servers.
+    ///
+    /// It needs a lock client, and excludes neither other access modes nor visitors without a session. Avoid
+    /// ``MergeRule/conflict`` keys, which can fail the request after its side effects.
     ///
     /// - Parameters:
-    ///   - wait: how long a request waits for its turn; then it fails with `busy`.
-    ///   - waiters: how many requests of one session may wait on one server; more fail at once.
+    ///   - wait: The maximum wait for the lock before failing with `busy`; 5 s by default.
+    ///   - waiters: The maximum number of waiting requests per session and server; 8 by default. More fail with `busy`.
     public static func exclusive(wait: Duration = .seconds(5), waiters: Int = 8) -> SessionAccess {
         SessionAccess(kind: .exclusive(wait: max(.zero, wait), waiters: max(0, waiters)))
     }

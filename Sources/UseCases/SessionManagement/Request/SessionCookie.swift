@@ -2,42 +2,37 @@
 
 import Redlock
 
-/// How browsers keep the secret of a session (https://www.rfc-editor.org/rfc/rfc6265).
+/// The name and attributes of the session cookie (https://www.rfc-editor.org/rfc/rfc6265).
 ///
-/// Users who are signed in have a cookie of their own, and visitors another one. So an answer that comes late, and begins a session for
-/// a visitor, leaves alone that of a user who has signed in meanwhile.
+/// Users and anonymous visitors have separate cookies, so a late anonymous response cannot overwrite a sign-in.
 public struct SessionCookie: Hashable, Sendable {
-    /// When browsers send the cookie with requests that come from other sites.
+    /// The values of the `SameSite` attribute, which controls cross-site requests.
     @nonexhaustive public enum SameSite: String, Hashable, Sendable {
-        /// Only when the user follows a link.
+        /// The cookie is sent cross-site only when the user follows a link.
         case lax = "Lax"
-        /// Never.
+        /// The cookie is never sent cross-site.
         case strict = "Strict"
-        /// Always: for services that others show in a frame, or that send users back by a form, as some sign-ins do.
+        /// The cookie is always sent, as frames and form-based sign-in redirects need; it must be secure.
         ///
         /// Each route that changes something must then call ``Session/requireCSRFToken(_:)``.
         case none = "None"
     }
 
-    /// The name of the cookie of users; `__Host-session` by default.
+    /// The name of the user cookie; `__Host-session` by default.
     ///
-    /// The cookie of visitors has `-visitor` behind it.
-    ///
-    /// Browsers accept `__Host-` only from the host itself, over HTTPS, for all of its paths: no other host of the domain can plant
-    /// such a cookie. So the name begins like that, unless the cookie is not secure.
+    /// The visitor cookie appends `-visitor`. Only ASCII letters, digits, `-` and `_` are allowed. A secure cookie
+    /// needs the prefix `__Host-`, which keeps other hosts from planting it, or `__Secure-` with a ``domain``.
     public var name = "__Host-session"
 
-    /// Whether browsers send it over HTTPS only; true by default.
+    /// Whether browsers send the cookie only over HTTPS or to `localhost`; `true` by default.
     ///
-    /// False is for trying a service without HTTPS.
+    /// To test without HTTPS, set it to `false` and use a ``name`` without `__Host-`.
     public var isSecure = true
 
-    /// Whether it stays when the browser is closed; true by default.
-    ///
-    /// False is for computers that many people use.
+    /// Whether the cookie outlives the browser session; `true` by default, and best `false` on shared computers.
     public var isPersistent = true
 
-    /// Lax by default.
+    /// The policy for cross-site requests; ``SameSite/lax`` by default.
     public var sameSite = SameSite.lax
     /// The domain whose hosts all receive the cookie; nil, the default, restricts it to the host that set it.
     ///
@@ -45,7 +40,7 @@ public struct SessionCookie: Hashable, Sendable {
     /// replaces it.
     public var domain: String?
 
-    /// The defaults.
+    /// Creates cookie settings with the default values.
     public init() {}
 
     /// Creates settings in which each omitted argument keeps its default.

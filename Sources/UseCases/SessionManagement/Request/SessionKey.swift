@@ -3,7 +3,7 @@
 import FencedStorage
 import Logging
 
-/// A value that sessions have: its name, its type, and what becomes of it when two requests change it at the same time.
+/// A typed key for a session value, with a default and a rule for merging concurrent changes.
 ///
 /// ```swift
 /// extension SessionKey where Value == Int {
@@ -11,7 +11,7 @@ import Logging
 /// }
 /// ```
 public struct SessionKey<Value: Codable & Equatable & Sendable>: Sendable {
-    /// What the store calls it: no two keys of a service may have the same name.
+    /// The name in the store, which must be unique within a service.
     public let name: String
     /// The value in sessions that have none yet.
     public let defaultValue: Value
@@ -20,7 +20,7 @@ public struct SessionKey<Value: Codable & Equatable & Sendable>: Sendable {
     private var migrations: [@Sendable (String) throws -> Value] = []
     private var fallsBackToDefault: Bool = false
 
-    /// A key; by default, two requests that change its value at the same time are in conflict, so that nothing is lost.
+    /// Creates a key; by default, concurrent changes to its value conflict, so that no update is lost.
     public init(_ name: String, default defaultValue: Value, _ rule: MergeRule<Value> = .conflict) {
         self.name = name
         self.defaultValue = defaultValue
@@ -84,7 +84,9 @@ public struct SessionKey<Value: Codable & Equatable & Sendable>: Sendable {
     }
 }
 
-/// What becomes of a value that another request has changed since this one read it.
+/// A rule for merging concurrent changes to a session value.
+///
+/// Only written values are compared, so keep values that depend on each other under one key.
 public struct MergeRule<Value: Sendable>: Sendable {
     /// Returns nil if the changes do not go together.
     typealias Merge = @Sendable (_ base: Value, _ ours: Value, _ theirs: Value) -> Value?
@@ -98,19 +100,19 @@ public struct MergeRule<Value: Sendable>: Sendable {
         self.isExclusive = isExclusive
     }
 
-    /// The request fails with `conflict`, and can be made again.
+    /// Fails the later request with `conflict`; ``SessionAccess/merge(attempts:)`` reruns its handler.
     public static var conflict: Self { Self { _, _, _ in nil } }
 
-    /// The value of the request that ends last stays, for what may get lost.
+    /// Keeps the value that is saved last, for values that may be lost, such as flash messages.
     public static var lastWriteWins: Self { Self { _, ours, _ in ours } }
 
     /// Only routes with ``SessionAccess/exclusive(wait:waiters:)`` may change the value.
     public static var exclusive: Self { Self(isExclusive: true) { _, _, _ in nil } }
 
-    /// A rule of your own.
+    /// Returns a rule that applies a custom three-way merge.
     ///
-    /// - Parameter merge: is given the value that the request found, what it made of that, and what another request has left
-    ///   meanwhile.
+    /// - Parameter merge: A function of the value that this request read, the value that it wrote, and the value that a
+    ///   concurrent request saved.
     public static func merging(
         _ merge: @escaping @Sendable (_ base: Value, _ ours: Value, _ theirs: Value) -> Value
     ) -> Self {
@@ -119,12 +121,12 @@ public struct MergeRule<Value: Sendable>: Sendable {
 }
 
 extension MergeRule where Value: SignedNumeric {
-    /// What each request added or took away counts.
+    /// Adds up the increments and decrements of concurrent requests.
     public static var counter: Self { Self { base, ours, theirs in theirs + (ours - base) } }
 }
 
 extension MergeRule where Value: FixedWidthInteger & SignedInteger {
-    /// What each request added or took away counts; if the sum is beyond what the type can be, the requests are in conflict.
+    /// Adds up the increments and decrements of concurrent requests; an overflow is a conflict.
     public static var counter: Self {
         Self { base, ours, theirs in
             let (change, isTooFar) = ours.subtractingReportingOverflow(base)
@@ -135,7 +137,7 @@ extension MergeRule where Value: FixedWidthInteger & SignedInteger {
 }
 
 extension MergeRule where Value: SetAlgebra {
-    /// The members that each request added are there, and those that it removed are not.
+    /// Applies the insertions and removals of both requests.
     public static var members: Self {
         Self { base, ours, theirs in theirs.union(ours.subtracting(base)).subtracting(base.subtracting(ours)) }
     }

@@ -3,23 +3,23 @@
 public import FoundationSubset
 import Redlock
 
-/// What there is to tell of a session, without its values.
+/// The metadata of a session, without its values.
 public struct SessionStatus: Hashable, Sendable, Identifiable {
-    /// What tells it from others: no secret, as it leads to no cookie.
+    /// The identifier of the session, which is not secret and does not reveal the cookie.
     public let id: String
-    /// Who has signed in; nil if the visitor has not.
+    /// The signed-in user, or `nil` for an anonymous visitor.
     public let user: String?
-    /// What the user knows it by; see ``Session/signIn(as:device:)``.
+    /// The device label passed to ``Session/signIn(as:device:)``.
     public let device: String?
-    /// When the user signed in, or the visitor came.
+    /// The time of the sign-in, or of the start of an anonymous session.
     public let created: Date
-    /// When it was used last, to a twelfth of its idle timeout.
+    /// The time of the last use, accurate to a twelfth of the idle timeout.
     public let lastUsed: Date
-    /// When it ends if it is not used any more.
+    /// The time at which the session expires unless it is used again.
     public let expiry: Date
-    /// Why it is over; nil if it is not.
+    /// The reason why the session ended, or `nil` if it is live.
     public let endReason: SessionEndReason?
-    /// The names of its values, with the bytes that each takes.
+    /// The size in bytes of each value, by key name.
     public let valueBytes: [String: Int]
 
     /// Nil for what is not there any more, and for a former cookie.

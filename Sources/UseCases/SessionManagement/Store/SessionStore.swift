@@ -4,9 +4,10 @@ public import FencedStorage
 public import RedisTransport
 import Redlock
 
-/// Where the sessions of a service are kept: the same for all of its servers, and for no other service.
+/// The storage for sessions, shared by all servers of a service.
 ///
-/// It is also what operators look at, and through which they end sessions.
+/// Use it also to list and end sessions. Services that share a store accept each other's cookies, so give each its own.
+/// Empty a restored store before use, because old data can undo a sign-out.
 public struct SessionStore: Sendable {
     package static let schema = Schema("session", SQLSessionStorage.migrations)
 
@@ -26,33 +27,33 @@ public struct SessionStore: Sendable {
         self.storage = storage
     }
 
-    /// Sessions in a Redis server: not one of the nodes that grant locks.
+    /// Opens a store in a Redis server, which must not be a lock server.
     ///
-    /// A server that starts with old data would bring back what was ended. So it must have `appendonly yes`, and must not delete keys to
-    /// make room. With `appendfsync everysec`, which is the default, a power cut undoes the last second.
+    /// Data loss can undo a sign-out, so the server needs `appendonly yes` and `noeviction`. With Redis's default
+    /// `appendfsync everysec`, a power failure loses the last second.
     ///
-    /// - Parameter url: `redis://host:6379/0`, as for the nodes.
-    /// - Throws: `StorageError`, as a ledger or a database does when it is opened: `unreachable` may be worth another try, and `refused` is
-    ///   for a server that may bring back what was ended.
+    /// - Parameter url: The address of the server, such as `redis://host:6379/0`.
+    /// - Throws: `StorageError` with `unreachable`, which may be retried, or `refused` if the server may lose data.
     public static func redis(_ url: String) async throws -> SessionStore {
         SessionStore(try await RedisSessionStorage(url))
     }
 
-    /// The same as ``redis(_:)``, with credentials that rotate.
+    /// Opens a store like ``redis(_:)``, with rotating credentials.
     public static func redis(_ url: String, credentials: RedisCredentialsProvider) async throws -> SessionStore {
         SessionStore(try await RedisSessionStorage(url, credentials: credentials))
     }
 
-    /// Sessions in a database: SQLite for servers on one machine, PostgreSQL for several.
+    /// Opens a store in SQLite, for servers on one machine, or in PostgreSQL.
     ///
-    /// Its tables are made if they are not there; their names begin with `session`.
+    /// Missing tables are created with the prefix `session`. Use a synchronous standby if a sign-out must survive a
+    /// failover.
     ///
-    /// - Throws: `StorageError`, with `newerSchema` if a newer version of this package has made the tables.
+    /// - Throws: `StorageError`, with `newerSchema` if a newer version of this package created the tables.
     public static func sql(_ database: some SQLDatabase) async throws -> SessionStore {
         SessionStore(try await SQLSessionStorage(database))
     }
 
-    /// Sessions that end with this process, for tests, and for a service of one process.
+    /// Creates an in-memory store for tests or a single-process service.
     public static func inMemory() -> SessionStore { SessionStore(MemorySessionStorage()) }
 }
 
@@ -70,10 +71,11 @@ extension SessionStore {
         }
     }
 
-    /// The sessions whose ``SessionStatus/id`` begins so, also some that are over.
+    /// Returns the sessions whose ``SessionStatus/id`` has a prefix, including recently ended sessions.
     ///
-    /// - Parameter prefix: hexadecimal digits; an empty one finds all, which takes long where there are many.
-    /// - Throws: ``SessionError`` with `storeUnavailable`, and with `invalidArgument` for another prefix.
+    /// - Parameter prefix: Up to 32 lowercase hexadecimal digits. An empty prefix scans all sessions, which can be
+    ///   slow.
+    /// - Throws: ``SessionError`` with `storeUnavailable`, or `invalidArgument` for an invalid prefix.
     public func sessions(withPrefix prefix: String) async throws -> [SessionStatus] {
         guard prefix.utf8.count <= 32, prefix.utf8.allSatisfy({ "0123456789abcdef".utf8.contains($0) }) else {
             throw SessionError(.invalidArgument, "the id of a session has up to 32 digits 0-9 and a-f")
@@ -102,13 +104,13 @@ extension SessionStore {
 // MARK: - Ending
 
 extension SessionStore {
-    /// Ends one session, also if its browser has another cookie by now.
+    /// Ends a session, even if its cookie has since been replaced.
     ///
     /// - Parameters:
-    ///   - id: ``SessionStatus/id``, whole.
-    ///   - user: whose session it must be, where the id comes from a form; nil for any.
-    /// - Returns: whether it was there, and is over now.
-    /// - Throws: ``SessionError``; with `outcomeUnknown`, do it again.
+    ///   - id: The complete ``SessionStatus/id``.
+    ///   - user: The required owner, or `nil` for any. Pass it whenever the ID comes from a form.
+    /// - Returns: Whether this call ended a live session.
+    /// - Throws: ``SessionError``; retry after `outcomeUnknown`.
     @discardableResult
     public func end(_ id: SessionStatus.ID, of user: String? = nil) async throws -> Bool {
         while true {
@@ -141,11 +143,11 @@ extension SessionStore {
         return session
     }
 
-    /// Signs a user out on all devices, also where a sign-in is under way at this moment.
+    /// Signs a user out on all devices, including concurrent sign-ins.
     ///
-    /// A request that goes on in its session calls ``SessionManager/signOutEverywhere(_:except:)``.
+    /// To keep the current session, use ``SessionManager/signOutEverywhere(_:except:)``.
     ///
-    /// - Throws: ``SessionError``; with `outcomeUnknown`, do it again.
+    /// - Throws: ``SessionError``; retry after `outcomeUnknown`.
     public func signOutEverywhere(_ user: String) async throws {
         let identifier = GeneratedIdentifiers.changeIdentifier(random: Runtime.system.randomBits)
         while true {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A date and a time of day, as a clock on the wall shows them: without a time zone, so it is no instant.
+/// A wall-clock date and time without a time zone.
 ///
 /// It follows the Gregorian calendar, also before that was introduced, from the year 1 to 9999. There are no leap
 /// seconds.
@@ -21,7 +21,7 @@ public struct LocalDateTime: Hashable, Sendable {
     /// The second, from 0 to 59.
     public var second: Int { Int(fields & 63) }
 
-    /// The given date and time; nil if the calendar has no such date, or the day no such time.
+    /// Creates a date and time, or returns `nil` if the components are invalid.
     public init?(year: Int, month: Int, day: Int, hour: Int = 0, minute: Int = 0, second: Int = 0) {
         guard 1...9999 ~= year, 1...12 ~= month, 1...Self.daysInMonth(month, of: year) ~= day,
             0...23 ~= hour, 0...59 ~= minute, 0...59 ~= second
@@ -50,14 +50,13 @@ public struct LocalDateTime: Hashable, Sendable {
 }
 
 extension LocalDateTime: Comparable {
-    /// Whether the left time comes first.
+    /// Returns whether the left time is earlier than the right.
     public static func < (left: LocalDateTime, right: LocalDateTime) -> Bool { left.fields < right.fields }
 }
 
 extension LocalDateTime: CustomStringConvertible {
 
-    /// Reads a text such as `2026-03-29T02:30:00`, or `2026-03-29T02:30`; nil if it is no such text, or there is no such
-    /// time.
+    /// Parses a string such as `2026-03-29T02:30:00` or `2026-03-29T02:30`, or returns `nil` if it is invalid.
     public init?(_ text: String) {
         guard [16, 19].contains(text.utf8.count),
             zip(text.utf8, "0000-00-00T00:00:00".utf8).allSatisfy({
@@ -146,7 +145,7 @@ extension LocalDateTime {
 }
 
 extension LocalDateTime: Codable {
-    /// Reads the text.
+    /// Decodes the value from its ISO 8601 string.
     public init(from decoder: any Decoder) throws {
         let container = try decoder.singleValueContainer()
         guard let time = LocalDateTime(try container.decode(String.self)) else {
@@ -156,7 +155,7 @@ extension LocalDateTime: Codable {
         self = time
     }
 
-    /// Writes the text, such as `2026-03-29T02:30:00`.
+    /// Encodes the value as a string such as `2026-03-29T02:30:00`.
     public func encode(to encoder: any Encoder) throws {
         var container = encoder.singleValueContainer()
         try container.encode(description)

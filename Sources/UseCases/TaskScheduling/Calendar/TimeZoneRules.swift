@@ -5,7 +5,7 @@ import PlatformLibc
 import Redlock
 import Synchronization
 
-/// What the clocks of a region show: its offsets from UTC, in the past and as they are planned.
+/// The past and planned UTC offsets of a time zone.
 ///
 /// They come from the time zone database of the machine: the folder that the variable `TZDIR` names, or else
 /// `/usr/share/zoneinfo`. They are read once: a value does not change when the database does.
@@ -24,7 +24,7 @@ public struct TimeZoneRules: Hashable, Sendable {
     /// Universal time; needs no database.
     public static let utc = TimeZoneRules("UTC", offset: 0)
 
-    /// The rules of a region.
+    /// Loads the rules of a time zone.
     ///
     /// - Parameter identifier: a name of the time zone database, such as `Europe/Berlin`. Old names that are links, such
     ///   as `US/Pacific`, lead to the same rules.

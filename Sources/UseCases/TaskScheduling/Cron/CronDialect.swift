@@ -1,45 +1,48 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The program in whose language a cron expression is written.
+/// The syntax and semantics of a cron expression.
 ///
-/// The same text means other times in other programs: `0 0 13 * 5` is every 13th and every Friday in a crontab, and
-/// Friday the 13th in Jenkins. So the dialect is never guessed.
+/// The dialect is never guessed: `0 0 13 * 5` is every 13th and every Friday in a crontab, but Friday the 13th in
+/// Jenkins. `redlock schedule explain` shows how each dialect reads an expression.
 ///
-/// What the program refuses is refused here, and what it takes means the same times. There is one exception: some
-/// programs take text and then do something else than it says, as Quartz ignores the step of `MON-FRI/2`. That is
-/// refused, with what to write instead.
+/// Each dialect accepts the same expressions as the original scheduler, except those that it silently misreads. For
+/// example, Quartz ignores the step of `MON-FRI/2`, so that is rejected with a correction.
 @nonexhaustive public enum CronDialect: String, CaseIterable, Sendable, Codable {
-    /// The crontab of Linux, as cronie reads it: minute, hour, day of the month, month, day of the week.
+    /// The Linux crontab as cronie reads it, with five fields: minute, hour, day of month, month and day of week.
     ///
-    /// If neither field for days begins with `*`, one of them has to match; otherwise both.
+    /// Either day field may match, but both must if one starts with `*`. Sunday is 0 or 7. Supports `@daily` and
+    /// `6~15`.
     case vixie
 
-    /// Quartz, a scheduler for Java: with a field for seconds at the start, and one for years at the end if you like.
+    /// Quartz, with six fields starting with seconds, or seven ending with the year.
     ///
-    /// Sunday is 1, and one of the two fields for days is `?`.
+    /// One day field must be `?`. Sunday is 1. Supports `L`, `W` and `#`.
     case quartz
 
-    /// The Spring Framework: as in a crontab, with a field for seconds at the start, and `L`, `W` and `#` of Quartz.
+    /// The Spring Framework, with six fields starting with seconds.
+    ///
+    /// Both day fields must match. Sunday is 0 or 7. Supports `@daily`, `L`, `W` and `#`.
     case spring
 
-    /// The cron strings in schedules of Temporal: as in a crontab; a sixth field is the year, and of seven fields, the
-    /// first is the second.
+    /// Temporal schedules, with five fields, six ending with the year, or seven also starting with seconds.
     ///
-    /// Both fields for days have to match. The older cron schedules of workflows are read by other rules.
+    /// Both day fields must match. Sunday is 0 or 7. Supports `@daily`. Temporal's older workflow cron schedules follow
+    /// different rules.
     case temporal
 
-    /// Triggers of Jenkins: as in a crontab, with `H` for a number that the name of the task decides.
+    /// Jenkins triggers, with five fields.
     ///
-    /// Both fields for days have to match.
+    /// Both day fields must match. Sunday is 0 or 7. Supports `@daily`, and `H` for a value derived from the task name.
     case jenkins
 
-    /// The Go library robfig/cron: five fields, or six with seconds first; `?` is `*`.
+    /// The Go library robfig/cron, with five fields, or six starting with seconds.
     ///
-    /// One day field has to match, unless the other is a plain `*`.
+    /// Either day field may match, unless one is a plain `*`. Sunday is 0. Supports `@daily`, `0/15`, and `?` for `*`.
     case robfig
 
-    /// Supercronic: a sixth field is the year, and of seven, the first is the second; with `?`, `L`, `W` and `#`.
+    /// Supercronic, with five fields, six ending with the year, or seven also starting with seconds.
     ///
-    /// One day field has to match, unless the other is a plain `*`.
+    /// Either day field may match, unless one is a plain `*`. Sunday is 0 or 7. Supports `@daily`, `?`, `0/15`, `L`,
+    /// `W` and `#`.
     case supercronic
 }

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The times that a cron expression stands for, as clocks on the wall show them.
+/// A parsed cron expression that matches wall-clock times.
 ///
-/// An expression knows no time zone. Whether a time exists on a day on which clocks change, and when that is, is for the
-/// schedule to decide.
+/// An expression has no time zone; ``Schedule`` applies the zone and its daylight saving rules.
 ///
 /// ```swift
 /// let expression = try CronExpression("30 2 * * MON-FRI")
@@ -13,7 +12,7 @@ public struct CronExpression: Hashable, Sendable {
     /// The text as it was given.
     public let text: String
 
-    /// The language of the text.
+    /// The dialect of the expression.
     public let dialect: CronDialect
 
     /// Whether the minute or the hour repeats without an end of its own: `*`, `*/5`, or `3/5` and `H/5` where the dialect
@@ -28,15 +27,15 @@ public struct CronExpression: Hashable, Sendable {
     let dependsOnName: Bool
     let times: CronTimes
 
-    /// Reads an expression.
+    /// Parses a cron expression.
     ///
     /// - Parameters:
-    ///   - text: One line, without a command and without a time zone.
-    ///   - dialect: The program in whose language it is written.
-    ///   - name: The name of the task. It decides the numbers that `H` stands for in Jenkins, and `6~15` in a crontab:
-    ///     the same ones on every host, but not those that Jenkins would take. Without a name they are the lowest ones.
-    /// - Throws: A ``ScheduleError`` that says where the mistake is, and what to write instead. Its code is
-    ///   ``ScheduleError/Code/impossibleDate`` for an expression that never matches, such as one for 30 February.
+    ///   - text: One line, without a command or a time zone.
+    ///   - dialect: The syntax of the expression.
+    ///   - name: The task name, which determines the values of `H` and `6~15`. They are the same on every host, but
+    ///     differ from the original scheduler's. Without a name, the lowest values are used.
+    /// - Throws: ``ScheduleError`` with the position of the error and a correction. The code is
+    ///   ``ScheduleError/Code/impossibleDate`` if the expression never matches, such as on 30 February.
     public init(_ text: String, dialect: CronDialect = .vixie, name: String = "") throws(ScheduleError) {
         let parser = try CronParser(text, dialect: dialect, name: name)
         self.text = text
@@ -46,11 +45,10 @@ public struct CronExpression: Hashable, Sendable {
         (steps, dependsOnName) = (parser.steps, parser.dependsOnName)
     }
 
-    /// The first time that matches and is later than the given one; nil if there is none up to the year 2200, or the last
-    /// year that the expression names.
+    /// Returns the next matching time, or `nil` if there is none through 2200 or the expression's last year.
     public func next(after time: LocalDateTime) -> LocalDateTime? { times.next(after: time) }
 
-    /// The last time that matches and is earlier than the given one; nil if there is none.
+    /// Returns the last matching time before the given time, or `nil` if there is none.
     public func previous(before time: LocalDateTime) -> LocalDateTime? { times.previous(before: time) }
 
 }

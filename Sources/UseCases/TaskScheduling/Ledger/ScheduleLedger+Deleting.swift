@@ -6,7 +6,7 @@ import Redlock
 extension ScheduleLedger {
     /// Deletes a task with its history, pause and keys.
     ///
-    /// Workers whose code has it add it again as a new one, of whose past nothing is due.
+    /// A worker that still has the task adds it again as a new task, with no past occurrences due.
     ///
     /// - Returns: whether there was such a task; a former name does not count.
     /// - Throws: `StorageError`.
@@ -29,12 +29,12 @@ extension ScheduleLedger {
         return true
     }
 
-    /// Deletes old history, and the tasks that were retired that long ago unless they are paused; nothing runs again for that.
+    /// Deletes history older than the given age, and unpaused tasks that were retired before then.
     ///
-    /// Workers do so by themselves, see ``SchedulerConfiguration/accountLife``.
+    /// Nothing runs again as a result. Workers purge automatically; see ``SchedulerConfiguration/accountLife``.
     ///
-    /// - Returns: how many entries of the history there were.
-    /// - Throws: `StorageError`, with `invalidArgument` unless the age is above 0.
+    /// - Returns: The number of history entries deleted.
+    /// - Throws: `StorageError`, with `invalidArgument` unless the age is positive.
     @discardableResult
     public func purge(_ scheduler: String, olderThan age: Duration) async throws -> Int {
         guard age > .zero else { throw StorageError(.invalidArgument, "a purge needs an age above 0") }

@@ -6,10 +6,10 @@ import Hiredis
 public import RedisTransport
 import Redlock
 
-/// Where it is kept what scheduled tasks ran, and did not: the same for all workers of a scheduler.
+/// The shared record of the tasks and run history of a scheduler.
 ///
-/// It is also what operators look at, and through which they pause a task or have it run now. A ledger can be shared by many
-/// schedulers; what they do does not mix.
+/// All workers of a scheduler must use the same ledger. Use it also to inspect, pause and trigger tasks. Several
+/// schedulers can share a ledger independently.
 public struct ScheduleLedger: Sendable {
     package static let schema = Schema(
         "schedule",
@@ -36,30 +36,30 @@ public struct ScheduleLedger: Sendable {
         timetables = Timetables(zones: zones)
     }
 
-    /// A ledger in a database: SQLite for workers on one machine, PostgreSQL for several.
+    /// Opens a ledger in SQLite, for workers on one machine, or in PostgreSQL.
     ///
-    /// Its tables are made if they are not there; their names begin with `schedule_`.
+    /// Missing tables are created with the prefix `schedule_`. PostgreSQL must not fail over to a lagging standby.
     ///
-    /// - Throws: `StorageError`, with `newerSchema` if a newer version of this package has made the tables.
+    /// - Throws: `StorageError`, with `newerSchema` if a newer version of this package created the tables.
     public static func sql(_ database: some SQLDatabase) async throws -> ScheduleLedger {
         ScheduleLedger(try await SQLLedger(database))
     }
 
-    /// A ledger in a Redis server that keeps its data: not one of the nodes that grant locks.
+    /// Opens a ledger in a dedicated Redis server, which must not be a lock server.
     ///
-    /// The server must have `appendonly yes`, and must not delete keys to make room. With `appendfsync everysec`, which is the
-    /// default, a power cut undoes the last second, so that what began then may run again; with `always`, it undoes nothing.
+    /// The server needs `appendonly yes` and no eviction. With Redis's default `appendfsync everysec`, or after a
+    /// failover, runs from the last second can repeat. With `always`, a power failure loses nothing.
     ///
     /// - Parameters:
-    ///   - url: `redis://host:6379/0`, as for the nodes.
-    ///   - credentials: provides credentials that rotate; nil for those of the URL.
-    /// - Throws: `StorageError` if it cannot be reached, or may lose what it is told.
+    ///   - url: The address of the server, such as `redis://host:6379/0`.
+    ///   - credentials: A provider of rotating credentials, or `nil` to use those in the URL.
+    /// - Throws: `StorageError` if the server is unreachable or is configured so that it may lose data.
     public static func redis(_ url: String, credentials: RedisCredentialsProvider? = nil) async throws -> ScheduleLedger
     {
         ScheduleLedger(try await RedisLedger(url, credentials: credentials))
     }
 
-    /// A ledger that ends with this process, for tests.
+    /// Creates an in-memory ledger for tests.
     public static func inMemory() -> ScheduleLedger {
         var ledger: ScheduleLedger = ScheduleLedger(MemoryLedger())
         ledger.isPersistent = false
@@ -77,7 +77,7 @@ extension ScheduleLedger {
         try await storage.schedulers().sorted()
     }
 
-    /// The tasks of a scheduler, by their names, without retired ones and those that ``problems(of:)`` is about.
+    /// Returns a scheduler's tasks sorted by name, except retired tasks and those in ``problems(of:)``.
     ///
     /// - Throws: `StorageError`.
     public func status(of scheduler: String) async throws -> [TaskStatus] {
@@ -105,14 +105,14 @@ extension ScheduleLedger {
         TaskStatus(id, record, at: now, by: try? timetables.timetable(of: id, by: record.definition))
     }
 
-    /// Why this version cannot read what the ledger has of some tasks, by their names: a newer one wrote it.
+    /// Returns the errors of tasks that this version cannot read because a newer version wrote them, by task name.
     ///
     /// - Throws: `StorageError`.
     public func problems(of scheduler: String) async throws -> [String: ScheduleError] {
         try await tasks(of: scheduler).problems
     }
 
-    /// The workers of a scheduler that have told the ledger within a day that they are there, by their names.
+    /// Returns the workers that sent a heartbeat within the last day, sorted by name.
     ///
     /// - Throws: `StorageError`.
     public func workers(of scheduler: String) async throws -> [WorkerStatus] {
@@ -120,14 +120,12 @@ extension ScheduleLedger {
         return workers.reports.compactMap { WorkerStatus($0, at: workers.now) }.sorted { $0.name < $1.name }
     }
 
-    /// What became of the times at which a task was due, the newest first; see also ``undecided(of:in:)``.
+    /// Returns up to `limit` entries of a task's run history, newest first.
     ///
-    /// - Parameters:
-    ///   - task: its name.
-    ///   - scheduler: the name of its scheduler.
-    ///   - start: only what was scheduled for that time and later; nil for all.
-    ///   - limit: how many entries at most.
-    /// - Throws: `StorageError`.
+    /// Pass `start` to omit occurrences scheduled before it. See also ``undecided(of:in:)``.
+    ///
+    /// - Returns: The entries, or an empty array for an unknown task.
+    /// - Throws: `StorageError`, with `invalidArgument` for a negative limit.
     public func account(
         of task: String,
         in scheduler: String,
@@ -141,13 +139,12 @@ extension ScheduleLedger {
 }
 
 extension ScheduleLedger {
-    /// What will become of the times at which a task was due and which are not in its account yet, the newest first.
+    /// Returns the expected outcomes of due occurrences that are not yet in the run history, newest first.
     ///
-    /// While a task runs, is paused, or no worker is there, its account does not grow: what is left out meanwhile is written down
-    /// with the end of that. This tells it now, as far as nothing changes: ``resume(_:in:isCatchingUp:)`` may catch up what would be
-    /// left out.
+    /// Occurrences skipped while a task is running, paused or without a worker are recorded only afterwards. The
+    /// prediction can change: ``resume(_:in:isCatchingUp:)`` may still catch them up.
     ///
-    /// - Throws: ``ScheduleError`` with `unknownTask`, or if this host cannot tell the times of the schedule; `StorageError`.
+    /// - Throws: ``ScheduleError`` with `unknownTask`, or if this host cannot evaluate the schedule; `StorageError`.
     public func undecided(of task: String, in scheduler: String) async throws -> [AccountEntry] {
         guard let (key, record, now) = try await find(task, in: scheduler) else {
             throw Self.unknownTask(task, scheduler)
@@ -156,7 +153,7 @@ extension ScheduleLedger {
         return record.undecided(at: now, by: timetable).newest(.max, since: nil)
     }
 
-    /// How far the run has come that was triggered with a key.
+    /// Returns the state of the run that was triggered with a key.
     ///
     /// - Returns: its newest attempt; nil if the ledger has none, or no longer.
     /// - Throws: `StorageError`.
@@ -192,14 +189,12 @@ extension ScheduleLedger {
         }
     }
 
-    /// Has a task run once more, within moments, also while it is paused.
+    /// Requests an immediate run of a task, even if it is paused, subject to its ``WhileRunning`` policy.
     ///
-    /// - Parameters:
-    ///   - task: its name.
-    ///   - scheduler: the name of its scheduler.
-    ///   - key: what tells this wish from others: under the same key, nothing runs twice, as long as the account has the run.
-    ///   - note: why, for readers of the account.
-    /// - Throws: ``ScheduleError`` with `unknownTask`; `StorageError`.
+    /// The `key` is an idempotency key: it starts at most one run while the history has that run. The `note` is stored
+    /// in the history.
+    ///
+    /// - Throws: ``ScheduleError`` with `unknownTask`, or `invalidArgument` for an invalid key; `StorageError`.
     @discardableResult
     public func trigger(
         _ task: String,
@@ -213,22 +208,17 @@ extension ScheduleLedger {
         }
     }
 
-    /// Has a task start no more, but when it is triggered.
-    ///
-    /// What runs goes on.
+    /// Pauses a task, so that it starts only when triggered; runs in progress continue.
     ///
     /// - Throws: ``ScheduleError`` with `unknownTask`; `StorageError`.
     public func pause(_ task: String, in scheduler: String, note: String? = nil) async throws {
         try await change(task, scheduler) { record, reading, _ in record.pause(note: note, at: reading.now) }
     }
 
-    /// Has a task start again.
+    /// Resumes a paused task.
     ///
-    /// - Parameters:
-    ///   - task: its name.
-    ///   - scheduler: the name of its scheduler.
-    ///   - isCatchingUp: whether the times at which it was due meanwhile are caught up, by its rule for that; otherwise they are
-    ///     left out.
+    /// Occurrences that were due during the pause are skipped, unless `isCatchingUp` applies the ``CatchUp`` policy.
+    ///
     /// - Throws: ``ScheduleError`` with `unknownTask`; `StorageError`.
     public func resume(_ task: String, in scheduler: String, isCatchingUp: Bool = false) async throws {
         try await change(task, scheduler) { record, reading, timetable in
@@ -236,12 +226,11 @@ extension ScheduleLedger {
         }
     }
 
-    /// Has the definition of a task count that all live workers have in their code, also if its revision is lower than that of the
-    /// ledger.
+    /// Adopts the task definition that all live workers share, even if its revision is lower than the ledger's.
     ///
-    /// After a deploy was rolled back, workers leave a task alone for two minutes, as long as one with the newer code may come
-    /// back. This ends that within moments. If live workers have different definitions, it waits until they have the same one, or
-    /// one with a higher revision than the ledger's. A worker that has ended counts as alive for 15 s.
+    /// After a rollback, this ends the two minutes for which workers otherwise leave the task alone. If live workers
+    /// disagree, it takes effect once they agree or have a higher revision than the ledger's. A stopped worker counts
+    /// as live for 15 s.
     ///
     /// - Throws: ``ScheduleError`` with `unknownTask`; `StorageError`.
     public func adopt(_ task: String, in scheduler: String) async throws {
@@ -252,18 +241,18 @@ extension ScheduleLedger {
         }
     }
 
-    /// Has the times of a range run again, one after the other, while nothing else of the task is due.
+    /// Reruns the occurrences in a past range, in order, while nothing else of the task is due.
     ///
     /// - Parameters:
-    ///   - task: its name.
-    ///   - scheduler: the name of its scheduler.
-    ///   - key: what tells this wish from others: under the same key, nothing runs twice, as long as the account has the runs.
-    ///   - start: the first time that may be among them.
-    ///   - end: the last time that may be among them, which must be past.
-    ///   - pace: the shortest time from one start to the next.
-    /// - Returns: how many times run again; nil if the key was used before.
-    /// - Throws: ``ScheduleError`` with `unknownTask`, and with `invalidArgument` for a range that ends before it begins, or in the
-    ///   future, or for a task that is due some time after its last run; `StorageError`.
+    ///   - task: The name of the task.
+    ///   - scheduler: The name of its scheduler.
+    ///   - key: An idempotency key, which is effective while the history has the runs.
+    ///   - start: The inclusive start of the range.
+    ///   - end: The inclusive end of the range, which must be in the past.
+    ///   - pace: The minimum interval between starts.
+    /// - Returns: The number of occurrences to rerun, or `nil` if the key was already used.
+    /// - Throws: ``ScheduleError`` with `unknownTask`, or `invalidArgument` for a reversed or future range, a negative
+    ///   pace or a fixed-delay task; `StorageError`.
     @discardableResult
     public func backfill(
         _ task: String,
@@ -302,9 +291,9 @@ extension ScheduleLedger {
         }
     }
 
-    /// Ends all backfills of a task; the time that runs, or is about to, still does.
+    /// Stops all backfills of a task; an occurrence that is running or about to start still runs.
     ///
-    /// - Returns: how many times were still to run again.
+    /// - Returns: The number of occurrences that were left.
     /// - Throws: ``ScheduleError`` with `unknownTask`; `StorageError`.
     @discardableResult
     public func endBackfills(of task: String, in scheduler: String) async throws -> Int {

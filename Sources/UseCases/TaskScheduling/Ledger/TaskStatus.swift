@@ -3,37 +3,39 @@
 public import FoundationSubset
 import Redlock
 
-/// A task as the ledger has it, for people.
+/// A snapshot of a task's state in the ledger.
 public struct TaskStatus: Hashable, Sendable {
-    /// What it is called.
+    /// The name of the task.
     public let name: String
-    /// When it is due, as far as its code says.
+    /// The schedule in effect.
     public let schedule: Schedule
-    /// The number of its definition; nil if its code gives none.
+    /// The revision of the definition, or `nil` if it has none.
     public let revision: Int?
-    /// When it runs next, if nothing is in the way; nil if it is paused, or never due again.
+    /// The next due time, or `nil` if the task is paused, is never due again, or awaits the end of a fixed-delay run.
     ///
-    /// A time that is past has no run yet: no worker could start it, or it waits for the end of another run.
+    /// A past date means that no worker could start the occurrence, or that it is waiting for another run to end.
     public let next: Date?
-    /// Up to when all times of its schedule are done with.
+    /// The time through which all occurrences have been handled.
     ///
-    /// That is far ahead if the clock of the ledger once was; ``ScheduleLedger/forget(_:in:)`` has the task go on.
+    /// It is far in the future if the ledger's clock once was; ``ScheduleLedger/forget(_:in:)`` resets it.
     public let doneThrough: Date
-    /// Since when it is paused; nil if it is not.
+    /// The start of the current pause, or `nil` if the task is not paused.
     public let pausedSince: Date?
-    /// Why it is paused.
+    /// The note given when the task was paused.
     public let pauseNote: String?
     /// The attempts under way.
     public let running: [RunRecord]
     /// The attempts that wait for their time, or for the end of another.
     public let waiting: [RunRecord]
-    /// How many times of the past are to run again, as an operator asked for.
+    /// The number of occurrences left to backfill.
     public let backfillCount: Int
     /// The attempt that ended last.
     public let last: RunRecord?
-    /// What the last run that succeeded was scheduled for.
+    /// The scheduled time of the last successful run.
     public let previousSuccess: Date?
-    /// How many attempts since then have failed, were lost, lost their lock, or were stopped by a shutdown without a retry.
+    /// The number of unsuccessful attempts since the last success.
+    ///
+    /// It counts attempts that failed, were lost, lost their lock, or were stopped by a shutdown without a retry.
     public let failuresInARow: Int
 
     /// As `next`, but not before the end of a retry's backoff, for which the next occurrence may have to wait.

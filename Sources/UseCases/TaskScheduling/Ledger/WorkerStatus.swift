@@ -3,15 +3,15 @@
 public import FoundationSubset
 import Redlock
 
-/// A worker of a scheduler as the ledger knows it, for people.
+/// A snapshot of a worker's state in the ledger.
 public struct WorkerStatus: Hashable, Sendable {
-    /// What tells it from the others.
+    /// The name of the worker.
     public let name: String
-    /// When it told the ledger last that it is there, by the ledger's clock.
+    /// The time of the last heartbeat, by the ledger's clock.
     public let seen: Date
-    /// How long ago that was; a worker tells it every few seconds, see ``SchedulerConfiguration/reportInterval``.
+    /// The time since the last heartbeat; see ``SchedulerConfiguration/reportInterval``.
     public let silence: Duration
-    /// How far the clock of its host is ahead of the ledger's.
+    /// The amount by which the worker's clock is ahead of the ledger's.
     public let clockOffset: Duration
     /// The names of the tasks that its code has.
     public let tasks: [String]

@@ -3,21 +3,21 @@
 public import FoundationSubset
 public import Redlock
 
-/// One attempt to run an occurrence of a task, as the ledger has it.
+/// The ledger's record of one attempt to run an occurrence.
 public struct RunRecord: Hashable, Sendable, Codable {
-    /// How far an attempt has come.
+    /// The state of an attempt.
     @nonexhaustive public enum State: String, Hashable, Sendable, Codable {
-        /// It has not begun: it waits for its time, or for the end of another run.
+        /// The attempt is waiting for its due time or for another run to end.
         case waiting
-        /// It runs.
+        /// The attempt is in progress.
         case running
-        /// It ended without an error.
+        /// The body returned normally.
         case succeeded
-        /// It ended with an error, or took longer than it may.
+        /// The body threw an error or exceeded its time limit.
         case failed
-        /// It was cancelled, as its worker was shut down, its lock was lost, or another occurrence was due.
+        /// The attempt was cancelled by a shutdown, a lock loss, a newer occurrence or an operator.
         case cancelled
-        /// Its worker was gone before it told the end, so that it is not known whether it did its work.
+        /// The worker disappeared before recording a result, so the outcome is unknown.
         case lost
     }
 
@@ -31,13 +31,13 @@ public struct RunRecord: Hashable, Sendable, Codable {
         var slot: Int?
     }
 
-    /// What is run.
+    /// The occurrence that the attempt belongs to.
     public let occurrence: Occurrence
     /// The number of the attempt, from 1.
     public internal(set) var attempt = 1
-    /// How far it has come.
+    /// The state of the attempt.
     public internal(set) var state = State.waiting
-    /// Why it ended, or what its origin says, for people; nil if there is nothing to say.
+    /// A human-readable reason for the outcome, or the note of a trigger.
     public internal(set) var detail: String?
 
     /// From when on it may begin.
@@ -56,15 +56,15 @@ public struct RunRecord: Hashable, Sendable, Codable {
     /// Set when an operator has cancelled it; optional, so that older records decode.
     var isCancelRequested: Bool?
 
-    /// When it began, by the clock of the ledger; nil if it did not.
+    /// The start time by the ledger's clock, or `nil` if the attempt has not started.
     public var started: Date? { startTime?.date }
-    /// When it ended, by the clock of the ledger; nil if it did not.
+    /// The end time by the ledger's clock, or `nil` if the attempt has not ended.
     public var ended: Date? { endTime?.date }
     /// The worker that ran it.
     public var worker: String? { holder?.worker }
     /// The token that it ran under.
     public var fencingToken: FencingToken? { holder?.token }
-    /// How much later it began than it was due; nil if it did not.
+    /// The delay between the due time and the start, or `nil` if the attempt has not started.
     public var lateness: Duration? { startTime.map { $0 - due } }
 
     init(_ occurrence: Occurrence, due: UnixTime, detail: String? = nil) {
@@ -92,31 +92,31 @@ extension RunRecord {
     var canBeOmitted: Bool { state == .waiting && attempt == 1 && occurrence.origin == .schedule }
 }
 
-/// Times at which a task was due by its schedule and did not run.
+/// A range of scheduled occurrences that were skipped.
 public struct Omission: Hashable, Sendable, Codable {
-    /// Why it did not run.
+    /// The reason why occurrences were skipped.
     @nonexhaustive public enum Reason: String, Hashable, Sendable, Codable {
-        /// It still ran, and its rule for that leaves them out.
+        /// The task was still running, and its ``WhileRunning`` policy skipped them.
         case overlap
-        /// The worker of a run was gone, and the run was not repeated yet; its rule for what is due while it runs leaves them out.
+        /// A run whose worker was lost had not been retried yet, and the ``WhileRunning`` policy skipped them.
         case workerLost
-        /// No worker could start it in time, and its rule for catching up leaves them out.
+        /// No worker could start them within the limits of the ``CatchUp`` policy.
         case missed
-        /// It was paused.
+        /// The task was paused.
         case paused
-        /// A new definition came before it could start.
+        /// A new definition took effect before they could start.
         case superseded
         /// The ledger was restored or replaced, so that it is unknown whether it ran.
         case restored
     }
 
-    /// The first time that did not run.
+    /// The first skipped occurrence.
     public let first: Occurrence
-    /// The last one, which may be the first.
+    /// The last skipped occurrence, which may equal the first.
     public let last: Occurrence
-    /// How many there were.
+    /// The number of skipped occurrences.
     public let count: Int
-    /// Why they did not run.
+    /// The reason why they were skipped.
     public let reason: Reason
 }
 
@@ -134,10 +134,10 @@ extension Omission.Reason {
     }
 }
 
-/// What the ledger tells of the times at which a task was due: each is in one entry, however often it was attempted.
+/// An entry in a task's run history; each occurrence is in one entry, however often it was attempted.
 @nonexhaustive public enum AccountEntry: Hashable, Sendable {
-    /// An attempt that has ended, or is under way, or waits.
+    /// A waiting, running or finished attempt.
     case run(RunRecord)
-    /// Times at which the task did not run.
+    /// A range of skipped occurrences.
     case omission(Omission)
 }

@@ -2,13 +2,13 @@
 
 import Redlock
 
-/// What became of the wish of an operator to run a task now.
+/// The result of triggering a task.
 @nonexhaustive public enum TriggerAnswer: Hashable, Sendable {
-    /// It waits for a worker, which starts it within moments.
+    /// The run is queued, and a worker will start it shortly.
     case accepted(Occurrence)
-    /// The same key was used before: nothing is run again. This is what the ledger has of that run.
+    /// The key was already used for the associated run, so nothing runs again.
     case repeated(RunRecord)
-    /// The task runs, or is about to, and its rule for that lets no other one wait.
+    /// The task is running or about to, and its ``WhileRunning`` policy allows no further run.
     case refused(running: [RunRecord])
 }
 

@@ -3,30 +3,30 @@
 public import FoundationSubset
 import Redlock
 
-/// One time at which a task is to run: by its schedule, or because it was asked for.
+/// A single scheduled, triggered or backfilled execution of a task.
 public struct Occurrence: Hashable, Sendable, Codable {
-    /// Why there is this occurrence.
+    /// The source of an occurrence.
     @nonexhaustive public enum Origin: String, Hashable, Sendable, Codable {
         /// The schedule of the task.
         case schedule
         /// ``ScheduleLedger/trigger(_:in:key:note:)``, or `redlock schedule trigger`.
         case trigger
-        /// A range of times that was asked for again.
+        /// A backfill of a past range.
         case backfill
     }
 
-    /// What tells it from the others of its task, such as `2026-10-25T02:30:00[Europe/Berlin]`.
+    /// The identifier of the occurrence within its task, such as `2026-10-25T02:30:00[Europe/Berlin]`.
     ///
-    /// For a cron expression it is the time that the clocks show, with `/2` behind it if they show it for the second time, and
-    /// the region. So it is the same on hosts whose time zone databases differ.
+    /// For a cron schedule it is the local time, followed by `/2` for the second pass of a repeated time, and the zone.
+    /// Different versions of the time zone database therefore cause no duplicates.
     public let identifier: String
 
-    /// Why there is this occurrence.
+    /// The source of this occurrence.
     public let origin: Origin
 
     let time: UnixTime
 
-    /// The time by the schedule, without jitter; for a trigger, when it was asked for.
+    /// The scheduled time without jitter, even for a late run; for a trigger, the time of the request.
     public var scheduledFor: Date { time.date }
 
     init(_ identifier: String, _ origin: Origin, _ time: UnixTime) {
@@ -37,6 +37,6 @@ public struct Occurrence: Hashable, Sendable, Codable {
 }
 
 extension Occurrence: CustomStringConvertible {
-    /// What tells it from the others of its task.
+    /// The identifier of the occurrence.
     public var description: String { identifier }
 }

@@ -3,9 +3,9 @@
 public import FoundationSubset
 import Redlock
 
-/// When a task is due.
+/// The times at which a task is due.
 ///
-/// A schedule is a description. Whether it can be used is seen when a ``ScheduledTask`` is made with it.
+/// A schedule is validated when a ``ScheduledTask`` is created with it.
 ///
 /// ```swift
 /// let nightly = Schedule.cron("30 2 * * MON-FRI", timeZone: "Europe/Berlin")
@@ -32,18 +32,18 @@ public struct Schedule: Hashable, Sendable, Codable {
         if case .cron(let cron) = kind { cron.timeZone } else { nil }
     }
 
-    /// The times that a cron expression stands for.
+    /// Returns a schedule that is due at the local times matching a cron expression.
     ///
-    /// Twice a year, clocks leave times out or show them again. By default, an expression whose minute or hour
-    /// repeats, such as `*/10 * * * *`, follows elapsed time, and a fixed time that is shown twice counts the first time. Skipped
-    /// fixed times are due once at the change in `vixie`, are shifted in `supercronic`, and are omitted in the other dialects.
+    /// When daylight saving time skips an hour, a fixed time such as 02:30 is due at 03:00 in `vixie` (once for all
+    /// such times), at 03:30 in `supercronic`, and not at all in the other dialects. When an hour repeats, the first
+    /// pass counts. Intervals such as `*/10 * * * *` keep their spacing in elapsed time.
     ///
     /// - Parameters:
-    ///   - expression: one line, without a command.
-    ///   - dialect: the program in whose language it is written.
-    ///   - timeZone: a region of the time zone database, such as `Europe/Berlin`.
-    ///   - skippedTime: what becomes of a time that the clocks leave out.
-    ///   - repeatedTime: what becomes of a time that the clocks show twice.
+    ///   - expression: One line, without a command.
+    ///   - dialect: The syntax of the expression.
+    ///   - timeZone: A name from the time zone database (`tzdata` or `TZDIR`), such as `Europe/Berlin`.
+    ///   - skippedTime: An override of the rule for skipped times.
+    ///   - repeatedTime: An override of the rule for repeated times.
     public static func cron(
         _ expression: String,
         dialect: CronDialect = .vixie,
@@ -61,28 +61,28 @@ public struct Schedule: Hashable, Sendable, Codable {
         return Schedule(kind: .cron(cron))
     }
 
-    /// Times with an equal distance, the same ones on every host: those whose distance from 1970 is a multiple of the interval.
+    /// Returns a fixed-rate schedule, due at multiples of the interval since midnight UTC on 1 January 1970.
     ///
-    /// - Parameter interval: at least a millisecond; the rest below that is cut off.
+    /// - Parameter interval: From 1 ms to 100 years, truncated to milliseconds.
     public static func every(_ interval: Duration) -> Schedule {
         Schedule(kind: .every(interval.milliseconds))
     }
 
-    /// As long after the end of the last run; the first time as long after the task was added to the ledger.
+    /// Returns a fixed-delay schedule, measured from the end of the previous run or from when the task was added.
     ///
-    /// - Parameter pause: at least a millisecond; the rest below that is cut off.
+    /// - Parameter pause: From 1 ms to 100 years, truncated to milliseconds.
     public static func after(_ pause: Duration) -> Schedule {
         Schedule(kind: .after(pause.milliseconds))
     }
 
-    /// Once.
+    /// Returns a schedule that is due once, or never if the date had passed when the task was added.
     public static func at(_ date: Date) -> Schedule {
         Schedule(kind: .once(UnixTime(date)))
     }
 }
 
 extension Schedule: CustomStringConvertible {
-    /// When that is, as people write it: `30 2 * * MON-FRI (Europe/Berlin)`, `every 10s`.
+    /// A readable form of the schedule, such as `30 2 * * MON-FRI (Europe/Berlin)` or `every 10s`.
     public var description: String {
         switch kind {
         case .cron(let cron):
@@ -97,15 +97,12 @@ extension Schedule: CustomStringConvertible {
 }
 
 extension Schedule {
-    /// The next times, without jitter; fewer if there are no more.
+    /// Returns up to `count` due times after a date, without jitter.
     ///
-    /// Of ``after(_:)`` there is one, as if a run had ended at the date.
+    /// For ``after(_:)`` there is one, as if a run had ended at the date. The name of the `task` determines the values
+    /// of `H` and `~`.
     ///
-    /// - Parameters:
-    ///   - count: how many at most.
-    ///   - date: they come after that.
-    ///   - task: the name of the task, which decides what `H` and `~` stand for in some dialects.
-    /// - Throws: ``ScheduleError`` for a schedule that cannot be used.
+    /// - Throws: ``ScheduleError`` if the schedule is invalid.
     public func next(_ count: Int = 1, after date: Date = .now, task: String = "") throws(ScheduleError) -> [Date] {
         let timetable = try Timetable(self, task: task)
         let count = timetable.countsFromEnd ? min(count, 1) : count
@@ -113,19 +110,19 @@ extension Schedule {
     }
 }
 
-/// What becomes of a time that the clocks leave out, as they are set forward.
+/// The policy for a local time that is skipped when clocks are set forward.
 @nonexhaustive public enum SkippedTime: String, Hashable, Sendable, Codable {
-    /// The task is due as much later as the clocks are set: at 03:30 instead of 02:30.
+    /// The task is delayed by the size of the change, such as from 02:30 to 03:30.
     case shift
     /// The task is not due that day.
     case leaveOut
 }
 
-/// What becomes of a time that the clocks show twice, as they are set back.
+/// The policy for a local time that occurs twice when clocks are set back.
 @nonexhaustive public enum RepeatedTime: String, Hashable, Sendable, Codable {
-    /// The task is due when they show it first.
+    /// The task is due at the first pass.
     case first
-    /// The task is due when they show it again.
+    /// The task is due at the second pass.
     case last
     /// The task is due twice.
     case both

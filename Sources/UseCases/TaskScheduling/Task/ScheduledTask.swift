@@ -2,7 +2,7 @@
 
 import Redlock
 
-/// A task of a ``TaskScheduler``: when it is due, by which rules, and what it does.
+/// A named unit of work with its schedule and policies, run by a ``TaskScheduler``.
 ///
 /// ```swift
 /// let invoices = try ScheduledTask(
@@ -14,10 +14,10 @@ import Redlock
 /// }
 /// ```
 public struct ScheduledTask: Sendable {
-    /// What the task is called; no other task of its scheduler has the name.
+    /// The name of the task, unique within its scheduler.
     public let name: String
 
-    /// The number of this definition; nil if the workers find out by themselves which one is the newest.
+    /// The revision of this definition, or `nil` if a change applies once all workers have it.
     public let revision: Int?
 
     private(set) var definition: TaskDefinition
@@ -30,21 +30,22 @@ public struct ScheduledTask: Sendable {
 
     var offer: Offer.Entry { Offer.Entry(digest: digest, revision: revision, line: source?.digest) }
 
-    /// A task.
+    /// Creates a task and validates its schedule and policies.
     ///
     /// - Parameters:
-    ///   - name: what it is called: 1 to 128 bytes, without control characters and `*`, `?`, `[`, `\` and `/`.
-    ///   - revision: a number that is raised with every change of what follows, so that workers with the old code stand aside
-    ///     during a deploy. Without one, a change counts as soon as all workers have it.
-    ///   - schedule: when it is due.
-    ///   - delivery: how often one occurrence may run.
-    ///   - whileRunning: what becomes of the times at which it is due while it runs.
-    ///   - catchUp: what becomes of the times at which no worker could start it.
-    ///   - timeLimit: after which time an attempt is cancelled, and counts as failed; without a limit by default.
-    ///   - jitter: each occurrence is due up to so much later than its schedule says, by a number that its name and its time
-    ///     decide: the same on every worker. Less than the shortest time between two occurrences.
-    ///   - body: what it does; it must end when its task is cancelled.
-    /// - Throws: ``ScheduleError``, which says what cannot be used, and what to write instead.
+    ///   - name: 1 to 128 bytes, without control characters, `*`, `?`, `[`, `\` or `/`.
+    ///   - revision: The version of the definition, from 1. A higher revision applies immediately, and older workers
+    ///     leave the task alone; a change under the same revision is reported and ignored. Without a revision, a change
+    ///     applies once all workers have it.
+    ///   - schedule: The times at which the task is due.
+    ///   - delivery: The retry policy; at most once by default.
+    ///   - whileRunning: The policy for occurrences that are due during a run; they are skipped by default.
+    ///   - catchUp: The policy for missed occurrences; by default the latest runs, up to an hour late.
+    ///   - timeLimit: The positive time after which an attempt is cancelled and counts as failed; unlimited by default.
+    ///   - jitter: The maximum delay added to each occurrence; none by default. The delay is the same on every worker.
+    ///     It must be shorter than the shortest interval of the schedule.
+    ///   - body: The work, which must return promptly when cancelled.
+    /// - Throws: ``ScheduleError`` that names the invalid argument and its correction.
     public init(
         _ name: String,
         revision: Int? = nil,

@@ -2,7 +2,7 @@
 
 import Redlock
 
-/// How often one occurrence may run.
+/// The retry policy for the occurrences of a task.
 public struct Delivery: Hashable, Sendable, Codable {
     /// How many attempts there are at most; nil if a second one is never made.
     let attempts: Int?
@@ -10,19 +10,20 @@ public struct Delivery: Hashable, Sendable, Codable {
     let firstPause: Int64
     let longestPause: Int64
 
-    /// Once, or not at all: an occurrence whose worker was gone before it told the end is not run again, as it may have done its
-    /// work.
+    /// Never retries an occurrence, even if it failed, was cancelled, or was lost with its worker.
+    ///
+    /// Use it for work that can be neither repeated nor deduplicated, and alert on lost and cancelled runs.
     public static let atMostOnce = Delivery(attempts: nil, firstPause: 0, longestPause: 0)
 
-    /// Until it succeeds: again after an error, and again after its worker was gone.
+    /// Retries an occurrence after an error, a cancellation or the loss of its worker.
     ///
-    /// So the work may be done twice. Every attempt has a higher fencing token than those before, and ``Run/isRecovery`` tells
-    /// whether the end of the one before is unknown.
+    /// The work may be done twice. Each attempt has a higher fencing token, and ``Run/isRecovery`` indicates that the
+    /// previous outcome is unknown.
     ///
     /// - Parameters:
-    ///   - attempts: how many there are at most, the first one included. An attempt that ends because its worker is shut down, or
-    ///     loses the lock, does not count.
-    ///   - backoff: how long to wait after an error. After a worker was gone, there is no pause.
+    ///   - attempts: The maximum number of attempts, including the first; at least 1, and 10 by default. Attempts
+    ///     ended by a shutdown or a lock loss do not count.
+    ///   - backoff: The delay after an error. There is none after the loss of a worker.
     public static func atLeastOnce(attempts: Int = 10, backoff: Backoff = .exponential()) -> Delivery {
         Delivery(attempts: attempts, firstPause: backoff.first.milliseconds, longestPause: backoff.longest.milliseconds)
     }
@@ -35,15 +36,15 @@ public struct Delivery: Hashable, Sendable, Codable {
     }
 }
 
-/// How long to wait between the attempts of one occurrence.
+/// The delay between attempts of an occurrence.
 public struct Backoff: Hashable, Sendable {
     let first: Duration
     let longest: Duration
 
-    /// The same pause each time.
+    /// Returns a backoff with a fixed delay.
     public static func constant(_ pause: Duration) -> Backoff { Backoff(first: pause, longest: pause) }
 
-    /// A pause that doubles with each attempt.
+    /// Returns a backoff that doubles after each failure, by default from 1 s to 5 minutes.
     public static func exponential(
         from first: Duration = .seconds(1),
         to longest: Duration = .seconds(300)
@@ -52,9 +53,9 @@ public struct Backoff: Hashable, Sendable {
     }
 }
 
-/// What becomes of the times at which a task is due while it runs.
+/// The policy for occurrences that become due while the task is running.
 ///
-/// An occurrence that waits for another attempt counts as running.
+/// An occurrence that awaits a retry counts as running. A fixed-delay schedule allows only ``skip``.
 public struct WhileRunning: Hashable, Sendable, Codable {
     enum Rule: String, Codable {
         case skip, buffer, allow, cancelOther
@@ -66,30 +67,26 @@ public struct WhileRunning: Hashable, Sendable, Codable {
     /// How long the run that is cancelled may take to end, in milliseconds.
     let grace: Int64
 
-    /// They are left out.
+    /// Skips the overlapping occurrences.
     public static let skip = WhileRunning(rule: .skip, limit: 0, grace: 0)
 
-    /// The first of them runs afterwards; the others are left out.
+    /// Runs the first overlapping occurrence afterwards, and skips the rest.
     public static let bufferOne = buffer(atMost: 1)
 
-    /// The first of them run afterwards, one after the other; the others are left out.
-    ///
-    /// - Parameter count: how many wait at most, 1 to 100.
+    /// Queues the first `count` overlapping occurrences, from 1 to 100, to run in order, and skips the rest.
     public static func buffer(atMost count: Int) -> WhileRunning {
         WhileRunning(rule: .buffer, limit: count, grace: 0)
     }
 
-    /// So many occurrences run at the same time, each on any worker; what is due while all do is left out.
-    ///
-    /// - Parameter count: 2 to 100.
+    /// Runs up to `count` occurrences concurrently, from 2 to 100, on any workers, and skips the rest.
     public static func allow(_ count: Int) -> WhileRunning {
         WhileRunning(rule: .allow, limit: count, grace: 0)
     }
 
-    /// What runs is cancelled, and the newest of them runs as soon as it has ended.
+    /// Cancels the current run, and starts the newest occurrence once it has ended.
     ///
-    /// - Parameter grace: how long a run may go on after that, before it is told that it does not end. Nothing ends it by
-    ///   force: the next one waits for it.
+    /// - Parameter grace: The time after which a run that has not stopped is reported as an overrun; 10 s by default.
+    ///   It is never stopped by force, and the next run waits for it.
     public static func cancelOther(grace: Duration = .seconds(10)) -> WhileRunning {
         WhileRunning(rule: .cancelOther, limit: 0, grace: grace.milliseconds)
     }
@@ -108,26 +105,24 @@ public struct WhileRunning: Hashable, Sendable, Codable {
     }
 }
 
-/// What becomes of the times at which a task was due and no worker could start it, in an outage or while all were shut down.
+/// The policy for occurrences that no worker could start on time, such as during an outage.
 public struct CatchUp: Hashable, Sendable, Codable {
     /// How old an occurrence may be, in milliseconds.
     let age: Int64
     /// How many run.
     let count: Int
 
-    /// They are left out, unless the delay is shorter than 15 s, in which another worker takes over.
+    /// Skips missed occurrences, allowing only 15 s for a takeover by another worker.
     public static let none = latest(within: .seconds(15))
 
-    /// The last of them runs, late; the others are left out.
-    ///
-    /// - Parameter age: how late it may start.
+    /// Runs the last missed occurrence if it is at most `age` late, and skips the rest.
     public static func latest(within age: Duration) -> CatchUp { CatchUp(age: age.milliseconds, count: 1) }
 
-    /// The last of them run, one after the other, the oldest first.
+    /// Runs the most recent missed occurrences one at a time, oldest first.
     ///
     /// - Parameters:
-    ///   - age: how late they may start.
-    ///   - count: how many run at most, 1 to 1,000.
+    ///   - age: The maximum lateness of a start.
+    ///   - count: The maximum number to run, from 1 to 1,000; 100 by default.
     public static func all(within age: Duration, atMost count: Int = 100) -> CatchUp {
         CatchUp(age: age.milliseconds, count: count)
     }

@@ -1,36 +1,36 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Something that happened to a worker of a ``TaskScheduler``.
+/// An event on a worker of a ``TaskScheduler``.
 @nonexhaustive public enum ScheduleEvent: Hashable, Sendable {
-    /// This worker runs an occurrence.
+    /// This worker started an attempt.
     case started(task: String, RunRecord)
-    /// An attempt is over, or that of another worker turned out to be lost.
+    /// An attempt ended, or another worker's attempt was found to be lost.
     case ended(task: String, RunRecord)
-    /// Times at which a task was due and did not run.
+    /// Occurrences of a task were skipped.
     case omitted(task: String, Omission)
-    /// An attempt was cancelled, and what it runs is still at work after the time that it had to end.
+    /// A cancelled attempt is still running after its grace period.
     case overrun(task: String, RunRecord)
-    /// The ledger has another definition of a task than this worker's code; the text says which one counts, and what to do.
+    /// The ledger's definition of a task differs from this worker's; the reason says which applies and what to do.
     case definitionDiffers(task: String, DefinitionDifference, reason: String)
-    /// Nothing starts on this worker for now; the text says why, and what to do.
+    /// This worker cannot start tasks for now; the reason says why and what to do.
     case standingAside(ScheduleObstacle, reason: String)
     /// Tasks start on this worker again.
     case ready
 }
 
-/// Why the definition of a task that counts is not that of a worker's code.
+/// The reason why the definition in effect differs from a worker's.
 @nonexhaustive public enum DefinitionDifference: String, Hashable, Sendable {
     /// The ledger has a higher revision, so that this worker leaves the task to others: a deploy is under way.
     case newerRevision
-    /// The ledger has another definition under the same revision, which never ends by itself: raise the revision.
+    /// The ledger has a different definition under the same revision; raise the revision to resolve it.
     case sameRevision
     /// Other workers have another definition, and no revision says which is newer: a deploy is under way.
     case awaitingOthers
-    /// This worker cannot use what the ledger has: it needs a newer version of this package, or of the time zone database.
+    /// This worker cannot use the ledger's definition; upgrade this package or the time zone database.
     case unusable
 }
 
-/// What keeps tasks from starting on a worker.
+/// A condition that prevents a worker from starting tasks.
 @nonexhaustive public enum ScheduleObstacle: String, Hashable, Sendable {
     /// The clock of this host, or that of the ledger, is wrong.
     case clock
@@ -41,7 +41,7 @@
 }
 
 extension ScheduleEvent: CustomStringConvertible {
-    /// What happened, in one line.
+    /// A one-line description of the event.
     public var description: String {
         switch self {
         case .started(let task, let run): "\(task) \(run.occurrence) runs, attempt \(run.attempt)"
@@ -57,7 +57,7 @@ extension ScheduleEvent: CustomStringConvertible {
 }
 
 extension Omission: CustomStringConvertible {
-    /// How many times, from when to when, and why.
+    /// The number and range of the skipped occurrences, with the reason.
     public var description: String {
         let times = count == 1 ? "\(first)" : "\(count) times from \(first) to \(last)"
         return "\(times) (\(reason.rawValue))"

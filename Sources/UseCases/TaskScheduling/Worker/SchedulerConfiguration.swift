@@ -2,48 +2,54 @@
 
 import Redlock
 
-/// The times of a ``TaskScheduler``.
+/// The timeouts and limits of a ``TaskScheduler``.
 ///
 /// All workers of a scheduler should agree on them.
 public struct SchedulerConfiguration: Hashable, Sendable {
-    /// How long the lock of a task outlives a worker that died; 5 s by default.
+    /// The TTL of a task's lock, and thus the takeover time after a worker dies; 5 s by default.
     ///
-    /// A task that was running there is run again, or given up, after that time. At most the maximum TTL of the client.
+    /// It must be positive and at most the client's maximum TTL. Runs survive lock server outages of two thirds of it,
+    /// so a lower value speeds up takeovers but cancels runs in shorter outages.
     public var lockTTL: Duration = .seconds(5)
 
-    /// How long before the end of its lock a run is cancelled that cannot be renewed: the time that your work needs to stop.
+    /// The time that a run gets to stop before its lock expires, if the lock cannot be renewed.
     ///
-    /// At most half of the TTL; nil for 20 ms or 1 % of the TTL, whichever is more.
+    /// It ranges from zero to half of ``lockTTL``. The default, `nil`, means 1% of the TTL, but at least 20 ms. A
+    /// larger margin shortens the outages that a run survives.
     public var cancellationMargin: Duration?
 
-    /// How often a worker tells the ledger that it is alive, and reads what has changed; 5 s by default, 15 minutes
-    /// at most.
+    /// The interval at which a worker sends a heartbeat to the ledger and reads changes; 5 s by default.
+    ///
+    /// It must be positive and at most 15 minutes. A worker counts as dead after three missed heartbeats, so a longer
+    /// interval reduces the load on the ledger but delays that detection.
     public var reportInterval: Duration = .seconds(5)
 
-    /// How far clocks may be apart; 5 s by default.
+    /// The maximum skew between a worker's clock and the ledger's; 5 s by default, and must be positive.
     ///
-    /// Tasks start by the clock of the ledger. A worker whose host shows another time leaves them to others, as they might take a
-    /// wrong date for today. If most hosts agree on another time than the ledger's, no task starts until its clock is right.
+    /// Tasks start by the ledger's clock. A worker with more skew starts nothing. If most hosts agree on a time other
+    /// than the ledger's, no task starts until the ledger's clock is corrected.
     public var clockTolerance: Duration = .seconds(5)
 
-    /// For how long the ledger tells what became of a time at which a task was due; 30 days by default.
+    /// The retention of the run history; 30 days by default, and must be positive.
     ///
-    /// Every few minutes, one of the workers deletes what is older. What runs or waits stays.
+    /// A worker purges older entries every few minutes, except running and waiting runs. Trigger and backfill keys
+    /// deduplicate only while their runs are retained.
     public var accountLife: Duration = .seconds(30 * 86_400)
 
-    /// How many runs this worker has in progress at most; unlimited by default.
+    /// The maximum number of concurrent runs on this worker, at least 1; unlimited (`nil`) by default.
     ///
     /// Further tasks wait in order, within their catch-up time, or run on other workers.
     public var maximumConcurrentRuns: Int?
-    /// How long the thread pool may be blocked before a run without a time limit loses its lock; 10 minutes by default.
+    /// The time that the thread pool may stall before a run without a time limit loses its lock.
     ///
-    /// It is long because the run itself may be doing the blocking, and would be repeated by another worker.
+    /// The default is 10 minutes, and it must be positive. With a low value, a run that blocks threads itself can lose
+    /// its lock and be repeated by another worker.
     public var stallTimeout: Duration = .seconds(600)
 
     /// For how long a worker keeps the lock of a run that has ended while the ledger cannot be told so: behind the life of the lock.
     package var patienceWithLedger: Duration = .seconds(60)
 
-    /// The defaults.
+    /// Creates a configuration with the default values.
     public init() {}
 
     /// Creates settings in which each omitted argument keeps its default.

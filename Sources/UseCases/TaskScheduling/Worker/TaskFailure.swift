@@ -4,10 +4,10 @@
 public struct TaskFailure: Sendable {
     /// The name of the task.
     public let task: String
-    /// What was run.
+    /// The occurrence that failed.
     public let occurrence: Occurrence
     /// The number of the attempt, from 1.
     public let attempt: Int
-    /// What the body threw, or an error that describes the exceeded time limit.
+    /// The error that the body threw, or an error that describes the exceeded time limit.
     public let error: any Error
 }

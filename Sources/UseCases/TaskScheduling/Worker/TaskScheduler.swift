@@ -17,19 +17,18 @@ import Synchronization
 /// try await scheduler.run()
 /// ```
 ///
-/// The ledger decides what runs: every occurrence is in its account once, as a run, or as left out with the reason. The lock of a
-/// task puts its runs in order, and shows when a worker is gone. The fencing token of a run has stores refuse what a worker
-/// writes that was paused meanwhile.
+/// The ledger records every occurrence once, as a run or as skipped with a reason. A lock per task serializes its runs
+/// and detects dead workers, and each run's fencing token lets stores reject writes from a stalled worker.
 ///
-/// What is not promised: that the effects of an occurrence happen exactly once, but for those in the database of the ledger (see
-/// ``Run/complete(in:)``); that anything starts while the ledger, or a quorum of the lock nodes, cannot be reached; that a body
-/// has stopped when its run is over; any order between tasks.
+/// Effects happen exactly once only in the ledger's database; see ``Run/complete(in:)``. Nothing starts while the
+/// ledger or a quorum of lock servers is unreachable. A body may still be executing after its run is recorded as over,
+/// and tasks are not ordered relative to each other.
 public final class TaskScheduler: Service {
-    /// What the workers that share the tasks have in common.
+    /// The name of the scheduler, shared by all of its workers.
     public let name: String
-    /// What tells this worker from the others.
+    /// The unique name of this worker.
     public let worker: String
-    /// The times of the scheduler.
+    /// The timeouts and limits of the scheduler.
     public let configuration: SchedulerConfiguration
 
     let redlock: RedlockClient
@@ -70,17 +69,16 @@ public final class TaskScheduler: Service {
 
     private let state = Mutex(State())
 
-    /// A worker without tasks, which does nothing yet.
+    /// Creates a worker without tasks; call ``run()`` to start it.
     ///
     /// - Parameters:
-    ///   - redlock: the client of the lock nodes; its maximum TTL must allow ``SchedulerConfiguration/lockTTL``.
-    ///   - name: what the workers that share the tasks have in common: 1 to 128 bytes, without control characters and `*`, `?`,
-    ///     `[`, `\` and `/`.
-    ///   - ledger: where it is kept what ran, the same for all workers.
-    ///   - worker: what tells this worker from the others, by the same rules: host and process, for example.
-    ///   - configuration: the times of the scheduler.
-    ///   - logger: what is told of runs.
-    /// - Throws: ``ScheduleError`` for a name or a time that cannot be used.
+    ///   - redlock: The lock client, whose maximum TTL must allow ``SchedulerConfiguration/lockTTL``.
+    ///   - name: The name shared by all workers: 1 to 128 bytes, without control characters, `*`, `?`, `[`, `\` or `/`.
+    ///   - ledger: The ledger shared by all workers.
+    ///   - worker: A unique name for this worker, such as its host and process, with the same restrictions.
+    ///   - configuration: The timeouts and limits.
+    ///   - logger: The logger for runs; nothing is logged by default.
+    /// - Throws: ``ScheduleError`` with `invalidArgument` for an invalid name or configuration.
     public init(
         _ redlock: RedlockClient,
         name: String,
@@ -107,7 +105,7 @@ public final class TaskScheduler: Service {
         metrics = ScheduleMetrics(scheduler: name)
     }
 
-    /// What happens to this worker from the moment at which an iteration begins, each with a queue of its own.
+    /// The events of this worker; each iterator has its own queue and receives events from its creation onwards.
     public var events: EventSequence<ScheduleEvent> { EventSequence(eventHub) }
 
     /// The attempts that fail on this worker from the start of an iteration, with their errors, for an error tracker.
@@ -115,14 +113,14 @@ public final class TaskScheduler: Service {
 
     // MARK: Running
 
-    /// Runs what is due, until the task is cancelled.
+    /// Runs due tasks until the calling task is cancelled or the worker is drained.
     ///
-    /// On cancellation, the bodies are cancelled, and their ends are written down. ``drain()``, or the graceful shutdown of its
-    /// `ServiceGroup`, ends it without that. An outage of the ledger or of the lock nodes does not end it: it is told as an event and in the log, and what was due meanwhile is
-    /// caught up by the rules of each task.
+    /// Cancellation cancels the running bodies and records their results. ``drain()``, or a graceful shutdown of the
+    /// `ServiceGroup`, lets them finish. An outage of the ledger or the lock servers is logged and reported as an
+    /// event, and each task then applies its ``CatchUp`` policy.
     ///
-    /// - Throws: `CancellationError`; ``ScheduleError`` with `runsAlready`; `StorageError` and `RedlockError` where trying again
-    ///   cannot help.
+    /// - Throws: `CancellationError`; ``ScheduleError`` with `runsAlready`; a permanent `StorageError` or
+    ///   `RedlockError`.
     public func run() async throws {
         let isFree = state.withLock { state in
             guard !state.isRunning else { return false }
@@ -158,7 +156,7 @@ public final class TaskScheduler: Service {
         }
     }
 
-    /// Lets what runs come to its end, and starts nothing any more; then ``run()`` returns, and so does every later call of it.
+    /// Stops starting runs, and makes ``run()`` return once those in progress finish; draining is permanent.
     public func drain() {
         let waiting: [Task<Void, any Error>] = state.withLock { state in
             state.isDraining = true
