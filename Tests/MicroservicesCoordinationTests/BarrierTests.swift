@@ -111,6 +111,8 @@
                     #expect(try await errorCode { try await barrier.run(call, script: script) } == .partialEffect)
                 }
                 #expect(try await barrier.run(SagaID().call(token: 9), script: "-- nothing").answer == .empty)
+                let ids = try await barrier.run(SagaID().call(token: 9), script: "return {ids = {1799178751462363, 7}}")
+                #expect(try ids.answer.value(as: [String: [Int]].self) == ["ids": [1_799_178_751_462_363, 7]])
             }
         }
 

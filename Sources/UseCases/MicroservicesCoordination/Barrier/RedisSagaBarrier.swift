@@ -39,8 +39,8 @@ public final class RedisSagaBarrier: Sendable {
     /// - Parameters:
     ///   - call: The call from the coordinator.
     ///   - script: Lua, as for `EVAL`; its return value becomes the step's JSON result. Before its first write, it may
-    ///     `return abort('why')` or `return retry('why')`, the cases of ``SagaFailure``. Return IDs as strings: Redis
-    ///     rounds JSON numbers to 14 digits, and encodes an empty list as `{}`.
+    ///     `return abort('why')` or `return retry('why')`, the cases of ``SagaFailure``. Lua has no empty list,
+    ///     so an empty table becomes `{}`.
     ///   - keys: The script's `KEYS`.
     ///   - arguments: The script's `ARGV`.
     /// - Returns: The outcome to return to the coordinator.
@@ -153,13 +153,26 @@ public final class RedisSagaBarrier: Sendable {
         elseif phase == 'refused' then return {phase, reply}
         elseif phase then return {'blocked', ''} end
 
+        -- cjson rounds numbers to 14 digits.
+        local function encode(value)
+            local text, parts = cjson.encode(value), {}
+            if type(value) == 'number' and tonumber(text) ~= value then return string.format('%.17g', value) end
+            if type(value) ~= 'table' then return text end
+            if text:sub(1, 1) == '[' then
+                for index = 1, table.maxn(value) do parts[index] = encode(value[index]) end
+                return '[' .. table.concat(parts, ',') .. ']'
+            end
+            for key, item in pairs(value) do parts[#parts + 1] = cjson.encode(tostring(key)) .. ':' .. encode(item) end
+            return '{' .. table.concat(parts, ',') .. '}'
+        end
+
         local decision
         local function abort(reason) decision = {'refused', tostring(reason)} end
         local function retry(reason) decision = {'postponed', tostring(reason)} end
         local isWhole, answer = pcall(function()
             local value = effect({unpack(KEYS, 5)}, {unpack(ARGV, 6)}, abort, retry)
             if type(value) == 'table' and value.err then error(value) end
-            return cjson.encode(value)
+            return encode(value)
         end)
         if not isWhole then return {keep('broken', tostring(type(answer) == 'table' and answer.err or answer))} end
         if decision then
