@@ -8,6 +8,17 @@
 
     struct PipelineTests {
         /// The sizes give one pipeline, two, and one for each statement.
+        @Test
+        func aPoolWithoutConnectionsIsRefused() async throws {
+            let error = await #expect(throws: StorageError.self) {
+                try await PostgreSQLDatabase(
+                    "postgresql://127.0.0.1:1/shop",
+                    configuration: .init(maximumConnections: 0)
+                )
+            }
+            #expect(error?.code == .invalidArgument)
+        }
+
         @Test(arguments: [1, 3_000, 100_000])
         func aPipelineCommitsWhollyOrNotAtAll(size: Int) async throws {
             try await withPostgreSQL { server in

@@ -60,7 +60,7 @@ public struct PoolError: CodedError, Hashable {
 
     /// Whether a retry can help.
     public var isTransient: Bool {
-        [.storeUnavailable, .outcomeUnknown, .timedOut, .gateUnavailable, .revoked].contains(code)
+        [.storeUnavailable, .outcomeUnknown, .timedOut, .gateUnavailable, .revoked, .databaseRestored].contains(code)
     }
 
     /// A description of the failure and its remedy.

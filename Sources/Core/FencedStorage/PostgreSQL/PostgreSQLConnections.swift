@@ -44,7 +44,9 @@
         init(_ connectionString: String, configuration: PostgreSQLDatabase.Configuration, logger: Logger? = nil) throws
         {
             outage = OutageLog(of: "the connection to PostgreSQL", logger ?? .silent)
-            precondition(configuration.maximumConnections > 0, "a guard needs a connection")
+            guard configuration.maximumConnections > 0 else {
+                throw StorageError(.invalidArgument, "maximumConnections must be at least 1")
+            }
             let parsed: PostgreSQLConnectionString = PostgreSQLConnectionString(connectionString)
             try PostgreSQLSession.validate(parsed.text)
             var configuration: PostgreSQLDatabase.Configuration = configuration

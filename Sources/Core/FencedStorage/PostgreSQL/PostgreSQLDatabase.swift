@@ -19,7 +19,7 @@
         public struct Configuration: Sendable {
             /// The maximum number of connections, each of which serves one transaction at a time.
             ///
-            /// Defaults to 4, and must be at least 1, or opening the database traps. A nested write needs a second
+            /// Defaults to 4, and must be at least 1. A nested write needs a second
             /// connection. Higher values allow more concurrent transactions, but use more of the server's
             /// `max_connections`.
             public var maximumConnections = 4
