@@ -155,6 +155,30 @@ class PageTests(unittest.TestCase):
         self.browser.open(self.page)
         self.browser.wait_for_text("#journal", "ann: Release the lock deploy by force")
 
+    def test_4a_a_task_shows_why_it_failed(self):
+        (self.folder / "output").write_text(f"{HOSTILE}\n{'long' * 100}\n")
+        (self.folder / "crontab").write_text(f"#: name=export\n@yearly cat {self.folder}/output; exit 3\n")
+        line = 'exec redlock schedule run -q --name jobs "$1"'
+        worker = subprocess.Popen(self.command(line, self.folder / "crontab"), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.addCleanup(lambda: (worker.terminate(), worker.wait(), self.operate("redlock schedule forget export --name jobs --yes")))
+        self.browser.wait_for_text("#schedules", "export")
+        self.tab_to("export")
+        self.browser.press("Enter")
+        self.browser.wait_for_text("#runs", "Nothing has been due")
+        address = self.browser.evaluate("location.href")
+        self.tab_to("Run the task export of jobs now")
+        self.browser.press("Enter")
+        self.answer(self.token)
+        self.browser.wait_for_text("h1", "Done")
+        eventually("the failure", lambda: (self.browser.open(address), "failed" in self.browser.evaluate("document.body.innerText"))[1])
+        self.assertNotIn("longlong", self.browser.evaluate("document.documentElement.outerHTML"))
+        self.browser.evaluate("document.querySelector('[name=token]').focus()")
+        self.browser.type(self.token)
+        self.browser.press("Enter")
+        self.browser.wait_for_text("#output", HOSTILE)
+        self.assertEqual(self.browser.evaluate("[document.images.length, window.isHacked ?? 0]"), [0, 0])
+        self.screenshots("task")
+
     def test_5_a_stuck_saga_is_found_and_retried(self):
         self.operate("redlock pool bench left --note jammed && redlock pool bench right --note 'no paper' && nodes kill 4")
         self.buy("dora")

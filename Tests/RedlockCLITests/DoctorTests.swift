@@ -23,12 +23,9 @@ struct DoctorTests {
                 #expect(lines[index].hasPrefix("\(index + 1)  127.0.0.1:\(server.port)  "), "\(lines[index])")
                 #expect(lines[index].contains(version) && lines[index].hasSuffix("  vote counts"), "\(lines[index])")
             }
-            let summary =
-                "3 of 3 votes count, 2 are needed: 1 more node may fail; "
-                + "if 1 node lost data unnoticed, two clients could hold one lock"
-            #expect(lines.last.map(String.init) == summary)
+            #expect(lines.last == "3 of 3 votes count, 2 are needed: 1 more node may fail")
             #expect(!result.output.contains("FAIL") && !result.output.contains("\u{1B}"), "\(result.output)")
-            let strong = try await Executable.run(["doctor", "--quorum", "3"], redis: redis.urls)
+            let strong = try await Executable.run(["doctor", "-v", "--quorum", "3"], redis: redis.urls)
             let strongSummary =
                 "3 are needed: 0 more nodes may fail; "
                 + "if 3 nodes lost data unnoticed, two clients could hold one lock\n"

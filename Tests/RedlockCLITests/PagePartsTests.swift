@@ -73,6 +73,54 @@ struct PagePartsTests {
         #expect(tiles.contains("class=\"\(hasVote ? "good" : "bad")\" href=\"#sagas\""))
     }
 
+    @Test(arguments: [[Part.stores, .pools, .stock], [.pools, .stores, .stock], [.pools, .stock, .stores]])
+    func oneOutageIsOneLine(order: [Part]) {
+        let outage = Trouble(severity: .failure, subject: "answers", text: "a.db is down", outage: .store("a.db"))
+        var (snapshot, number) = (Overview.Snapshot(), 0)
+        for isDown in [false, true, true, false] {
+            for part in order {
+                number += 1
+                var reading = Reading(part: part, number: number, time: Date(timeIntervalSince1970: Double(number)))
+                if isDown, part != .stores {
+                    reading.failures = [("a.db", "refused")]
+                } else {
+                    reading.items = [.init(store: "a.db", panel: FixedPanel(troubles: isDown ? [outage] : []))]
+                }
+                snapshot.readings[part] = reading
+                snapshot.journal.note(reading)
+            }
+            #expect(snapshot.troubles.map(\.trouble.text) == (isDown ? [outage.text] : []))
+        }
+        #expect(snapshot.journal.entries.map(\.kind) == [.ended, .began(.failure)])
+    }
+
+    @Test
+    func onlyPartsInUseOrInTroubleAreShown() {
+        var snapshot = Overview.Snapshot()
+        func isShown(_ reading: Reading) -> Bool {
+            snapshot.readings[.pools] = reading
+            let page = Page(snapshot: snapshot, viewer: Viewer())
+            #expect(
+                page.text.contains("#pools") == page.text.contains("pools-title") && page.text.contains("id=\"pools\"")
+            )
+            return page.text.contains("#pools")
+        }
+        #expect(!isShown(Reading(part: .pools, number: 0, time: .now)))
+        #expect(isShown(reading(FixedPanel())) && isShown(reading(nil)))
+
+        let outage = Trouble(severity: .failure, subject: "answers", text: "down", outage: .store("a.db"))
+        snapshot.readings[.stores] = Reading(
+            part: .stores,
+            number: 0,
+            time: .now,
+            items: [.init(panel: FixedPanel(troubles: [outage]))]
+        )
+        var unread = reading(nil)
+        #expect(!isShown(unread))
+        unread.wasInUse = true
+        #expect(isShown(unread))
+    }
+
     @Test
     func onlyWhatHasChangedIsSentAgain() {
         var (snapshot, updates) = (Overview.Snapshot(), PageUpdates(for: Viewer()))

@@ -227,6 +227,60 @@
         }
 
         @Test
+        func aTaskIsRunInspectedAndCancelled() async throws {
+            try await withScheduleSite { schedule in
+                let path = schedule.folder.path + "/ledger.db"
+                let worker = try await schedule.worker(
+                    scheduledTask("backup", "cat \(schedule.folder.path)/secret; exit 3")
+                        + scheduledTask("slow", "sleep 300")
+                )
+                try "<b>hunter2</b>".write(toFile: schedule.folder.path + "/secret", atomically: true, encoding: .utf8)
+                let store = ["--store", "sqlite:\(path)"]
+                let site = try await Site(["--allow-actions"] + store, redis: schedule.redis.urls)
+                let readOnly = try await Site(store, redis: schedule.redis.urls)
+                let (backup, slow) = (
+                    "group=default&name=backup&store=\(path)", "group=default&name=slow&store=\(path)"
+                )
+                func confirm(_ kind: String, _ task: String) async throws -> String {
+                    let page = try await site.get("/action?kind=\(kind)&\(task)").body
+                    let holding = try #require(page.firstMatch(of: /name="holding" value="([^"]*)"/)).1
+                    return "kind=\(kind)&\(task)&holding=\(holding)"
+                }
+                func output(at site: Site, token: String) async throws -> TrialRequest.Answer {
+                    let request = TrialRequest("POST", "/task", form: "\(backup)&token=\(token)")
+                    return try #require(try await request.send(toPort: site.port))
+                }
+
+                try await site.waitFor("task?group=default&amp;name=backup", at: "/")
+                let trigger = try await confirm("trigger", backup)
+                #expect(try await site.act(trigger).status == 200)
+                #expect(try await !site.waitFor("Last run", at: "/task?\(backup)").contains("hunter2"))
+                #expect(try await site.act(trigger).body.contains("does not run again"))
+                try await eventually {
+                    try await output(at: site, token: Self.token).body.contains("&lt;b&gt;hunter2&lt;/b&gt;")
+                }
+                #expect(try await !site.get("/task?\(backup)&token=\(Self.token)").body.contains("hunter2"))
+                #expect(try await output(at: site, token: "wrong").status == 403)
+                #expect(try await output(at: readOnly, token: Self.token).status == 403)
+                let page = try await readOnly.get("/task?\(backup)").body
+                #expect(page.contains("failed") && !page.contains("hunter2") && !page.contains("Run now"))
+                #expect(try await site.get("/task?group=default&name=other&store=\(path)").status == 409)
+
+                #expect(try await site.get("/action?kind=cancel&\(slow)").status == 409)
+                #expect(try await site.act(confirm("trigger", slow)).status == 200)
+                try await site.waitFor("runs on", at: "/task?\(slow)")
+                #expect(try await site.act(confirm("trigger", slow)).status == 409)
+                #expect(try await site.act("kind=cancel&\(slow)&holding=trigger/earlier").status == 409)
+                #expect(try await site.act(confirm("cancel", slow)).status == 200)
+                try await site.waitFor("cancelled", at: "/task?\(slow)")
+                worker.send(SIGTERM)
+                _ = try await worker.result()
+                for task in ["backup", "slow"] { _ = try await schedule.schedule("forget", task, "--yes") }
+                try await site.waitFor(#"<section id="schedules" hidden>"#, at: "/")
+            }
+        }
+
+        @Test
         func anActionOnAFormerNameReportsTheRenamedTask() async throws {
             try await withScheduleSite { schedule in
                 let (path, line) = (schedule.folder.path + "/ledger.db", "17 3 29 2 * true\n")

@@ -16,6 +16,8 @@ struct Journal: Sendable {
         let time: Date
         let kind: Kind
         let text: String
+        /// The trouble that began.
+        var trouble: Trouble?
     }
 
     static let capacity = 200
@@ -25,6 +27,7 @@ struct Journal: Sendable {
     /// The troubles that have not ended, as they were told at their beginning.
     private var open: [Part: [Trouble]] = [:]
     private var roles: [Part: Set<String>] = [:]
+    private var readingTimes: [Part: Date] = [:]
 
     mutating func add(_ entry: Entry) {
         entries = [entry] + entries.prefix(Self.capacity - 1)
@@ -33,6 +36,15 @@ struct Journal: Sendable {
     mutating func note(_ reading: Reading) {
         noteRoles(in: reading)
         noteTroubles(in: reading)
+        readingTimes[reading.part] = reading.time
+    }
+
+    /// Removes the consequences of an outage that other parts reported before the outage itself was seen.
+    private mutating func retractConsequences(of outage: Trouble.Service, since start: Date) {
+        func isConsequence(_ entry: Entry) -> Bool { entry.time > start && entry.trouble?.cause == outage }
+        let retracted: Set<Trouble> = Set(entries.filter(isConsequence).compactMap(\.trouble))
+        entries.removeAll(where: isConsequence)
+        open = open.mapValues { $0.filter { !retracted.contains($0) } }
     }
 
     private mutating func noteRoles(in reading: Reading) {
@@ -64,10 +76,14 @@ struct Journal: Sendable {
         let endedSubjects = Set(ended.map(\.subject))
         known.removeAll { endedSubjects.contains($0.subject) }
         let knownSubjects = Set(known.map(\.subject))
-        for trouble in present where !knownSubjects.contains(trouble.subject) {
-            add(Entry(time: reading.time, kind: .began(trouble.severity), text: trouble.text))
-            known.append(trouble)
-        }
         open[part] = known
+        let outages: Set<Trouble.Service> = Set((open.values.joined() + present).compactMap(\.outage))
+        for trouble in present where !knownSubjects.contains(trouble.subject) && !trouble.isExplained(by: outages) {
+            if let outage = trouble.outage {
+                retractConsequences(of: outage, since: readingTimes[part] ?? .distantPast)
+            }
+            add(Entry(time: reading.time, kind: .began(trouble.severity), text: trouble.text, trouble: trouble))
+            open[part, default: []].append(trouble)
+        }
     }
 }

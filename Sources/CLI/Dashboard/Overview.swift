@@ -15,9 +15,11 @@ package final class Overview: Sendable {
         var readings: [Part: Reading] = [:]
         var journal = Journal()
 
-        /// The failures first.
+        /// The failures first, without the consequences of an outage.
         var troubles: [(part: Part, trouble: Trouble)] {
-            let all = Part.allCases.flatMap { part in (readings[part]?.troubles ?? []).map { (part, $0) } }
+            var all = Part.allCases.flatMap { part in (readings[part]?.troubles ?? []).map { (part, $0) } }
+            let outages: Set<Trouble.Service> = Set(all.compactMap(\.1.outage))
+            all.removeAll { $0.1.isExplained(by: outages) }
             return all.filter { $0.1.severity == .failure } + all.filter { $0.1.severity == .warning }
         }
     }

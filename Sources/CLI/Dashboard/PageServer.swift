@@ -56,12 +56,17 @@
             router.get("json") { _, _ in Response(overview.snapshot.json) }
             router.get("json/journal") { _, _ in Response(overview.snapshot.journal.json) }
             router.get("json/:part") { _, context in json(ofPart: context.parameters.get("part") ?? "") }
+            router.get("task") { request, _ in await page(ofTask: Self.fields(request.uri.query)) }
+            router.post("task") { request, context in
+                let form: [String: String] = try await Self.form(of: request)
+                return await atDesk { await $0.showOutput(form, from: context.peer) }
+            }
             router.get("action") { request, _ in
                 await atDesk { await $0.ask(Self.fields(request.uri.query)) }
             }
             router.post("action") { request, context in
-                let form = String(buffer: try await request.body.collect(upTo: 64 * 1_024))
-                return await atDesk { await $0.act(Self.fields(form), from: context.peer) }
+                let form: [String: String] = try await Self.form(of: request)
+                return await atDesk { await $0.act(form, from: context.peer) }
             }
             return router
         }
@@ -69,6 +74,20 @@
         /// A malformed form has no fields, and so names no action.
         private static func fields(_ form: String?) -> [String: String] {
             (try? URLEncodedFormDecoder().decode([String: String].self, from: form ?? "")) ?? [:]
+        }
+
+        private static func form(of request: Request) async throws -> [String: String] {
+            fields(String(buffer: try await request.body.collect(upTo: 64 * 1_024)))
+        }
+
+        private func page(ofTask fields: [String: String]) async -> Response {
+            do {
+                let access: TaskPage.Access = token == nil ? .readOnly : .actions
+                let page: TaskPage = try await TaskPage(TaskAddress(fields), in: overview.sources, access: access)
+                return Response(page.text, type: "text/html")
+            } catch {
+                return Response(ActionDesk.refusal(error))
+            }
         }
 
         private func viewer(of request: Request) -> Viewer {
@@ -96,8 +115,7 @@
             guard let token else {
                 return Response(refusal: "the dashboard is read-only; see --allow-actions", .forbidden)
             }
-            let answer = await body(ActionDesk(overview: overview, token: token))
-            return Response(answer.page, type: "text/html", status: .init(code: answer.status))
+            return Response(await body(ActionDesk(overview: overview, token: token)))
         }
 
         /// A stream ends when the visitor has left, as the next event cannot be written then.
@@ -160,6 +178,10 @@
                 type: "application/json",
                 status: problems.isEmpty ? .ok : .serviceUnavailable
             )
+        }
+
+        fileprivate init(_ answer: ActionDesk.Answer) {
+            self.init(answer.page, type: "text/html", status: .init(code: answer.status))
         }
 
         fileprivate init(_ json: JSONObject) {

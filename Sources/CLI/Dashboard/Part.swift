@@ -15,18 +15,4 @@ enum Part: String, CaseIterable, Sendable {
         case .servers, .locks, .sagas, .stock, .sessions, .stores: "store"
         }
     }
-
-    /// What a visitor is told where there is nothing to show.
-    var absence: String {
-        switch self {
-        case .servers, .locks: "Nothing could be read."
-        case .elections: "No candidates. Start one with `redlock elect`."
-        case .schedules: "No store has scheduled tasks."
-        case .pools: "No store has a pool."
-        case .sagas: "No store has a saga log."
-        case .stock: "No store has a stock."
-        case .sessions: "No store has sessions."
-        case .stores: "No store is configured. Pass `--store` to `redlock serve` to see the use cases."
-        }
-    }
 }

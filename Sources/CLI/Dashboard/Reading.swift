@@ -18,9 +18,13 @@ struct Reading: Sendable {
     /// What could not be read, and why.
     var failures: [(store: String?, reason: String)] = []
 
+    /// Whether the part was in use at the previous reading.
+    var wasInUse: Bool = false
+
     /// By when the next reading must be there.
     var expiry = Date.distantFuture
 
+    var isInUse: Bool { !items.isEmpty || wasInUse && !failures.isEmpty }
     var isStale: Bool { Date() > expiry }
     /// Whether it shows all of the part as it is now.
     var isComplete: Bool { failures.isEmpty && !isStale && items.allSatisfy(\.panel.isComplete) }
@@ -35,7 +39,12 @@ struct Reading: Sendable {
         )
         let unread = failures.map { store, reason in
             let text = "\(part.title)\(store.map { " in \($0)" } ?? "") cannot be read: \(reason)"
-            return Trouble(severity: .failure, subject: "unread \(store ?? "")", text: text)
+            return Trouble(
+                severity: .failure,
+                subject: "unread \(store ?? "")",
+                text: text,
+                cause: store.map(Trouble.Service.store) ?? .locks
+            )
         }
         return (isStale ? [age] : []) + unread
             + items.flatMap { item in

@@ -63,11 +63,13 @@ package final class Sources: Sendable {
             await addFromEachStore { store in
                 [
                     StorePanel(
+                        store: store.name,
                         diagnosis: await StoreDiagnosis(of: store.url, beside: lockNodes, connect: store.connection)
                     )
                 ]
             }
         }
+        reading.wasInUse = former?.isInUse ?? false
         return reading
     }
 }

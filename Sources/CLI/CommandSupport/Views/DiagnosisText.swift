@@ -89,7 +89,7 @@ package struct DiagnosisText: View {
         Reporter.inOneLine(String((node.reason ?? "the reason is unknown").trimmingPrefix("has no vote: ")))
     }
 
-    package var summary: String { diagnosis.hasQuorum ? "\(tally); \(limitOfSafety)" : tally }
+    package var summary: String { diagnosis.hasQuorum && isVerbose ? "\(tally); \(limitOfSafety)" : tally }
 
     /// How many votes count, and how far that is from the quorum.
     package var tally: String {

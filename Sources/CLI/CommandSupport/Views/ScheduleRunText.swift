@@ -37,7 +37,7 @@ package struct ScheduleRunText {
     }
 
     /// How much later than due it began; nothing if it did not.
-    var lateness: String { run.lateness.map(\.readable) ?? "" }
+    package var lateness: String { run.lateness.map(\.readable) ?? "" }
 
     /// How long it took; nothing before its end, and if that is not known.
     package var duration: String {

@@ -10,13 +10,15 @@ import TaskScheduling
 /// What an operator can do on the page, and to what.
 struct Action: Sendable {
     enum Kind: String, Sendable {
-        case release, pause, resume, retry, reserve, unreserve
+        case release, pause, resume, trigger, cancel, retry, reserve, unreserve
 
         var verb: String {
             switch self {
             case .release: "Release"
             case .pause: "Pause"
             case .resume: "Resume"
+            case .trigger: "Run now"
+            case .cancel: "Cancel runs"
             case .retry: "Retry"
             case .reserve: "Reserve"
             case .unreserve: "Unreserve"
@@ -26,7 +28,7 @@ struct Action: Sendable {
         var part: Part {
             switch self {
             case .release: .locks
-            case .pause, .resume: .schedules
+            case .pause, .resume, .trigger, .cancel: .schedules
             case .retry: .sagas
             case .reserve, .unreserve: .pools
             }
@@ -59,17 +61,21 @@ struct Action: Sendable {
             .compactMapValues(\.self)
     }
 
-    var query: String {
-        var url: URLComponents = URLComponents()
-        url.queryItems = fields.sorted(by: <).map(URLQueryItem.init)
-        // In a form, a plus sign stands for a space.
-        return url.percentEncodedQuery?.replacing("+", with: "%2B") ?? ""
+    var query: String { fields.query }
+
+    /// The page from which the action is offered.
+    var origin: String {
+        kind.part == .schedules ? "task?\(task.fields.query)" : "./#\(kind.part.rawValue)"
     }
+
+    private var task: TaskAddress { TaskAddress(name: name, scheduler: group ?? "", store: store ?? "") }
 
     var title: String {
         switch kind {
         case .release: "Release the lock \(name)\(slot.map { ", slot \($0)," } ?? "") by force"
         case .pause, .resume: "\(kind.verb) the task \(name) of \(group ?? "")"
+        case .trigger: "Run the task \(name) of \(group ?? "") now"
+        case .cancel: "Cancel the runs of the task \(name) of \(group ?? "")"
         case .retry: "Retry the saga \(name)"
         case .reserve, .unreserve: "\(kind.verb) the unit \(name) of \(group ?? "")"
         }
@@ -82,7 +88,7 @@ extension Action {
     /// What the operator must know before the action.
     struct Question: Sendable {
         let text: String
-        /// Tells one holder of a lock, or of a reservation, from the next; empty for the other actions.
+        /// Binds the action to what was shown: a holder, a reservation, the runs to cancel, or the key of a trigger.
         var holding = ""
     }
 
@@ -95,11 +101,20 @@ extension Action {
             let warning = "It is asked to stop; the lock is free when it has, or when its lease has expired."
             return Question(text: "\(status.forcedReleaseQuestion) \(warning)", holding: Self.holding(of: status))
         case .pause:
-            _ = try await task(in: sources)
+            _ = try await task.find(in: sources)
             return Question(text: "No run starts until the task is resumed. A run in progress continues.")
         case .resume:
-            let note = try await task(in: sources).pauseNote.map { "It was paused with the note \"\($0)\". " } ?? ""
+            let note =
+                try await task.find(in: sources).status.pauseNote.map { "It was paused with the note \"\($0)\". " }
+                ?? ""
             return Question(text: note + "It runs from its next occurrence; occurrences during the pause are skipped.")
+        case .trigger:
+            _ = try await task.find(in: sources)
+            return Question(text: "A worker runs it once, even if it is paused.", holding: TriggerKey.random())
+        case .cancel:
+            let runs: String = try await task.find(in: sources).status.openOccurrences.joined(separator: ", ")
+            guard !runs.isEmpty else { throw Self.conflict("\(name) has no run to cancel") }
+            return Question(text: "These runs are stopped, and not retried: \(runs).", holding: runs)
         case .retry:
             let saga = SagaText(saga: try await sagaLog(in: sources).status(of: found(SagaID(name))))
             return Question(text: "It is \(saga.saga.state) at \(saga.summary). Its stuck steps are retried.")
@@ -167,11 +182,37 @@ extension Action {
             }
             return "\"\(status.title)\" is released"
         case .pause, .resume:
-            let (ledger, scheduler) = (try await ledger(in: sources), group ?? "")
+            let ledger: ScheduleLedger = try await task.find(in: sources).ledger
             try await kind == .pause
-                ? ledger.pause(name, in: scheduler, note: note) : ledger.resume(name, in: scheduler)
-            let task: TaskStatus = try await task(in: sources)
-            return "\(task.name) is \(task.pausedSince == nil ? "not paused" : "paused")" + task.absenceClause
+                ? ledger.pause(name, in: task.scheduler, note: note) : ledger.resume(name, in: task.scheduler)
+            let status: TaskStatus = try await task.find(in: sources).status
+            return "\(status.name) is \(status.pausedSince == nil ? "not paused" : "paused")" + status.absenceClause
+        case .trigger:
+            let (ledger, status): (ScheduleLedger, TaskStatus) = try await task.find(in: sources)
+            let answer: TriggerAnswer = try await ledger.trigger(
+                name,
+                in: task.scheduler,
+                key: consent.holding,
+                note: note
+            )
+            let text: ScheduleTriggerText = ScheduleTriggerText(
+                task: status.name,
+                scheduler: task.scheduler,
+                answer: answer
+            )
+            guard text.occurrence != nil else { throw Self.conflict(text.line) }
+            return text.line + status.absenceClause
+        case .cancel:
+            let (ledger, status): (ScheduleLedger, TaskStatus) = try await task.find(in: sources)
+            guard !consent.holding.isEmpty, status.openOccurrences.joined(separator: ", ") == consent.holding else {
+                throw Self.conflict(
+                    "nothing was cancelled: the runs of \(name) changed after the confirmation page loaded"
+                )
+            }
+            for occurrence in status.openOccurrences {
+                try await ledger.cancel(name, in: task.scheduler, occurrence: occurrence)
+            }
+            return "cancelling \(status.name): \(consent.holding)"
         case .retry:
             let saga = try await sagaLog(in: sources).retry(
                 found(SagaID(name)),
@@ -217,14 +258,6 @@ extension Action {
         } else {
             try await sources.client.inspect(name)
         }
-    }
-
-    private func ledger(in sources: Sources) async throws -> ScheduleLedger {
-        try found(await watched(in: sources).ledger())
-    }
-
-    private func task(in sources: Sources) async throws -> TaskStatus {
-        try found(await ledger(in: sources).status(of: name, in: group ?? ""))
     }
 
     private func sagaLog(in sources: Sources) async throws -> SagaLog {

@@ -57,13 +57,12 @@ struct ActionDesk: Sendable {
     func act(_ fields: [String: String], from peer: String) async -> Answer {
         do {
             let (action, consent) = (try Action(fields), try Action.Consent(fields))
+            let subject: [String: String] = action.fields.merging(["person": consent.person, "reason": consent.reason])
+            { $1 }
             func record(_ event: String, _ detail: String? = nil) async throws {
-                try await Self.record(event, of: action, consent, from: peer, detail: detail)
+                try await Self.record(event, subject, from: peer, detail: detail)
             }
-            guard token.matches(fields["token"] ?? "") else {
-                if Self.isTimeToRecordRefusal() { try await record("actionRefused", "wrong token") }
-                return Self.outcome(403, "Nothing was done", .bad, "The token is wrong. Go back, and try again.")
-            }
+            if let refusal = try await refusal(ofTokenIn: fields, for: subject, from: peer) { return refusal }
             // An action that cannot be recorded does not begin.
             try await record("actionBegun")
             // In a task of its own: an operator who closes the browser does not cancel it half-way.
@@ -77,10 +76,33 @@ struct ActionDesk: Sendable {
             overview.note(Journal.Entry(time: Date(), kind: .action, text: text))
             try await record(event, detail)
             await overview.read(action.kind.part)
-            return Self.outcome(200, "Done", .good, try result.get() + ".", back: action.kind.part)
+            return Self.outcome(200, "Done", .good, try result.get() + ".", back: action.origin)
         } catch {
             return Self.refusal(error)
         }
+    }
+
+    /// Returns the page of a task with its output, which can hold secrets and therefore needs the token.
+    func showOutput(_ fields: [String: String], from peer: String) async -> Answer {
+        do {
+            let task: TaskAddress = try TaskAddress(fields)
+            let subject: [String: String] = task.fields.merging(["kind": "output"]) { $1 }
+            if let refusal = try await refusal(ofTokenIn: fields, for: subject, from: peer) { return refusal }
+            return Answer(status: 200, page: try await TaskPage(task, in: overview.sources, access: .output).text)
+        } catch {
+            return Self.refusal(error)
+        }
+    }
+
+    /// Returns nil if the form has the right token.
+    private func refusal(ofTokenIn fields: [String: String], for subject: [String: String], from peer: String)
+        async throws -> Answer?
+    {
+        guard !token.matches(fields["token"] ?? "") else { return nil }
+        if Self.isTimeToRecordRefusal() {
+            try await Self.record("actionRefused", subject, from: peer, detail: "wrong token")
+        }
+        return Self.outcome(403, "Nothing was done", .bad, "The token is wrong. Go back, and try again.")
     }
 
     private static func isTimeToRecordRefusal() -> Bool {
@@ -93,19 +115,12 @@ struct ActionDesk: Sendable {
 
     private static func record(
         _ event: String,
-        of action: Action,
-        _ consent: Action.Consent,
+        _ subject: [String: String],
         from peer: String,
         detail: String?
     ) async throws(CommandFailure) {
         let line: JSONObject =
-            ["event": event, "timeMilliseconds": Date()]
-            + JSONObject(action.fields) + [
-                "person": consent.person,
-                "reason": consent.reason,
-                "peer": peer,
-                "detail": detail,
-            ]
+            ["event": event, "timeMilliseconds": Date(), "peer": peer, "detail": detail] + JSONObject(subject)
         let isWritten = await withCheckedContinuation { continuation in
             output.async { continuation.resume(returning: StandardOutput.write(line.jsonText)) }
         }
@@ -117,9 +132,7 @@ struct ActionDesk: Sendable {
     // MARK: Pages
 
     private static func form(_ action: Action, _ question: Action.Question) -> String {
-        let hidden = (action.fields.sorted(by: <) + [("holding", question.holding)]).map {
-            Markup.html("<input type=\"hidden\" name=\"\($0.0)\" value=\"\($0.1)\">")
-        }
+        let hidden: Markup = .hiddenInputs(action.fields.merging(["holding": question.holding]) { $1 })
         let duration = Markup.html(
             "<label>For how long, such as 30m, 4h or 2d<input name=\"duration\" value=\"1h\" required></label>"
         )
@@ -131,15 +144,14 @@ struct ActionDesk: Sendable {
                 <form method="post" action="action">\(hidden)\(action.kind == .reserve ? duration : nil)
                 <label>Your name<input name="person" maxlength="80" autocomplete="username" required></label>
                 <label>Reason<input name="reason" maxlength="80" required></label>
-                <label>Token for actions<input name="token" type="password" autocomplete="current-password" \
-                required></label>
-                <button>\(action.kind.verb)</button><a href="./#\(action.kind.part.rawValue)">Cancel</a></form></section></main>
+                \(Markup.tokenInput)
+                <button>\(action.kind.verb)</button><a href="\(action.origin)">Back</a></form></section></main>
                 """
             )
         )
     }
 
-    private static func refusal(_ error: any Error) -> Answer {
+    static func refusal(_ error: any Error) -> Answer {
         let status =
             switch CommandFailure(error).exitCode {
             case ExitStatus.usage: 400
@@ -155,13 +167,13 @@ struct ActionDesk: Sendable {
         )
     }
 
-    private static func outcome(_ status: Int, _ title: String, _ tone: Tone, _ text: String, back: Part? = nil)
+    private static func outcome(_ status: Int, _ title: String, _ tone: Tone, _ text: String, back: String = "./")
         -> Answer
     {
         let body = Markup.html(
             """
             <main><section class="question"><h1>\(Markup.state(title, tone))</h1><p>\(Markup.prose(text))</p>
-            <p><a href="./#\(back?.rawValue ?? "")">Back to the dashboard</a></p></section></main>
+            <p><a href="\(back)">Back</a></p></section></main>
             """
         )
         return Answer(status: status, page: Page.document(title: title, body))

@@ -51,6 +51,14 @@ extension Markup {
         .html("<details><summary>\(summary)</summary>\(content)</details>")
     }
 
+    static func hiddenInputs(_ fields: [String: String]) -> Markup {
+        .html("\(fields.sorted(by: <).map { Markup.html("<input type=\"hidden\" name=\"\($0)\" value=\"\($1)\">") })")
+    }
+
+    static let tokenInput: Markup = .html(
+        "<label>Token for actions<input name=\"token\" type=\"password\" autocomplete=\"current-password\" required></label>"
+    )
+
     /// One thing on a board.
     static func card(_ title: String, tone: Tone, state: String, lines: [String?], action: Markup = "") -> Markup {
         let lines = lines.compactMap(\.self).map { Markup.html("<small>\(Markup.prose($0))</small>") }

@@ -88,6 +88,10 @@ extension Page {
         .strip .bad { height: 20px }
         .legend .strip { margin-left: 10px }
 
+        .actions, .unlock { display: flex; flex-wrap: wrap; align-items: center; gap: 4px 20px }
+        .unlock input { margin-left: 8px }
+        pre { margin: 0 0 8px; padding: 8px; background: var(--ground); font: 0.95em ui-monospace, monospace; white-space: pre-wrap }
+
         .question { max-width: 560px; margin: 32px auto }
         .question h1 { font-size: 1.3em }
         .question label { display: block; margin: 12px 0 }

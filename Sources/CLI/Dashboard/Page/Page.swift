@@ -54,12 +54,21 @@ struct Page {
 
     func markup(of piece: Piece) -> Markup {
         switch piece {
-        case .tiles: .html("<nav id=\"tiles\" aria-label=\"Parts\"><ul>\(Part.allCases.map(tile))</ul></nav>")
+        case .tiles:
+            .html("<nav id=\"tiles\" aria-label=\"Parts\"><ul>\(Part.allCases.filter(shows).map(tile))</ul></nav>")
         case .troubles: troubles
-        case .part(let part): section(part)
+        case .part(let part): shows(part) ? section(part) : Self.hiddenSection(part.rawValue)
         case .journal: journal
         }
     }
+
+    private func shows(_ part: Part) -> Bool {
+        [.servers, .locks].contains(part) || snapshot.readings[part]?.isInUse == true
+            || snapshot.troubles.contains { $0.part == part }
+    }
+
+    /// A placeholder, which an update can replace.
+    private static func hiddenSection(_ id: String) -> Markup { .html("<section id=\"\(id)\" hidden></section>") }
 
     // MARK: At a glance
 
@@ -128,7 +137,7 @@ struct Page {
     }
 
     private func list(_ id: String, _ title: String, _ lines: [Markup], shown: Int) -> Markup {
-        guard !lines.isEmpty else { return .html("<section id=\"\(id)\" hidden></section>") }
+        guard !lines.isEmpty else { return Self.hiddenSection(id) }
         let rest = Array(lines.dropFirst(shown).prefix(Journal.capacity))
         let more: Markup? =
             rest.isEmpty ? nil : .folded("\(rest.count) more", .html("<ul class=\"lines\">\(rest)</ul>"))
@@ -155,7 +164,7 @@ struct Page {
     }
 
     private func content(of reading: Reading) -> Markup {
-        guard !reading.items.isEmpty || !reading.failures.isEmpty else { return .note(reading.part.absence) }
+
         let failures = reading.failures.map { store, reason in
             Markup.html(
                 "<p>\(Markup.state((store.map { "\($0) " } ?? "") + "cannot be read:", .bad)) \(Markup.prose(reason))</p>"

@@ -44,7 +44,8 @@ struct ElectionPanel: Panel {
             Trouble(
                 severity: .warning,
                 subject: "vacant",
-                text: "The election \"\(election.name)\" has no leader: \(reason)"
+                text: "The election \"\(election.name)\" has no leader: \(reason)",
+                cause: .locks
             )
         ]
     }

@@ -27,7 +27,9 @@ struct LocksPanel: Panel {
     private static func trouble(_ locks: [LockStatus], _ problem: String, _ remedy: String) -> [Trouble] {
         guard let first = locks.first else { return [] }
         let names = "\"\(first.title)\"" + (locks.count > 1 ? " and \((locks.count - 1).grouped) more" : "")
-        return [Trouble(severity: .warning, subject: problem, text: "Locks: \(problem) \(names); \(remedy)")]
+        return [
+            Trouble(severity: .warning, subject: problem, text: "Locks: \(problem) \(names); \(remedy)", cause: .locks)
+        ]
     }
 
     private var heldCount: Int { locks.count(where: \.isHeld) }

@@ -35,10 +35,21 @@ struct Trouble: Hashable, Sendable {
         case failure
     }
 
+    enum Service: Hashable, Sendable {
+        case locks
+        case store(String)
+    }
+
     let severity: Severity
     /// The same for as long as the trouble lasts, while its text may change.
     var subject: String
     let text: String
+    /// The service whose outage this reports.
+    var outage: Service?
+    /// The service whose outage would explain it; only that outage is then listed.
+    var cause: Service?
+
+    func isExplained(by outages: Set<Service>) -> Bool { cause.map(outages.contains) ?? false }
 }
 
 /// A number for monitoring.

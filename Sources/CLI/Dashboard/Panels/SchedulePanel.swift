@@ -50,13 +50,14 @@ struct SchedulePanel: Panel {
                 )
             )
         }
-        return panels
+        return panels.filter(\.isInUse)
     }
 
     private var workers: ScheduleWorkersText {
         ScheduleWorkersText(workers: list.workers, style: .plain, time: list.time)
     }
     private var workerCount: Int { list.workers.count(where: \.isThere) }
+    private var isInUse: Bool { workerCount > 0 || !list.tasks.isEmpty || !problems.isEmpty || !openIncidents.isEmpty }
 
     var name: String? { list.scheduler }
     var isComplete: Bool { problems.isEmpty }
@@ -65,10 +66,15 @@ struct SchedulePanel: Panel {
 
     var troubles: [Trouble] {
         var troubles: [Trouble] = []
-        func add(_ severity: Trouble.Severity, _ subject: String, _ text: String?) {
+        func add(_ severity: Trouble.Severity, _ subject: String, _ text: String?, cause: Trouble.Service? = nil) {
             guard let text else { return }
             troubles.append(
-                Trouble(severity: severity, subject: subject, text: "Scheduler \"\(list.scheduler)\": \(text)")
+                Trouble(
+                    severity: severity,
+                    subject: subject,
+                    text: "Scheduler \"\(list.scheduler)\": \(text)",
+                    cause: cause
+                )
             )
         }
         if workerCount == 0 { add(.failure, "workers", workers.absence) }
@@ -90,7 +96,12 @@ struct SchedulePanel: Panel {
                 add(.warning, "failure \(task.name)", task.last.map(ScheduleRunText.init)?.sentence(about: task.name))
             }
             if task.running.isEmpty {
-                add(.warning, "delay \(task.name)", list.remarkOnDelay(of: task).map { "\(task.name): \($0)" })
+                add(
+                    .warning,
+                    "delay \(task.name)",
+                    list.remarkOnDelay(of: task).map { "\(task.name): \($0)" },
+                    cause: .locks
+                )
             }
         }
         return troubles
@@ -144,14 +155,16 @@ struct SchedulePanel: Panel {
         let titles = ["Task", "Last 24 hours", "Last run", "Next", "Now", "Action"]
         let table = Markup.table("Tasks", titles, selection.shown) { task in
             let isPaused = task.pausedSince != nil
+            let address: TaskAddress = TaskAddress(name: task.name, scheduler: list.scheduler, store: store)
+            let link: Markup = .html("<a href=\"task?\(address.fields.query)\">\(Markup.name(task.name))</a>")
             return [
-                .html("\(Markup.name(task.name))<small>\(String(describing: task.schedule))</small>"),
+                .html("\(link)<small>\(String(describing: task.schedule))</small>"),
                 strips[task.name]?.markup ?? "", lastRun(of: task),
                 isPaused
                     ? .state("paused", .doubtful)
                     : .brief(task.next.map { ClockText.brief(of: $0, seenAt: list.time) }),
                 .prose(list.remarks(on: task).joined(separator: "; ")),
-                viewer.link(to: Action(isPaused ? .resume : .pause, task.name, of: list.scheduler, in: store)),
+                viewer.link(to: address.action(isPaused ? .resume : .pause)),
             ]
         }
         return .html("<p>\(workers.lines.joined(separator: "; "))</p>\(table)\(selection.remark)\(TaskStrip.legend)")

@@ -20,7 +20,8 @@ struct ServersPanel: Panel {
             severity: .failure,
             subject: "quorum",
             text:
-                "No lock is granted: \(headline)\(diagnosis.nodes.count == 1 ? "" : ", and \(diagnosis.quorum) are needed"); leaders, tasks, claims and sagas are stalled"
+                "No lock is granted: \(headline)\(diagnosis.nodes.count == 1 ? "" : ", and \(diagnosis.quorum) are needed"); leaders, tasks, claims and sagas are stalled",
+            outage: .locks
         )
         return (diagnosis.hasQuorum ? [] : [outage])
             + diagnosis.nodes.filter { !$0.hasVote && !$0.isStandby }.map { node in
@@ -28,7 +29,8 @@ struct ServersPanel: Panel {
                     severity: .warning,
                     // A node that comes back into a quarantine has a new trouble.
                     subject: "\(node.name) \(node.quarantineRemaining == nil)",
-                    text: "The vote of \(node.name) does not count: \(Self.explanation(of: node))"
+                    text: "The vote of \(node.name) does not count: \(Self.explanation(of: node))",
+                    cause: .locks
                 )
             }
     }

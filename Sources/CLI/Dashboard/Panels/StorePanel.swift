@@ -7,6 +7,7 @@ import Redlock
 
 /// Whether a store is what the use cases need.
 struct StorePanel: Panel {
+    let store: String
     let diagnosis: StoreDiagnosis
 
     private var text: StoreDiagnosisText { StoreDiagnosisText(diagnosis: diagnosis) }
@@ -29,7 +30,8 @@ struct StorePanel: Panel {
                 Trouble(
                     severity: finding.stopsWork ? .failure : .warning,
                     subject: finding.need.rawValue,
-                    text: "The store \(diagnosis.store): \(finding.reason); \(finding.remedy ?? "")"
+                    text: "The store \(diagnosis.store): \(finding.reason); \(finding.remedy ?? "")",
+                    outage: finding.need == .answers ? .store(store) : nil
                 )
             }
     }

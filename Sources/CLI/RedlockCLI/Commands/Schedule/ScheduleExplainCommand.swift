@@ -54,7 +54,7 @@ struct ScheduleExplainCommand: ParsableCommand {
         name: [.customLong("tz"), .customLong("time-zone")],
         parsing: .unconditional,
         help: ArgumentHelp(
-            "The time zone, such as Europe/Berlin. (default: local)",
+            "The time zone, if not that of this machine.",
             valueName: "zone"
         )
     )

@@ -109,7 +109,7 @@ struct ScheduleRunsCommand: ResourceCommand {
         let (task, since, last, printsJSON) = (task, since, last, common.output.json)
         try common.run(about: task) { ledger in
             let task: String = try await ledger.fullName(of: task)
-            let entries = try await ledger.entries(about: task, since: since, limit: last)
+            let entries = try await ledger.ask { try await $0.history(of: task, in: $1, since: since, limit: last) }
             let next = entries.isEmpty ? try await ledger.requireTask(task).next : nil
             let text = ScheduleAccountText(task: task, entries: entries, style: .standardOutput, next: next)
             try StandardOutput.write(text, asJSON: printsJSON)
@@ -119,23 +119,6 @@ struct ScheduleRunsCommand: ResourceCommand {
 }
 
 extension OpenLedger {
-    /// What became of the times at which a task was due, and what will become of those that are in its way; the newest first.
-    fileprivate func entries(about task: String, since start: Date?, limit: Int) async throws -> [AccountEntry] {
-        // Asked first: what is decided meanwhile is in the account then, and left out here.
-        var undecided: [AccountEntry] = []
-        do {
-            undecided = try await ask { try await $0.undecided(of: task, in: $1) }
-        } catch let error as ScheduleError where [.unknownTask, .unknownTimeZone].contains(error.code) {
-            // An account is told also where the task is gone, or where this machine does not know its times.
-        }
-        let account: [AccountEntry] = try await ask {
-            try await $0.account(of: task, in: $1, since: start, limit: limit)
-        }
-        let known = Set(account.map(\.lastOccurrence))
-        let news = undecided.filter { !known.contains($0.lastOccurrence) }
-        return (news + account).newest(limit, since: start.map(UnixTime.init))
-    }
-
     /// What was left out of the schedules since the last runs, by the names of the tasks.
     fileprivate func newestOmissions(of tasks: [TaskStatus]) async throws -> [String: Omission] {
         var omissions: [String: Omission] = [:]
@@ -162,16 +145,6 @@ extension OpenLedger {
             code: "unknownTask",
             "the scheduler \"\(scheduler)\" has no task \"\(name)\": \(known)"
         )
-    }
-}
-
-extension AccountEntry {
-    /// The occurrence that it is about, or the last of them.
-    fileprivate var lastOccurrence: Occurrence {
-        switch self {
-        case .run(let run): run.occurrence
-        case .omission(let omission): omission.last
-        }
     }
 }
 

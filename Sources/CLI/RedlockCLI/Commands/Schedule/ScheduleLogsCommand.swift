@@ -50,29 +50,12 @@ struct ScheduleLogsCommand: ResourceCommand {
                 occurrence == nil || $0.occurrence == occurrence
             }.suffix(last)
             if outputs.isEmpty { try await ledger.requireTask(task) }
-            let json: JSONObject = ["task": task, "outputs": outputs.map(Self.json)]
-            let lines: [String] = outputs.isEmpty ? ["no output is stored for \(task)"] : outputs.flatMap(Self.lines)
+            let json: JSONObject = ["task": task, "outputs": outputs.map(\.json)]
+            let lines: [String] = outputs.isEmpty ? ["no output is stored for \(task)"] : outputs.flatMap(\.lines)
             try StandardOutput.writeResult(
                 printsJSON ? json.jsonText : lines.map(Reporter.inOneLine).joined(separator: "\n")
             )
             return ExitStatus.success
         }
-    }
-
-    static func lines(of output: RunOutput) -> [String] {
-        let lines: [Substring] = output.text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
-        let title: String =
-            "==> \(output.occurrence), attempt \(output.attempt) on \(output.worker)\(output.isTruncated ? " (truncated)" : "")"
-        return [title] + lines.dropLast(lines.last == "" ? 1 : 0).map(String.init)
-    }
-
-    static func json(of output: RunOutput) -> JSONObject {
-        [
-            "occurrence": output.occurrence,
-            "attempt": output.attempt,
-            "worker": output.worker,
-            "text": output.text,
-            "isTruncated": output.isTruncated,
-        ]
     }
 }

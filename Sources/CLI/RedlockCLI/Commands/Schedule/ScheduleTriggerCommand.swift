@@ -103,9 +103,3 @@ extension OpenLedger {
         )
     }
 }
-
-/// What tells one wish of an operator from all others.
-enum TriggerKey {
-    /// A short text that was not used before, as far as chance allows.
-    static func random() -> String { String(UUID().uuidString.lowercased().prefix(8)) }
-}

@@ -17,19 +17,25 @@ struct ServeCommand: ParsableCommand {
             Runs until INT or TERM. Reading needs no authentication; the dashboard shows names, hosts and notes, \
             but no secrets.
 
-            It is read-only unless --allow-actions is set. Operators can then pause tasks, retry sagas, reserve \
-            units and force releases. Each action needs a name, a reason and REDLOCK_ACTION_TOKEN, and is logged as \
-            JSON on standard output.
+            It is read-only unless --allow-actions is set. Operators can then run, cancel and pause tasks, retry \
+            sagas, reserve units and force releases. Each action needs a name, a reason and REDLOCK_ACTION_TOKEN \
+            (16 characters or more), and is logged on standard output as the JSON events actionBegun, actionDone, \
+            actionFailed and actionRefused. The output of a task needs the token too. Beyond loopback, actions \
+            need TLS.
 
             PATHS
               /              the dashboard
-              /json          all alerts
+              /json          {"parts": [{"part", "readMilliseconds", "headline",
+                             "troubles": [{"severity": warning | failure, "text"}]}]}
               /json/PART     servers, locks, elections, schedules, pools, sagas, stock,
-                             sessions or stores
-              /json/journal  recent events, newest first
-              /metrics       Prometheus metrics
-              /health        200, or 503 without a quorum, with an unusable store or an
-                             unreadable part
+                             sessions or stores, with "items": [{"store", "state"}];
+                             a state is the --json output of the matching command
+              /json/journal  {"entries": [{"timeMilliseconds", "kind", "text"}]}; kinds:
+                             warning, failure, ended, roleTaken, roleLeft, action
+              /events        changes of the page, as server-sent events
+              /metrics       see `redlock help metrics`
+              /health        {"healthy", "problems"}; 503 without a quorum, with an
+                             unusable store or an unreadable part
 
             EXAMPLES
               redlock serve

@@ -1,19 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import CommandSupport
+import Foundation
 import TaskScheduling
 
 /// What came of the wish to run a task now, for people and as JSON.
-struct ScheduleTriggerText: View {
+package struct ScheduleTriggerText: View {
     let task: String
     let scheduler: String
     let answer: TriggerAnswer
     /// The last attempt, if its end was waited for.
-    var ended: RunRecord?
-    var output: RunOutput?
+    package var ended: RunRecord?
+    package var output: RunOutput?
+
+    package init(task: String, scheduler: String, answer: TriggerAnswer) {
+        (self.task, self.scheduler, self.answer) = (task, scheduler, answer)
+    }
 
     /// What is to be waited for; nil if nothing runs for this wish.
-    var occurrence: Occurrence? {
+    package var occurrence: Occurrence? {
         switch answer {
         case .accepted(let occurrence): occurrence
         case .repeated(let run): run.occurrence
@@ -21,9 +25,9 @@ struct ScheduleTriggerText: View {
         }
     }
 
-    var lines: [String] { (output.map(ScheduleLogsCommand.lines) ?? []).map(Reporter.inOneLine) + [line] }
+    package var lines: [String] { (output?.lines ?? []).map(Reporter.inOneLine) + [line] }
 
-    var line: String {
+    package var line: String {
         let text =
             switch (answer, ended) {
             case (_, let run?): "\(task) \(ScheduleRunText(run).outcome)"
@@ -41,13 +45,13 @@ struct ScheduleTriggerText: View {
         return workers.isEmpty ? "waits for a worker already" : "runs already on \(workers.joined(separator: ", "))"
     }
 
-    var exitCode: Int32 {
+    package var exitCode: Int32 {
         if case .refused = answer { return ExitStatus.conflict }
         return ended?.state ?? .succeeded == .succeeded ? ExitStatus.success : ExitStatus.conflict
     }
 
     /// The fields that the help of `redlock schedule trigger` names.
-    var json: JSONObject {
+    package var json: JSONObject {
         let (kind, run): (String, RunRecord?) =
             switch answer {
             case .accepted: ("accepted", ended)
@@ -60,7 +64,12 @@ struct ScheduleTriggerText: View {
             "answer": kind,
             "occurrence": occurrence?.identifier,
             "run": run.map { ScheduleRunText($0).json },
-            "output": output.map(ScheduleLogsCommand.json),
+            "output": output?.json,
         ]
     }
+}
+
+/// The idempotency key of a trigger or a backfill.
+package enum TriggerKey {
+    package static func random() -> String { String(UUID().uuidString.lowercased().prefix(8)) }
 }

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import Redlock
+import TaskScheduling
+
+extension ScheduleLedger {
+    /// Returns the recorded and the pending outcomes of a task, newest first.
+    package func history(of task: String, in scheduler: String, since start: Date? = nil, limit: Int) async throws
+        -> [AccountEntry]
+    {
+        // Read first, so that an outcome that is recorded meanwhile is not missed.
+        var pending: [AccountEntry] = []
+        do {
+            pending = try await undecided(of: task, in: scheduler)
+        } catch let error as ScheduleError where [.unknownTask, .unknownTimeZone].contains(error.code) {
+            // The recorded outcomes need neither the task nor its time zone.
+        }
+        let recorded: [AccountEntry] = try await account(of: task, in: scheduler, since: start, limit: limit)
+        let known: Set<Occurrence> = Set(recorded.map(\.lastOccurrence))
+        return (pending.filter { !known.contains($0.lastOccurrence) } + recorded)
+            .newest(limit, since: start.map(UnixTime.init))
+    }
+}
+
+extension AccountEntry {
+    /// The occurrence that it is about, or the last of them.
+    fileprivate var lastOccurrence: Occurrence {
+        switch self {
+        case .run(let run): run.occurrence
+        case .omission(let omission): omission.last
+        }
+    }
+}

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import CommandSupport
+import Foundation
+import TaskScheduling
+
+/// Identifies a scheduled task in links and forms.
+struct TaskAddress: Sendable {
+    let name: String
+    let scheduler: String
+    let store: String
+
+    var fields: [String: String] { ["name": name, "group": scheduler, "store": store] }
+
+    func action(_ kind: Action.Kind) -> Action { Action(kind, name, of: scheduler, in: store) }
+
+    /// Reads the task from its ledger.
+    func find(in sources: Sources) async throws -> (ledger: ScheduleLedger, status: TaskStatus) {
+        guard let ledger = try await sources.stores.first(where: { $0.name == store })?.ledger(),
+            let status = try await ledger.status(of: name, in: scheduler)
+        else { throw CommandFailure(exitCode: ExitStatus.conflict, "there is no task \(name) in \(store)") }
+        return (ledger, status)
+    }
+}
+
+extension TaskAddress {
+    init(_ fields: [String: String]) throws(UsageError) {
+        // An action validates the same fields.
+        let action: Action = try Action(fields.merging(["kind": Action.Kind.trigger.rawValue]) { $1 })
+        self.init(name: action.name, scheduler: action.group ?? "", store: action.store ?? "")
+    }
+}
+
+extension TaskStatus {
+    /// The occurrences that are running or waiting to run.
+    var openOccurrences: [String] { (running + waiting).map(\.occurrence.identifier).sorted() }
+}
+
+extension [String: String] {
+    /// The fields as the query of a URL.
+    var query: String {
+        var url: URLComponents = URLComponents()
+        url.queryItems = sorted(by: <).map(URLQueryItem.init)
+        // In a form, a plus sign stands for a space.
+        return url.percentEncodedQuery?.replacing("+", with: "%2B") ?? ""
+    }
+}
