@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Alerts on the metrics of `redlock serve` and `redlock schedule run --listen`; see docs/metrics.md.
+# Alerts on the metrics of `redlock serve` and `redlock schedule run --listen`; see docs/monitoring.md.
 # Scrape at least once a minute. A critical alert means that work has stopped; a warning can wait for office hours.
 # Dashboards with the same labels job and set count as replicas, so that a deploy can change other labels.
 groups:

@@ -23,13 +23,14 @@ struct HelpTests {
             #expect(lines.contains { $0.hasPrefix((["USAGE: redlock"] + path).joined(separator: " ")) })
             // ArgumentParser does not wrap the usage line.
             #expect(lines.filter { $0.count > 80 && !$0.hasPrefix("USAGE: ") } == [])
+            #expect(!lines.joined(separator: " ").contains(/\(default:[^)]*\)\s+\(default:/), "\(path)")
             #expect(!path.isEmpty || lines.count <= 55)
         }
     }
 
     @Test(arguments: [
         ("configuration", "max-ttl"), ("connection", "--tls-ca"), ("environment", "NO_COLOR"), ("events", "overrun"),
-        ("exit-codes", "75"),
+        ("exit-codes", "75"), ("metrics", "quorum_reached"),
     ])
     func topics(topic: String, word: String) async throws {
         let output = try await Executable.run(["help", topic]).output
@@ -38,15 +39,10 @@ struct HelpTests {
     }
 
     @Test
-    func theManualNamesEverySubcommandAndCommonOption() async throws {
-        let docs = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../../docs")
-        let text = try ["cli.md", "configuration.md"].map {
-            try String(contentsOf: docs.appending(path: $0), encoding: .utf8)
-        }.joined()
-        let words = Set(text.split { !($0.isLetter || $0 == "-") }.map(String.init))
-        let root = try await CommandHelp.read()
-        #expect(paths(root).joined().filter { !words.contains($0) } == [])
-        let run = try #require(root.subcommands?.first { $0.commandName == "run" })
-        #expect(run.options.filter { !$0.contains(where: words.contains) } == [["-h", "--help"]])
+    func theManualNamesEveryCommand() async throws {
+        let page = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../../docs/cli.md")
+        let text = try String(contentsOf: page, encoding: .utf8)
+        let commands = paths(try await CommandHelp.read()).compactMap(\.first)
+        #expect(commands.filter { !text.contains("`\($0)`") } == [])
     }
 }

@@ -79,7 +79,7 @@ def trial(site):
 
     for start in (work, serve, lead):
         start()
-    configuration = recipe("metrics.md", "scrape_configs").replace(
+    configuration = recipe("monitoring.md", "scrape_configs").replace(
         "redlock.rules", f"{ROOT}/Examples/Prometheus/redlock.rules"
     )
     (site.folder / "prometheus.yml").write_text(

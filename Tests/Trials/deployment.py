@@ -121,7 +121,7 @@ class Deployment(contextlib.ExitStack):
         if not folder.exists():
             folder.mkdir()
             (folder / "redis.conf").write_text(
-                recipe("deploying-redis.md", "appendonly yes")
+                recipe("deploying.md", "appendonly yes")
                 + f"bind {self.subnet}{host}\ndir {folder}\nprotected-mode no\n{settings or ''}"
             )
         self.start_until(
@@ -131,7 +131,7 @@ class Deployment(contextlib.ExitStack):
     def start_nodes(self):
         for host in (1, 2, 3):
             self.start_redis(host)
-        enrolment = recipe("deploying-redis.md", "redlock init\n")
+        enrolment = recipe("deploying.md", "redlock init\nredlock doctor")
         output = self.run(enrolment + "echo $REDLOCK_REDIS")
         self.environment["REDLOCK_REDIS"] = output.split()[-1]
 

@@ -18,7 +18,7 @@ import threading
 import time
 from pathlib import Path
 
-from deployment import Deployment, get
+from deployment import Deployment, get, recipe
 from namespaces import wait_until
 
 PERIOD = 5
@@ -181,17 +181,18 @@ class Endurance:
             self.site.processes[f"worker-{name}"].send_signal(signal.SIGUSR2)
 
     def upgrade(self):
-        """The update cuts off the previous release, and the shop of this release needs it."""
-        self.site.run("redlock init --update --yes")
-        self.command = self.site.redlock
+        """Follows the changelog's procedure, and then starts the shop of this release."""
+        store = self.site.store()
         for name in self.services:
             self.site.stop(name)
-        self.wait_for_votes()
+        for marker in ("redlock init --update", "redlock store migrate"):
+            self.site.run(recipe("../CHANGELOG.md", marker), STORE=store)
+        self.command = self.site.redlock
         for name in self.services:
             self.start(name)
+        self.site.run(recipe("../CHANGELOG.md", "--if-needed"), STORE=store)
         for name in self.shops:
             self.shops[name] = self.site.start_shop(name)
-        self.site.run(f"redlock store migrate --store {self.site.store()}")
 
     def maintain(self, until):
         steps = [self.restart_nodes, self.back_up, self.hand_over]

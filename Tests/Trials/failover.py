@@ -21,7 +21,7 @@ import namespaces
 from namespaces import shell, wait_until
 from replicated import SERVER, Cluster, OneAddress, SentinelGroup, address, info, send
 
-MANUAL = Path(__file__).resolve().parents[2] / "docs/replicated-redis.md"
+MANUAL = Path(__file__).resolve().parents[2] / "docs/deploying.md"
 # Appends its name, token and time; a second holder finds the file locked.
 JOB = 'exec 9>"guard-$0"; flock -n 9 || touch overlap; echo "$0 $REDLOCK_FENCING_TOKEN $EPOCHREALTIME" >>grants; sleep $1'
 STALE_RESOLVER = (

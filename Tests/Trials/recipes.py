@@ -7,6 +7,7 @@ Usage: recipes.py REDLOCK [TEST...]. ExampleShop must be beside the command.
 
 import json
 import re
+import signal
 import sys
 import time
 import unittest
@@ -265,7 +266,7 @@ class RecipeTests(unittest.TestCase):
             "printf '%s\\n' 'ACL SETUSER default off' 'CONFIG REWRITE' | redis-cli -h 10.0.0.1 --user admin --pass PASSWORD"
         )
         site.stop("redis-1")
-        steps = recipe("deploying-redis.md", "cli SHUTDOWN")
+        steps = recipe("deploying.md", "cli SHUTDOWN")
         for old, new in {
             "--user default": "--user admin",
             "/etc/redis/redis.conf": f"{site.folder}/redis-1/redis.conf --pidfile {site.folder}/pid --unixsocket socket",
@@ -289,7 +290,7 @@ class RecipeTests(unittest.TestCase):
 
     def test_a_cron_job_runs_on_one_host(self):
         site = self.site
-        config = json.loads(recipe("cron-jobs.md", '"redis"'))
+        config = json.loads(recipe("recipes.md", '"redis"'))
         for host in (1, 2, 3):
             self.on_host(host, "redis-cli FLUSHALL")
             self.on_host(host, f"redis-cli CONFIG SET requirepass {config['password']}")
@@ -297,7 +298,7 @@ class RecipeTests(unittest.TestCase):
         site.run(f"umask 077; echo '{json.dumps(config)}' >redlock.json")
         site.run("redlock init --config redlock.json")
         job, check = (
-            recipe("cron-jobs.md", marker)
+            recipe("recipes.md", marker)
             .split(maxsplit=5)[5]
             .replace("/usr/local/bin/report", "echo ran")
             .replace("/usr/local/bin/", "")
@@ -309,12 +310,70 @@ class RecipeTests(unittest.TestCase):
     def test_the_scripts(self):
         site = self.site
         site.run("for half in first second; do ln -s $(type -P true) $half-half; done")
-        site.run(recipe("cli.md", "./first-half"))
-        site.run(recipe("cli.md", "--renew"))
+        site.run(recipe("recipes.md", "./first-half"))
+        site.run(recipe("recipes.md", "--renew"))
         self.assertNotRegex(site.run("redlock list"), "batch|deploy")
+        losing = recipe("recipes.md", "./first-half").replace(
+            "./second-half", "redlock release --force --now batch"
+        )
+        (site.folder / "script").write_text(losing)
+        self.assertEqual(site.run("sh script >&2 || echo $?"), "75\n")
+
+    def test_a_lock_is_broken(self):
+        site = self.site
+        line = "redlock run -v --label ci@runner-3:4711 deploy -- sleep 600"
+        site.start_until("acquired", "holder", line)
+        lines = re.findall(r"^\$ (.*)", recipe("recipes.md", "--force"), re.M)
+        self.assertIn("ci@runner-3:4711", site.run("\n".join(lines)))
+        self.assertEqual(site.processes["holder"].wait(60), 75)
+        site.run("redlock run -n deploy -- true")
+
+    def test_replicas_migrate_one_at_a_time(self):
+        site = self.site
+        for name, text in {
+            "entry": recipe("recipes.md", "./migrate"),
+            "migrate": "#!/bin/sh -e\nmkdir busy; test ! -e broken; sleep 0.2; touch done; rmdir busy",
+            "server": "#!/bin/sh\nls done",
+        }.items():
+            (site.folder / name).write_text(text)
+            (site.folder / name).chmod(0o755)
+        self.assertEqual(site.run("./entry & ./entry & ./entry; wait"), "done\n" * 3)
+        self.assertEqual(site.run("touch broken; ./entry || echo $?"), "1\n")
+
+    def test_a_child_holds_the_lock(self):
+        site = self.site
+        for program, file, marker, statement, wait in (
+            (
+                "python3",
+                "a.py",
+                "subprocess",
+                "print(token, flush=True)",
+                "threading.Event().wait()",
+            ),
+            (
+                "node",
+                "a.mjs",
+                "child_process",
+                "console.log(token)",
+                "await new Promise(() => {})",
+            ),
+        ):
+            text, line = recipe("recipes.md", marker), f"{program} {file}"
+            (site.folder / file).write_text(text)
+            self.assertLess(*map(int, site.run(f"{line}; {line}").split()))
+            site.run(f"! {line}", REDLOCK_REDIS="redis://127.0.0.1:1")
+            (site.folder / file).write_text(
+                text.replace(statement, f"{statement}; {wait}")
+            )
+            site.start_until(r"\d{16}", program, line)
+            site.run("redlock status invoices/42; redlock release --force invoices/42")
+            self.assertEqual(site.processes[program].wait(60), 75)
+            site.start_until(r"\d{16}", program, line)
+            site.stop(program, signal.SIGKILL)
+            site.run("redlock run -w 60s invoices/42 -- true")
 
     def test_the_prometheus_configuration(self):
-        text = recipe("metrics.md", "scrape_configs")
+        text = recipe("monitoring.md", "scrape_configs")
         text = text.replace(
             "redlock.rules", f"{ROOT}/Examples/Prometheus/redlock.rules"
         )

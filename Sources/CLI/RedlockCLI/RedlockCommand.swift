@@ -13,8 +13,8 @@ struct RedlockCommand: AsyncParsableCommand {
               eval "$(redlock local up)"
               redlock run nightly-report -- ./report.sh
 
-            HELP TOPICS
-              redlock help \(HelpTopic.allCases.map(\.rawValue).joined(separator: " | "))
+            HELP TOPICS (redlock help TOPIC)
+              \(HelpTopic.allCases.map(\.rawValue).joined(separator: " | "))
             """,
         version: Version.text,
         groupedSubcommands: chosen.map { [CommandGroup(name: "", subcommands: [$0])] } ?? groups

@@ -14,7 +14,7 @@ public struct StockCount: Sendable {
     /// Sets the units on hand to the counted quantity.
     ///
     /// - Parameters:
-    ///   - onHand: The counted units, including held ones but not sold ones that await shipment.
+    ///   - onHand: The counted units, including held units but not sold units that await shipment.
     ///   - whenHeld: The policy if too few units remain for the active holds.
     /// - Returns: The holds that were ended; notify their buyers.
     /// - Throws: ``StockError`` with `countOutdated` if the units changed or a later count was set since this one

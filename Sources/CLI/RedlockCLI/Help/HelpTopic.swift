@@ -15,6 +15,7 @@ enum HelpTopic: String, CaseIterable {
     case environment
     case events
     case exitCodes = "exit-codes"
+    case metrics
 
     var text: String {
         switch self {
@@ -30,16 +31,22 @@ enum HelpTopic: String, CaseIterable {
               redis+sentinel://HOST:PORT/SERVICE?addr=HOST2:PORT  a Sentinel group
               redis+cluster://HOST:PORT?addr=HOST2:PORT           a cluster
 
-              HOST:PORT, valkey://, valkeys://, unix:// and ?db=N work too.
+              HOST:PORT, valkey://, valkeys://, unix:// and ?db=N work too. All clients
+              must give a node the same NAME; the default is its address.
+
+              A URL takes the options password-file, tls-ca, tls-pin, tls-server-name,
+              sentinel-user and sentinel-password. That of a store also takes
+              allow-data-loss=true and sharded=true. In a path, option or name,
+              percent-encode @ , and ;.
 
               Passwords are refused on the command line. Use REDLOCK_REDIS_PASSWORD, or
               redis://USER:PASSWORD@HOST in the environment or the file. Percent-encode # %
               / : ? @ [ ] , and spaces there, such as @ as %40.
 
             CONFIGURATION FILE
-              One JSON object, with the long options as keys. Options override the file
-              of --config, which overrides the environment. The environment overrides the
-              file of REDLOCK_CONFIG, but must not name other servers.
+              One JSON object with the keys below; others are errors. Options override the
+              file of --config, which overrides the environment. The environment overrides
+              the file of REDLOCK_CONFIG, but must not name other servers.
 
               {"redis": ["rediss://a.example", "rediss://b.example", "rediss://c.test"],
                "password": "…", "tls-ca": "ca.pem", "tls-certificate": "client.pem",
@@ -65,6 +72,7 @@ enum HelpTopic: String, CaseIterable {
               ~/.local/state/redlock/local  the servers of `redlock local`
             """
         case .connection: ConnectionHelp.helpMessage(columns: 79)
+        case .metrics: Self.metricsText
         case .environment:
             """
             ENVIRONMENT

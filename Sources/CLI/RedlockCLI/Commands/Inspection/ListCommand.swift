@@ -30,7 +30,7 @@ struct ListCommand: ParsableCommand {
     @OptionGroup(visibility: .hidden) var profile: ProfileOptions
     @OptionGroup var output: OutputOptions
 
-    @Argument(help: ArgumentHelp("A glob for lock names. (default: all)", valueName: "pattern"))
+    @Argument(help: ArgumentHelp("A glob for lock names.", valueName: "pattern"))
     var pattern = "*"
 
     func run() throws {

@@ -54,7 +54,7 @@ struct WatchCommand: ParsableCommand {
     )
     var interval: Duration?
 
-    @Argument(help: ArgumentHelp("A glob for lock names. (default: all)", valueName: "pattern"))
+    @Argument(help: ArgumentHelp("A glob for lock names.", valueName: "pattern"))
     var pattern = "*"
 
     func validate() throws {

@@ -38,7 +38,7 @@ struct RunCommand: ResourceCommand {
               REDLOCK_HELD           all enclosing locks; requesting one again would
                                      deadlock, and exits with 64
 
-            Passwords are removed from the environment.
+            The passwords and tokens of redlock are removed from the environment.
 
             EXAMPLES
               redlock run nightly-report -- ./report.sh --all

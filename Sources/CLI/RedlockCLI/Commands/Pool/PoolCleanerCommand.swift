@@ -37,7 +37,7 @@ struct PoolCleanerCommand: ParsableCommand {
         name: .long,
         parsing: .unconditional,
         help: ArgumentHelp(
-            "Consecutive failures that bench a unit. (default: 3)",
+            "Consecutive failures that bench a unit.",
             valueName: "count"
         )
     )

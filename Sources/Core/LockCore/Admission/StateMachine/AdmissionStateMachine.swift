@@ -3,7 +3,7 @@
 /// Decides which nodes have a vote: events in, actions out, and no I/O.
 ///
 /// An event records an observation. The review that follows derives every node's state from the observations, and starts
-/// the record writes that are due. `docs/architecture.md` has the state diagram and the quarantine formula.
+/// the record writes that are due. `docs/architecture.md` has the quarantine formula.
 package struct AdmissionStateMachine: Hashable, Sendable {
     package struct Configuration: Hashable, Sendable {
         package let nodeNames: [String]
