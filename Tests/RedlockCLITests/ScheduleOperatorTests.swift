@@ -259,6 +259,16 @@ struct ScheduleOperatorTests {
         }
     }
 
+    @Test
+    func aWorkerThatStartsInAQuarantineWaitsForItsEnd() async throws {
+        try await withScheduleSite { site in
+            for server in site.redis.servers { _ = try await server.send("FLUSHALL") }
+            let worker = try await site.worker(scheduledTask("work", "true"), "--max-ttl", "2s", "--ttl", "2s")
+            worker.send(SIGTERM)
+            #expect(try await worker.result().exitCode == 0)
+        }
+    }
+
     @Test("A crontab is checked without servers and a ledger")
     func check() async throws {
         let file = FileManager.default.temporaryDirectory.appending(path: "redlock-\(UUID().uuidString)").path
