@@ -234,7 +234,11 @@
                     scheduledTask("backup", "cat \(schedule.folder.path)/secret; exit 3")
                         + scheduledTask("slow", "sleep 300")
                 )
-                try "<b>hunter2</b>".write(toFile: schedule.folder.path + "/secret", atomically: true, encoding: .utf8)
+                try "<b>\u{1B}[1;31mhunter2\u{1B}[0m</b>".write(
+                    toFile: schedule.folder.path + "/secret",
+                    atomically: true,
+                    encoding: .utf8
+                )
                 let store = ["--store", "sqlite:\(path)"]
                 let site = try await Site(["--allow-actions"] + store, redis: schedule.redis.urls)
                 let readOnly = try await Site(store, redis: schedule.redis.urls)
@@ -264,7 +268,7 @@
                 #expect(try await output(at: readOnly, token: Self.token).status == 403)
                 let page = try await readOnly.get("/task?\(backup)").body
                 #expect(page.contains("failed") && !page.contains("hunter2") && !page.contains("Run now"))
-                #expect(try await site.get("/task?group=default&name=other&store=\(path)").status == 409)
+                #expect(try await site.get("/task?group=default&name=other&store=\(path)").status == 404)
 
                 #expect(try await site.get("/action?kind=cancel&\(slow)").status == 409)
                 #expect(try await site.act(confirm("trigger", slow)).status == 200)

@@ -86,7 +86,7 @@
                 let page: TaskPage = try await TaskPage(TaskAddress(fields), in: overview.sources, access: access)
                 return Response(page.text, type: "text/html")
             } catch {
-                return Response(ActionDesk.refusal(error))
+                return Response(ActionDesk.unreadableTask(error))
             }
         }
 

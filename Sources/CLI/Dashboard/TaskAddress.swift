@@ -25,9 +25,10 @@ struct TaskAddress: Sendable {
 
 extension TaskAddress {
     init(_ fields: [String: String]) throws(UsageError) {
-        // An action validates the same fields.
-        let action: Action = try Action(fields.merging(["kind": Action.Kind.trigger.rawValue]) { $1 })
-        self.init(name: action.name, scheduler: action.group ?? "", store: action.store ?? "")
+        guard let name = fields["name"], let scheduler = fields["group"], let store = fields["store"],
+            [name, scheduler, store].allSatisfy({ $0.utf8.count <= 1_024 })
+        else { throw UsageError("the address names no task") }
+        self.init(name: name, scheduler: scheduler, store: store)
     }
 }
 

@@ -5,8 +5,10 @@ import TaskScheduling
 extension RunOutput {
     package var title: String { "\(occurrence), attempt \(attempt) on \(worker)\(isTruncated ? " (truncated)" : "")" }
 
+    /// The lines of the text, without the control sequences of terminals, such as colours.
     package var textLines: [String] {
-        let lines: [Substring] = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+        let plain: String = text.replacing(#/\e\[[0-?]*[ -\/]*[@-~]/#.matchingSemantics(.unicodeScalar), with: "")
+        let lines: [Substring] = plain.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
         return lines.dropLast(lines.last == "" ? 1 : 0).map(String.init)
     }
 

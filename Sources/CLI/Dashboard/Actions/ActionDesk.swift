@@ -72,7 +72,8 @@ struct ActionDesk: Sendable {
                 case .success(let state): ("actionDone", state)
                 case .failure(let error): ("actionFailed", CommandFailure.text(of: error))
                 }
-            let text = "\(consent.person): \(action.title), because \"\(consent.reason)\": \(detail)"
+            let ending: String = event == "actionDone" ? detail : "it failed: \(detail)"
+            let text = "\(consent.person): \(action.title), because \"\(consent.reason)\": \(ending)"
             overview.note(Journal.Entry(time: Date(), kind: .action, text: text))
             try await record(event, detail)
             await overview.read(action.kind.part)
@@ -90,7 +91,7 @@ struct ActionDesk: Sendable {
             if let refusal = try await refusal(ofTokenIn: fields, for: subject, from: peer) { return refusal }
             return Answer(status: 200, page: try await TaskPage(task, in: overview.sources, access: .output).text)
         } catch {
-            return Self.refusal(error)
+            return Self.unreadableTask(error)
         }
     }
 
@@ -151,7 +152,12 @@ struct ActionDesk: Sendable {
         )
     }
 
-    static func refusal(_ error: any Error) -> Answer {
+    static func unreadableTask(_ error: any Error) -> Answer {
+        let isUnknown: Bool = [ExitStatus.usage, ExitStatus.conflict].contains(CommandFailure(error).exitCode)
+        return outcome(isUnknown ? 404 : 503, "The task cannot be shown", .bad, CommandFailure.text(of: error))
+    }
+
+    private static func refusal(_ error: any Error) -> Answer {
         let status =
             switch CommandFailure(error).exitCode {
             case ExitStatus.usage: 400

@@ -34,7 +34,7 @@ struct Page {
             placeholder="Lock, holder, task, unit, saga, SKU"><button>Search</button></form>
             <button id="follow" type="button" hidden>Pause updates</button></header>
             <p id="offline" class="bad" role="alert" hidden>No connection to <code>redlock serve</code>: the data shown is stale.</p>
-            <main>\(Piece.all.map(markup(of:)))</main>
+            <main>\(Piece.all.map(markup(of:)))</main>\(storeHint)
             <footer>\(viewer.mayAct ? "Actions are allowed" : "Read only") · times are \(ClockText.zone(at: Date())) · \
             <a href="json">JSON</a> · <a href="metrics">metrics</a></footer>
             """
@@ -60,6 +60,11 @@ struct Page {
         case .part(let part): shows(part) ? section(part) : Self.hiddenSection(part.rawValue)
         case .journal: journal
         }
+    }
+
+    private var storeHint: Markup? {
+        snapshot.readings[.stores]?.isInUse == false
+            ? .note("Pass `--store` to see tasks, pools, sagas, stock and sessions.") : nil
     }
 
     private func shows(_ part: Part) -> Bool {

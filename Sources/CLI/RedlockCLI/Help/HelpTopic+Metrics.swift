@@ -3,7 +3,8 @@
 extension HelpTopic {
     static let metricsText: String = """
         METRIC NAMES
-          All begin with redlock_. Labels are in braces, and ! deserves an alert.
+          All begin with redlock_. Labels are in braces, and ! deserves an alert. The
+          shipped Prometheus rules cover the metrics of serve and of workers.
 
         METRICS OF REDLOCK SERVE (gauges; those of a store have the label store)
           part_up{part}                 1 if it was read completely and recently
