@@ -234,7 +234,7 @@
                     scheduledTask("backup", "cat \(schedule.folder.path)/secret; exit 3")
                         + scheduledTask("slow", "sleep 300")
                 )
-                try "<b>\u{1B}[1;31mhunter2\u{1B}[0m</b>".write(
+                try "<b>\u{1B}[1;31mledger total\u{1B}[0m</b>".write(
                     toFile: schedule.folder.path + "/secret",
                     atomically: true,
                     encoding: .utf8
@@ -258,16 +258,16 @@
                 try await site.waitFor("task?group=default&amp;name=backup", at: "/")
                 let trigger = try await confirm("trigger", backup)
                 #expect(try await site.act(trigger).status == 200)
-                #expect(try await !site.waitFor("Last run", at: "/task?\(backup)").contains("hunter2"))
+                #expect(try await !site.waitFor("Last run", at: "/task?\(backup)").contains("ledger total"))
                 #expect(try await site.act(trigger).body.contains("does not run again"))
                 try await eventually {
-                    try await output(at: site, token: Self.token).body.contains("&lt;b&gt;hunter2&lt;/b&gt;")
+                    try await output(at: site, token: Self.token).body.contains("&lt;b&gt;ledger total&lt;/b&gt;")
                 }
-                #expect(try await !site.get("/task?\(backup)&token=\(Self.token)").body.contains("hunter2"))
+                #expect(try await !site.get("/task?\(backup)&token=\(Self.token)").body.contains("ledger total"))
                 #expect(try await output(at: site, token: "wrong").status == 403)
                 #expect(try await output(at: readOnly, token: Self.token).status == 403)
                 let page = try await readOnly.get("/task?\(backup)").body
-                #expect(page.contains("failed") && !page.contains("hunter2") && !page.contains("Run now"))
+                #expect(page.contains("failed") && !page.contains("ledger total") && !page.contains("Run now"))
                 #expect(try await site.get("/task?group=default&name=other&store=\(path)").status == 404)
 
                 #expect(try await site.get("/action?kind=cancel&\(slow)").status == 409)
