@@ -10,13 +10,19 @@ import Testing
 struct FirstProgressTests {
     private static let done = #""answer":{"json":"500"}"#
 
-    private func saga(stage: Int, _ steps: [String: String], abort: Bool = false, hasEnded: Bool = false) throws -> Saga
-    {
+    private func saga(
+        stage: Int,
+        _ steps: [String: String],
+        abort: Bool = false,
+        hasEnded: Bool = false,
+        waits: Bool = true
+    ) throws -> Saga {
         let fields = steps.map { #""\#($0)":{"isInDoubt":false,"isUndone":false\#($1.isEmpty ? "" : ",")\#($1)}"# }
         let text =
             #"{"stage":\#(stage),\#(abort ? #""abortReason":"no","# : "")"steps":{\#(fields.joined(separator: ","))}}"#
         let plan = try quickSaga([
-            .step("a", .nothing, compensation: .nothing), .event("e", timeout: .seconds(1)),
+            .step("a", .nothing, compensation: .nothing),
+            waits ? .event("e", timeout: .seconds(1)) : .step("e", .nothing, compensation: .nothing),
             .step("b", .nothing, compensation: .nothing), .pivot("p", .nothing),
         ]).erased.plan
         var saga = Saga(
@@ -65,5 +71,13 @@ struct FirstProgressTests {
             let saga = try saga(stage: 3, steps, hasEnded: hasEnded)
             #expect(calls(saga).map(\.marks) == [.release] && saga.state == (hasEnded ? .completed : .running))
         }
+    }
+
+    @Test
+    func marksThatWereLeftToExpireAreHeldUnlessTheSagaHasEnded() throws {
+        #expect(try calls(saga(stage: 1, ["a": Self.done, "hold-marks:a": ""], waits: false)).map(\.marks) == [.hold])
+        let steps = ["a": Self.done, "e": Self.done, "b": Self.done, "p": Self.done, "hold-marks:a": ""]
+        let ended = try saga(stage: 3, steps, hasEnded: true, waits: false)
+        #expect(ended.due == nil && ended.state == .completed)
     }
 }

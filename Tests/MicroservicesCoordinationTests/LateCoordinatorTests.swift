@@ -180,13 +180,13 @@ struct LateCoordinatorTests {
     }
 
     @Test
-    func marksAreHeldOnceADeployAddsAWait() throws {
+    func aSagaWithoutWaitsKeepsItsMarksWhileItIsStuck() throws {
         var run = try Run([step, pivot])
         run.serve(.answered(BarrierOutcome(.performed, hasMarks: true)))
-        var unchanged = run
-        run.saga.migrate(to: try quickSaga(version: 2, [step, pivot, timer]).erased.plan) { "1" }
-        #expect((1...4).map { _ in run.serve(isLate: true) } == ["hold:a", "p", "", "release:a"])
-        #expect([unchanged.serve(), unchanged.serve()] == ["p", ""])
-        #expect(run.saga.state == .completed && unchanged.saga.state == .completed)
+        #expect([run.serve(), run.serve(.needsOperator("unreadable", cause: .rejectedInput))] == ["hold:a", "p"])
+        #expect(run.serve(isLate: true) == "" && run.saga.state == .stuck)
+        try run.saga.retry(nil, note: nil)
+        #expect([run.serve(), run.serve(), run.serve()] == ["p", "release:a", ""])
+        #expect(run.saga.state == .completed)
     }
 }

@@ -6,11 +6,11 @@ import Redlock
 
 /// A durable semantic lock in a participant's database, on a resource that a saga may still change back.
 ///
-/// A mark is removed by its step's compensation or by a later step. Otherwise it expires five minutes after the
-/// deadline or, in a saga with timers or events, lasts until the saga ends. For that, the coordinator sends the action
-/// two inquiries, to hold and to release it, so the action must return its barrier's outcome and cannot be a pivot with
-/// `whenUnanswered`. A rejected inquiry is logged and the saga continues, but it is not purged until the release
-/// succeeds or is resolved.
+/// A mark lasts until its step's compensation or a later step removes it, or until the saga ends. For that, the
+/// coordinator sends the action two inquiries, to hold and to release it, so the action must return its barrier's
+/// outcome and cannot be a pivot with `whenUnanswered`. A mark that was never held expires five minutes after the
+/// deadline. A rejected inquiry is logged and the saga continues, but it is not purged until the release succeeds or is
+/// resolved.
 public struct SagaMark: Hashable, Sendable {
     /// The behavior of a step that finds another saga's mark.
     @nonexhaustive public enum Rule: Hashable, Sendable {

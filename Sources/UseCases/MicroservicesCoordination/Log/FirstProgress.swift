@@ -50,7 +50,8 @@ struct FirstProgress: Decodable {
                 ? Saga.Marks(phase: .rejected) : Saga.Marks(phase: .held, setback: release.setback)
         }
         guard let hold = steps["hold-marks:\(step)"], steps[step]?.isUndone != true else { return nil }
-        guard hold.answer != nil || hold.isInDoubt || plan.hasWaits else { return Saga.Marks(phase: .expiring) }
+        // The marks of a saga without waits were left to expire.
+        if hasEnded, hold.answer == nil, !hold.isInDoubt, !plan.hasWaits { return nil }
         return hasEnded
             ? Saga.Marks(phase: .rejected)
             : Saga.Marks(phase: hold.answer == nil ? .toHold : .held, setback: hold.setback)

@@ -2,7 +2,7 @@
 
 import Redlock
 
-/// A call that ties the marks of a step to the life of a saga with waits, whose end no deadline predicts.
+/// A call that ties the marks of a step to the life of its saga, which can wait or be stuck beyond any deadline.
 ///
 /// It travels as an inquiry with a reserved deadline, so that any transport carries it.
 enum MarkRequest: CaseIterable, Sendable {
@@ -23,8 +23,7 @@ extension Saga {
     /// The marks that one step has set at its participant.
     struct Marks: Hashable, Sendable, Codable {
         enum Phase: String, Sendable, Codable {
-            /// They end by themselves, after the deadline.
-            case expiring
+            /// They expire after the deadline, unless they are held before.
             case toHold
             /// They may last until they are released.
             case held
@@ -36,10 +35,7 @@ extension Saga {
         var setback: Setback?
     }
 
-    /// Records the marks even without a wait, because a migration can add one.
-    mutating func noteMarks(of step: String) {
-        progress.marks[step] = Marks(phase: plan.hasWaits ? .toHold : .expiring)
-    }
+    mutating func noteMarks(of step: String) { progress.marks[step] = Marks(phase: .toHold) }
 
     var areStepsOver: Bool { openStages.allSatisfy(\.isEmpty) }
 
@@ -53,7 +49,7 @@ extension Saga {
         guard !progress.marks.isEmpty else { return [] }
         let calls: [PlannedCall] =
             if areStepsOver {
-                progress.marks.filter { $1.phase != .expiring }.keys.sorted().map {
+                progress.marks.keys.sorted().map {
                     PlannedCall(step: $0, operation: .inquiry, marks: .release)
                 }
             } else {

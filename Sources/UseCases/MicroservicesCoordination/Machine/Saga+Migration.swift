@@ -18,7 +18,6 @@ extension Saga {
             progress.migratedInput = try input()
             unloggedEvents.append(SagaEvent(.migrated, detail: "from \(plan.version) to \(newer.version)"))
             plan = newer
-            for (step, marks) in progress.marks where marks.phase == .expiring && !areStepsOver { noteMarks(of: step) }
         } catch {
             // An ended saga with a pending release stays in its version.
             guard !state.isFinal else { return }

@@ -76,7 +76,7 @@ extension Saga {
         case .undone:
             unloggedEvents.append(SagaEvent(.resolvedAsUndone, step: step, detail: note.forTimeline))
             // No compensation removes the marks.
-            let needsRelease: Bool = hasMarks || progress.marks[step]?.phase ?? .expiring != .expiring
+            let needsRelease: Bool = hasMarks || progress.marks[step] != nil
             markUndone(step)
             if needsRelease { progress.marks[step] = Marks(phase: .held) }
             if !isCompensating { abort(because: "an operator has resolved \(step) as undone") }

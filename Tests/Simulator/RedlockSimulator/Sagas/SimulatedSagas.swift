@@ -88,8 +88,7 @@ final class SimulatedSagas: @unchecked Sendable {
         var problems = audit.findings.map(\.description)
         problems += Set(started).subtracting(sagas.map(\.id)).sorted().map { "\($0) is lost" }
         problems += sagas.filter { $0.state == .stuck }.map { "\($0.id) is stuck: \($0.steps.compactMap(\.problem))" }
-        let withWaits: [SagaID] = sagas.filter { $0.steps.contains { ["delay", "added"].contains($0.name) } }.map(\.id)
-        problems += withWaits.filter(marked.contains).map { "\($0) has left a mark" }
+        problems += marked.sorted().map { "\($0) has left a mark" }
         return problems + (cents == 0 ? [] : ["the banks are off by \(cents) cents"])
     }
 
