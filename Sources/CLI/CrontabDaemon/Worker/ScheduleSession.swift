@@ -85,7 +85,7 @@ package final class ScheduleSession: Sendable {
         let scheduler = try ledger.makeScheduler(client, worker: options.worker, options.configuration)
         let runner: CommandRunner = CommandRunner(options, ledger, notifier)
         // A quarantine ends by itself, so it is no reason to exit.
-        do { try await client.waitForQuarantine() } catch RedlockError.quorumUnavailable {}
+        try await client.waitForQuarantine()
         // Finds out now, and not when the first task is due, if no lock can be had.
         try await scheduler.tryLocks()
         if let site = options.site { reporter.report(.listening(at: try await monitor.serve(at: site))) }

@@ -78,9 +78,13 @@ extension RedlockClient {
     ///
     /// - Throws: `CancellationError`; `RedlockError` with `clientShutDown`.
     public func waitForQuarantine() async throws {
-        let engines: [LockEngine] = try await core.engines(founding: true)
-        for engine in engines { engine.submit { $0.admission.votesAreWanted() } }
-        for engine in engines { try await waitForQuarantine(of: engine) }
+        do {
+            let engines: [LockEngine] = try await core.engines(founding: true)
+            for engine in engines { engine.submit { $0.admission.votesAreWanted() } }
+            for engine in engines { try await waitForQuarantine(of: engine) }
+        } catch RedlockError.quorumUnavailable {
+            // The acquire that follows waits through an outage, or reports it.
+        }
     }
 
     private func waitForQuarantine(of engine: LockEngine) async throws {

@@ -80,8 +80,7 @@ struct LockWish: Sendable {
         }
         let wasAcquired: AtomicFlag = AtomicFlag()
         while true {
-            // The acquire waits through an outage, or reports it.
-            do { try await client.waitForQuarantine() } catch RedlockError.quorumUnavailable {}
+            try await client.waitForQuarantine()
             do {
                 return try await OuterLocks().guarding(self, client) { acquired in
                     try await body {
