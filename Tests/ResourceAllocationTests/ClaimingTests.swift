@@ -77,6 +77,10 @@
                 let cleaner = site.otherPool.cleaner(for: "board", .whenNeeded) { claim in
                     cleaned.change { $0.append(claim.fencingToken) }
                 }
+                var hasty = cleaner
+                hasty.timeLimit = .zero
+                let refusal = await #expect(throws: PoolError.self) { try await hasty.run() }
+                #expect(refusal?.code == .invalidArgument)
                 let service = Task { try await cleaner.run() }
                 try await site.pool.withClaim(UnitRequest("board"), wait: .atMost(.seconds(20))) { claim in
                     let tokens = [first.value, cleaned.value.first, claim.fencingToken].compactMap { $0 }

@@ -24,13 +24,18 @@ public struct UnitCleaner: Service {
     public var timeLimit: Duration = .seconds(3_600)
     /// The time without progress by any task of the process after which lease renewal stops.
     ///
-    /// Defaults to `nil`; ``timeLimit`` applies unless the value is positive.
+    /// Defaults to `nil`, which means ``timeLimit``.
     public var stallTimeout: Duration?
 
     /// Cleans until the graceful shutdown of the application, which lets the cleanings in progress finish.
     ///
     /// If the task is cancelled, or the client shuts down, their units stay unclean.
+    ///
+    /// - Throws: ``PoolError`` with `invalidArgument` if a time limit is not positive.
     public func run() async throws {
+        guard timeLimit > .zero, stallTimeout ?? timeLimit > .zero else {
+            throw PoolError(.invalidArgument, "the timeLimit and stallTimeout of a cleaner must be positive")
+        }
         let isDraining: AtomicFlag = AtomicFlag()
         await withGracefulShutdownHandler {
             await cleanAll(until: isDraining)
@@ -93,7 +98,7 @@ public struct UnitCleaner: Service {
         let lock = pool.desk.lockName(of: unit)
         var options: LockOptions = pool.lockOptions(record)
         options.stallMonitor = StallMonitor(
-            timeout: stallTimeout.flatMap { $0 > .zero ? $0 : nil } ?? timeLimit,
+            timeout: stallTimeout ?? timeLimit,
             pool.runtime,
             pool.logger
         )
