@@ -63,6 +63,10 @@ package protocol LedgerStorage: Sendable {
     func account(of task: TaskKey, since start: UnixTime?, through end: UnixTime?, limit: Int) async throws
         -> [AccountEntry]
 
+    /// The accounts of several tasks, in the order of the request.
+    func accounts(_ wanted: [(task: TaskKey, start: UnixTime?)], through end: UnixTime?, limit: Int) async throws
+        -> [[AccountEntry]]
+
     /// Deletes the entries of an account that ended before a time; the record stays, so that nothing runs again.
     ///
     /// - Returns: how many entries there were.
@@ -72,6 +76,20 @@ package protocol LedgerStorage: Sendable {
     ///
     /// Claims and ends of runs may show or not.
     func changes(of scheduler: String) -> AsyncStream<Void>
+}
+
+extension LedgerStorage {
+    /// Reads the accounts concurrently.
+    package func accounts(_ wanted: [(task: TaskKey, start: UnixTime?)], through end: UnixTime?, limit: Int)
+        async throws -> [[AccountEntry]]
+    {
+        try await withThrowingTaskGroup(of: (Int, [AccountEntry]).self) { group in
+            for (index, (task, start)) in wanted.enumerated() {
+                group.addTask { (index, try await account(of: task, since: start, through: end, limit: limit)) }
+            }
+            return try await group.reduce(into: wanted.map { _ in [] }) { $0[$1.0] = $1.1 }
+        }
+    }
 }
 
 /// A task in a ledger, which several schedulers may share.

@@ -17,19 +17,9 @@ extension ScheduleLedger {
         for first in stride(from: 0, to: requests.count, by: 100) {
             let batch: ArraySlice<(task: TaskStatus, start: UnixTime?)> = requests[first...].prefix(100)
             let keys: [(TaskKey, UnixTime?)] = batch.map { (TaskKey(scheduler: scheduler, task: $0.identifier), $1) }
-            for (request, entries) in zip(batch, try await accounts(keys, limit: limit)) {
+            for (request, entries) in zip(batch, try await storage.accounts(keys, through: nil, limit: limit)) {
                 try await body(request, entries)
             }
-        }
-    }
-
-    private func accounts(_ wanted: [(task: TaskKey, start: UnixTime?)], limit: Int) async throws -> [[AccountEntry]] {
-        if let sql = storage as? SQLLedger { return try await sql.accounts(wanted, through: nil, limit: limit) }
-        return try await withThrowingTaskGroup(of: (Int, [AccountEntry]).self) { group in
-            for (index, (task, start)) in wanted.enumerated() {
-                group.addTask { (index, try await storage.account(of: task, since: start, through: nil, limit: limit)) }
-            }
-            return try await group.reduce(into: wanted.map { _ in [] }) { $0[$1.0] = $1.1 }
         }
     }
 

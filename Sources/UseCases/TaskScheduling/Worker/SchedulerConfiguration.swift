@@ -20,7 +20,7 @@ public struct SchedulerConfiguration: Hashable, Sendable {
 
     /// The interval at which a worker sends a heartbeat to the ledger and reads changes; 5 s by default.
     ///
-    /// It must be positive and at most 15 minutes. A worker counts as dead after three missed heartbeats, so a longer
+    /// It must be positive and under 20 minutes. A worker counts as dead after three missed heartbeats, so a longer
     /// interval reduces the load on the ledger but delays that detection.
     public var reportInterval: Duration = .seconds(5)
 
@@ -90,7 +90,7 @@ public struct SchedulerConfiguration: Hashable, Sendable {
         }
         // The others would forget what this worker said before it says it again.
         guard reportInterval * Self.missedReports < LedgerWorkers.longestAgeForWorkers else {
-            throw ScheduleError(.invalidArgument, "the heartbeat interval (reportInterval) must be at most 15 minutes")
+            throw ScheduleError(.invalidArgument, "the heartbeat interval (reportInterval) must be under 20 minutes")
         }
     }
 }
