@@ -214,13 +214,14 @@ alerts: requirements-for-tests examples ## Stages incidents, and checks the aler
 
 PREVIOUS_COMMIT = b3bd242a
 PREVIOUS = .build/previous/$(PREVIOUS_COMMIT)/bin/redlock
-previous-release: $(PREVIOUS) ## Builds the command of the last release, for upgrade tests, and prints where it is
+previous-release: $(PREVIOUS) ## Builds the command and the example shop of the last release, for upgrade tests
 	@echo $(PREVIOUS)
 
 $(PREVIOUS):
 	mkdir -p .build/previous/sources
 	git archive $(PREVIOUS_COMMIT) | tar -x -C .build/previous/sources
-	$(MAKE) -C .build/previous/sources install PREFIX="$(CURDIR)/.build/previous/$(PREVIOUS_COMMIT)" REDLOCK_COMMIT=$(PREVIOUS_COMMIT)
+	$(MAKE) -C .build/previous/sources examples REDLOCK_COMMIT=$(PREVIOUS_COMMIT)
+	install -D -t $(@D) $(addprefix .build/previous/sources/.build/release/,ExampleShop redlock)
 	rm -rf .build/previous/sources
 
 upgrade: release $(PREVIOUS) ## Upgrades servers from the last release while both commands contend for locks (two minutes)

@@ -179,6 +179,8 @@ class Deployment(contextlib.ExitStack):
         )
 
     def buy(self, shop, buyer):
-        steps = [f"sign-in {buyer}", "click mug 1 1", "order"]
+        self.visit(shop, buyer, f"sign-in {buyer}", "click mug 1 1", "order")
+
+    def visit(self, shop, buyer, *steps):
         program = ROOT / "Examples/Demo/buyer"
         self.run("\n".join(f"{program} {shop} {buyer}.cookie {s}" for s in steps))

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the shop, crontab workers, an election, claims through a gate and the dashboard, through maintenance and an upgrade.
 
-Usage: endurance.py REDLOCK PREVIOUS_REDLOCK [MINUTES]. ExampleShop must be beside the command.
+Usage: endurance.py REDLOCK PREVIOUS_REDLOCK [MINUTES]. ExampleShop must be beside each command.
 """
 
 import collections
@@ -36,6 +36,7 @@ class Endurance:
         self.samples = collections.defaultdict(list)
         self.command = self.previous
         self.is_store_down = False
+        self.claimants = threading.Semaphore(2)
         leader = self.guarded("terms", "$REDLOCK_FENCING_TOKEN", "exec sleep infinity")
         self.services = {
             "serve": ("the dashboard is at", "serve --bind 10.0.0.9"),
@@ -94,9 +95,10 @@ class Endurance:
     def claim(self):
         talk = "exec 3<>/dev/tcp/${REDLOCK_UNIT_1_ADDRESS/://}; echo $REDLOCK_FENCING_TOKEN >&3; read -u 3; sleep 0.3"
         job = self.guarded("claims", "$REDLOCK_FENCING_TOKEN", talk)
-        status = self.site.run(
-            f"{self.command} claim -w 2m device -- bash -ec '{job}' 2>>claims.log || echo $?"
-        )
+        with self.claimants:
+            status = self.site.run(
+                f"{self.command} claim -w 2m device -- bash -ec '{job}' 2>>claims.log || echo $?"
+            )
         self.counts[f"claims with exit code {status.strip() or 0}"] += 1
 
     def buy(self):
@@ -180,19 +182,31 @@ class Endurance:
         for name in "ab":
             self.site.processes[f"worker-{name}"].send_signal(signal.SIGUSR2)
 
-    def upgrade(self):
-        """Follows the changelog's procedure, and then starts the shop of this release."""
-        store = self.site.store()
-        for name in self.services:
-            self.site.stop(name)
-        for marker in ("redlock init --update", "redlock store migrate"):
-            self.site.run(recipe("../CHANGELOG.md", marker), STORE=store)
-        self.command = self.site.redlock
+    def start_all(self):
         for name in self.services:
             self.start(name)
-        self.site.run(recipe("../CHANGELOG.md", "--if-needed"), STORE=store)
-        for name in self.shops:
-            self.shops[name] = self.site.start_shop(name)
+        path = f"{self.command.parent}:{self.site.environment['PATH']}"
+        for name in ("shop-a", "shop-b"):
+            self.shops[name] = self.site.start_shop(name, PATH=path)
+
+    def upgrade(self):
+        """Follows the changelog's procedure, while a buyer has an article in the cart."""
+        site, store = self.site, self.site.store()
+        site.visit(self.shops["shop-a"], "loyal", "sign-in loyal", "click mug 1 1")
+        for _ in range(2):
+            self.claimants.acquire()
+        self.shops = dict.fromkeys(self.shops)
+        for name in [*self.shops, *self.services]:
+            site.stop(name)
+        for marker in ("redlock init --update", "redlock store migrate"):
+            site.run(recipe("../CHANGELOG.md", marker), STORE=store)
+        self.command = site.redlock
+        self.start_all()
+        self.claimants.release(2)
+        site.run(recipe("../CHANGELOG.md", "--if-needed"), STORE=store)
+        site.visit(self.shops["shop-b"], "loyal", "order")
+        self.counts["orders before the upgrade"] = self.counts["orders"]
+        self.counts["orders"] += 1
 
     def maintain(self, until):
         steps = [self.restart_nodes, self.back_up, self.hand_over]
@@ -284,11 +298,9 @@ class Endurance:
         )
         device = site.enter_context(socket.create_server((site.subnet + "6", 2300)))
         threading.Thread(target=self.serve_device, args=[device], daemon=True).start()
-        for name in self.services:
-            self.start(name)
-        self.shops = dict.fromkeys(("shop-a", "shop-b"))
+        self.start_all()
         site.run(
-            f"redlock stock receive mug 1000000 --at warehouse --key a --store {store}"
+            f"{self.previous} stock receive mug 1000000 --at warehouse --key a --store {store}"
         )
 
         began = time.monotonic()
