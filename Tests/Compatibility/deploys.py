@@ -1,9 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Leaves schedule ledgers in the middle of a deploy, for fixtures."""
+"""Leaves a schedule ledger in the middle of a deploy, for fixtures."""
 
 import json
-import sqlite3
-import subprocess
 import time
 from contextlib import contextmanager
 
@@ -57,50 +55,3 @@ def rollout(site):
         with worker(site, "new", {"jobs": new, "broken": "61 * * * * true\n"}):
             wait_until(lambda: "rejected" in site.run("schedule failures"))
             wait_until(lambda: '"new"' in site.run("schedule list"))
-
-
-def rename(site, url):
-    """An edited line's old record names its successor, which does not exist yet."""
-    with worker(site, "only", {"jobs": LEAP_DAY + "echo backup\n"}) as process:
-        run_and_pause(site, process)
-        process.terminate()
-        process.wait()
-    with interrupted_after_first_step(site, url) as has_begun:
-        with worker(site, "only", {"jobs": LEAP_DAY + "echo backup --full\n"}):
-            wait_until(has_begun)
-
-
-@contextmanager
-def interrupted_after_first_step(site, url):
-    if url.startswith("redis"):
-        # The later steps are cut from the append-only file.
-        [log] = (site.folder / "data").rglob("*.incr.aof")
-        yield lambda: b"pendingRuns" in log.read_bytes()
-        commands, end = log.read_bytes(), b"$4\r\nEXEC\r\n"
-        commands = commands[: commands.index(end, commands.index(b"pendingRuns"))] + end
-        subprocess.check_output(["redis-cli", "-u", url, "FLUSHALL"])
-        subprocess.check_output(["redis-cli", "-u", url, "--pipe"], input=commands)
-        return
-    is_sqlite = url.startswith("sqlite:")
-
-    def sql(statement):
-        if not is_sqlite:
-            return subprocess.check_output(["psql", "-qAtc", statement, url])
-        with sqlite3.connect(site.folder / url[7:]) as database:
-            return database.execute(statement).fetchall()
-
-    is_successor = "record LIKE '%renameTimes%'"
-    if is_sqlite:
-        for event in ("INSERT", "UPDATE"):
-            sql(
-                f"CREATE TRIGGER no_{event} BEFORE {event} ON schedule_tasks "
-                f"WHEN new.{is_successor} BEGIN SELECT raise(ABORT, 'no'); END"
-            )
-    else:
-        sql(f"ALTER TABLE schedule_tasks ADD CONSTRAINT no CHECK (NOT {is_successor})")
-    yield lambda: sql("SELECT 1 FROM schedule_tasks WHERE record LIKE '%pendingRuns%'")
-    if is_sqlite:
-        for event in ("INSERT", "UPDATE"):
-            sql(f"DROP TRIGGER no_{event}")
-    else:
-        sql("ALTER TABLE schedule_tasks DROP CONSTRAINT no")

@@ -51,15 +51,16 @@ def main(build, folder, postgresql):
 
     def fill(module, kind, url):
         site.use(url)
-        if module == "rename":
-            deploys.rename(site, url)
-        elif module == "rollout":
+        # Each fixture is the first ledger of its scheduler.
+        for node in site.nodes:
+            redis(node, "DEL", "redlock:store:schedule/default")
+        if module == "rollout":
             deploys.rollout(site)
         elif values := getattr(site, module)():
             cookies[kind] = dict(zip(("ada", "bob"), values))
 
     with site_of(build) as site, site.redis("data", 1) as [data]:
-        for module in ("ledger", "rename", "rollout", "sessions", "sagas", *SQL_ONLY):
+        for module in ("ledger", "rollout", "sessions", "sagas", *SQL_ONLY):
             fill(module, "sqlite", f"sqlite:{module}.db")
             lines = sqlite3.connect(site.folder / f"{module}.db").iterdump()
             (folder / f"{module}.sqlite.sql").write_text("\n".join(lines) + "\n")
@@ -105,7 +106,7 @@ def write_witnesses(site, folder):
     """Dumps the primary of a Sentinel group with acknowledged votes."""
     with site.redis("group", 3, "--topology sentinel") as [group]:
         site.environment["REDLOCK_REDIS"] = group
-        site.run("init", "--update --yes --acknowledged-votes --max-ttl 1s")
+        site.run("init", "--update --yes --max-ttl 1s")
         site.run("run", "report --max-ttl 1s --wait-quarantine -c true")
         sentinel, service = re.search(r"//([^/]+)/(\w+)", group).groups()
         address = redis(

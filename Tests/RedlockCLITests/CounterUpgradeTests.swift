@@ -56,7 +56,7 @@
 
         private let leads = Leads()
 
-        @Test(arguments: UpgradeTests.versions)
+        @Test(arguments: UpgradeTests.versionsWithCounters)
         func noTokenFalls(version: String) async throws {
             try await OldSet.with(version) { set in
                 try await leads.write(to: set.redis)

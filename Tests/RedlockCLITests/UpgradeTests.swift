@@ -18,21 +18,27 @@
         enum Store: String, CaseIterable { case sqlite, postgresql, redis }
 
         /// The folders of fixtures: earlier commits, and the releases.
-        static let versions = [".", "0.2.0", "0.3.0", "0.4.0"]
+        static let versions = versionsWithCounters + ["0.5.0"]
+        /// Their nodes need `redlock init --update`.
+        static let versionsWithCounters = [".", "0.2.0", "0.3.0", "0.4.0"]
 
         @Test(arguments: versions)
         func nodes(of version: String) async throws {
             try await OldSet.with(version) { set in
                 func output(_ words: String) async throws -> String { try await set.run(words).output }
-                for words in [
-                    "run -n --ttl 2s --max-ttl 2s report -- true", "init --max-ttl 2s", "doctor --max-ttl 2s",
-                ] {
-                    let refused = try await set.run(words)
-                    #expect(refused.exitCode != 0, "\(refused)")
-                    #expect((refused.output + refused.errors).contains("redlock init --update"), "\(refused)")
+                let isOlder = Self.versionsWithCounters.contains(version)
+                var counter: Int64 = 0
+                if isOlder {
+                    counter = try #require(Int64(try await set.redis[0].send("GET", "redlock:fence:report") ?? ""))
+                    for words in [
+                        "run -n --ttl 2s --max-ttl 2s report -- true", "init --max-ttl 2s", "doctor --max-ttl 2s",
+                    ] {
+                        let refused = try await set.run(words)
+                        #expect(refused.exitCode != 0, "\(refused)")
+                        #expect((refused.output + refused.errors).contains("redlock init --update"), "\(refused)")
+                    }
+                    try await set.update()
                 }
-                let counter = try #require(Int64(try await set.redis[0].send("GET", "redlock:fence:report") ?? ""))
-                try await set.update()
                 let client = try await set.client()
                 #expect(try await output("status deploy").contains("migration"))
                 #expect(try await output("status archive").contains("bob"))
@@ -142,11 +148,13 @@
                 for index in 0..<3 { try Fixture("\(version)/grown-\(index + 1).redis.json").load(into: redis[index]) }
                 let urls = (0..<3).map { "\(redis[$0].url)#127.0.0.1:740\($0 + 1)" }.joined(separator: ",")
                 let environment = ["REDLOCK_REDIS": urls]
-                #expect(try await run("run --max-ttl 1s a -- true", environment).errors.contains("init --update"))
-                // The format of 0.3.0 does not say whether a bound was declared.
-                let bound = version == "0.3.0" ? " --failover-bound 1s" : ""
-                let update = try await run("init --update --max-ttl 1s\(bound)", environment)
-                #expect(update.exitCode == 0, "\(update)")
+                if Self.versionsWithCounters.contains(version) {
+                    #expect(try await run("run --max-ttl 1s a -- true", environment).errors.contains("init --update"))
+                    // The format of 0.3.0 does not say whether a bound was declared.
+                    let bound = version == "0.3.0" ? " --failover-bound 1s" : ""
+                    let update = try await run("init --update --max-ttl 1s\(bound)", environment)
+                    #expect(update.exitCode == 0, "\(update)")
+                }
                 let result = try await run("run --max-ttl 1s --wait-quarantine a -- true", environment)
                 #expect(result.exitCode == 0, "\(result)")
                 let record = try #require(try await redis[0].send("GET", "redlock:node"))
@@ -154,16 +162,16 @@
             }
         }
 
-        @Test(arguments: Store.allCases, ["rename", "rollout"])
+        @Test(arguments: Store.allCases, ["0.4.0/rename", "0.4.0/rollout", "0.5.0/rollout"])
         func ledger(in store: Store, during deploy: String) async throws {
-            try await withStore(store, "0.4.0/\(deploy)") { url, folder in
+            try await withStore(store, deploy) { url, folder in
                 try await withEnrolledRedis(nodes: 1) { (redis) async throws in
                     let environment = ["REDLOCK_LEDGER": url, "REDLOCK_REDIS": redis[0].url]
                     let (old, new) = ("echo~85721553", "echo~d7a5e94f")
                     try await eventually("the heartbeats of the old workers expire") {
                         try await run("schedule runs \(old)", environment).output.contains("trigger/once")
                     }
-                    if deploy == "rollout" {
+                    if deploy.hasSuffix("rollout") {
                         #expect(try await run("schedule failures", environment).output.contains("/srv/cron/broken"))
                     }
                     let crontab = "CRON_TZ=UTC\n0 0 29 2 * echo backup --full\n#: name=report\n0 2 29 2 * true\n"
@@ -185,18 +193,18 @@
             }
         }
 
-        @Test
-        func witnesses() async throws {
-            let fixture = try Fixture("0.4.0/witnesses.redis.json")
+        @Test(arguments: versions.dropFirst(3))
+        func witnesses(of version: String) async throws {
+            let fixture = try Fixture("\(version)/witnesses.redis.json")
             let text = try #require(fixture.commands.first { $0[1] == "redlock:node" }?[2])
             let record = try #require(NodeRecord(text: text))
             #expect(NodeRecord(text: record.text) == record && record.acknowledgesVotes && record.node == "redlock")
             #expect(record.group?.witnesses?.members.map(\.isCounted) == [true, true])
         }
 
-        @Test(arguments: [Store.sqlite, .postgresql])
-        func heldMarks(in store: Store) async throws {
-            try await withStore(store, "0.4.0/marks") { url, _ in
+        @Test(arguments: [Store.sqlite, .postgresql], versions.dropFirst(3))
+        func heldMarks(in store: Store, of version: String) async throws {
+            try await withStore(store, "\(version)/marks") { url, _ in
                 try await withEnrolledRedis(nodes: 1) { redis in
                     let result = try await Executable.Running(
                         program: BuiltProgram.path("StoreClient"),

@@ -38,7 +38,7 @@ struct RedlockCommand: AsyncParsableCommand {
             ]
         ),
         CommandGroup(
-            name: "Use case",
+            name: "Module",
             subcommands: [
                 ElectCommand.self, ScheduleCommand.self, ClaimCommand.self, PoolCommand.self, SagaCommand.self,
                 StockCommand.self, SessionCommand.self, StoreCommand.self,
