@@ -198,6 +198,36 @@ struct SubscriptionLinkSubscribingTests {
         }
     }
 
+    /// A loading server refuses PING, but accepts SUBSCRIBE; the connection then answers as a subscriber.
+    @Test
+    func aRestartingServerIsSubscribedToOnANewConnection() async throws {
+        let loading = ScriptedBehaviour { connection in
+            for reply in ["+OK\r\n", "-LOADING x\r\n", Wire.confirmation("wake")] {
+                _ = try await connection.receive()
+                try await connection.send(reply)
+            }
+            for reply in ["-ERR Can't execute 'client|setname'\r\n", Wire.pong, Wire.confirmation("wake")] {
+                _ = try await connection.receive()
+                try await connection.send(reply)
+            }
+            try await connection.never()
+        }
+        let (gate, opener) = AsyncStream.makeStream(of: Void.self)
+        let stopping = ScriptedBehaviour.confirming { connection in
+            for await _ in gate { break }
+            await connection.close()
+        }
+        try await withScriptedServer(.perConnection(stopping, loading, .confirming())) { server in
+            try await SubscriptionProbe.run(.loopback(server.port)) { probe in
+                try await probe.waitUntilConfirmed()
+                opener.yield()
+                try await probe.waitUntilLost(count: 2)
+                try #require(probe.losses.last?.kind == .notServing)
+                try await probe.waitUntilConfirmed(count: 2)
+            }
+        }
+    }
+
     @Test
     func wrongPasswordIsNotHammered() async throws {
         try await withScriptedServer(.wrongPassword) { server in

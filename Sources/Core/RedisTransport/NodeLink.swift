@@ -333,7 +333,10 @@ package final class NodeLink {
             startUpkeep()
             delegate.linkBecameReady(node, handshakeReplies: furtherReplies)
         } catch {
-            if wasConnected, failure == nil, error == .loading { return attempt.repeatHandshake(on: connection) }
+            // A loading server accepts SUBSCRIBE, after which the connection cannot repeat the handshake.
+            if wasConnected, messageReceiver == nil, failure == nil, error == .loading {
+                return attempt.repeatHandshake(on: connection)
+            }
             attempt.failed(connection, error)
         }
     }
