@@ -68,6 +68,27 @@
             }
         }
 
+        @Test func anEmptiedLedgerRefusesAWorkerThatHasOnlyJustStarted() async throws {
+            try await withSite(ledger: ScheduleLedger(MemoryLedger())) { site in
+                let (worker, book) = (try site.worker("w", configuration: .withoutReports), RunBook())
+                let emptied = Site(redis: site.redis, ledger: ScheduleLedger(MemoryLedger()))
+                try await emptied.know(task(book), for: .seconds(10))
+                try worker.scheduler.add(task(book))
+                let standing = try await worker.run {
+                    try await eventually { book.count > 0 }
+                    return worker.scheduler.view.standing
+                }
+                let request = ReservationRequest(
+                    count: 1,
+                    duration: .seconds(2),
+                    excluded: [],
+                    counter: standing.counter,
+                    latestTime: standing.end
+                )
+                #expect(try await emptied.ledger.storage.reserve(request, in: "s").tasks.records.isEmpty)
+            }
+        }
+
         @Test(arguments: [false, true])
         func aWorkerNoticesThatItsLedgerIsEmptiedOrRestored(isRestored: Bool) async throws {
             let database = try await SQLiteDatabase.inMemory()

@@ -10,7 +10,7 @@ import Synchronization
 extension TaskScheduler {
     enum LedgerStanding {
         case current, other, restored
-        /// The lock servers have not answered yet.
+        /// The lock servers have not answered yet, or the ledger cannot yet be told from an empty one.
         case unknown
     }
 
@@ -49,6 +49,10 @@ extension TaskScheduler {
         }
         lastReport.withLock { $0?.mark = mark }
         guard mark.isSameStore(as: own) else { return .other }
+        guard mark.counter > 0 else {
+            heartbeatRequests.tell(())
+            return .unknown
+        }
         view.update { ($0.counter, $0.end, $0.predecessorsEnd) = (mark.counter, mark.end, mark.predecessorsEnd) }
         guard mark.counter > own.counter, let report = lastReport.withLock({ $0?.report }) else { return .current }
         // Another worker's heartbeat may have come between; a counter that is really behind does not rise.
