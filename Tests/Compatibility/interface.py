@@ -8,6 +8,7 @@ interface.py BUILD --record CHECKOUT   adds the interface of a release to the ba
 
 import json
 import re
+import subprocess
 import sys
 from pathlib import Path
 from urllib.request import ProxyHandler, build_opener
@@ -119,6 +120,14 @@ def main(build, record=None, checkout=HERE.parents[1]):
     released = {(owner, name) for owner, names in lines for name in names.split()}
     current = set(interface(build, Path(checkout)))
     if record == "--record":
+        # Most string literals are not fields; the help names those that are.
+        events = subprocess.check_output([Path(build, "redlock"), "help", "events"])
+        documented = set(re.findall(r"\w+", events.decode()))
+        current = {
+            (owner, name)
+            for owner, name in current
+            if owner != "field in source" or name in documented
+        }
         groups = {}
         for owner, name in sorted(released | current):
             groups.setdefault(owner, []).append(name)
