@@ -47,7 +47,7 @@ struct SeveralNamesTests {
         return errors.value + (violation.map { ["\($0)"] } ?? [])
     }
 
-    @Test(arguments: [(1, 1), (2, 1), (3, 1), (4, 1), (5, 15), (6, 15)] as [(UInt64, Int64)])
+    @Test(arguments: [(1, 1), (2, 1), (3, 1), (4, 1), (5, 15), (6, 15), (7, 15), (8, 15)] as [(UInt64, Int64)])
     func overlappingRequestsAreServedBesideBusyNames(seed: UInt64, holdSeconds: Int64) {
         let errors = errors(seed: seed) { stage in
             for (name, milliseconds) in [("a", 1_000), ("b", 1_370), ("c", 1_710)] as [(String, Int64)] {
@@ -76,6 +76,29 @@ struct SeveralNamesTests {
                 }
             }
             stage.wait(21 * holdSeconds * .second) { stage.simulation.openTasks == 6 }
+        }
+        #expect(errors == [])
+    }
+
+    @Test(arguments: [5, 20, 64])
+    func aRequestForManyBusyNamesIsServed(count: Int) {
+        let errors = errors { stage in
+            let names = (0..<count).map { "name-\($0)" }
+            for number in 0..<2 * count {
+                stage.start { client, process in
+                    try await process.sleep(nanoseconds: Int64(number * 137 % 1_000) * .millisecond)
+                    while !stage.isOver {
+                        try await client.withLock(names[number / 2]) { _ in
+                            try await process.sleep(nanoseconds: Int64(1_000 + number) * .millisecond)
+                        }
+                    }
+                }
+            }
+            stage.wait(2 * .second)
+            stage.start { client, _ in
+                try await client.withLock(names, options: LockOptions(wait: .atMost(.seconds(20)))) { _ in }
+            }
+            stage.wait(21 * .second) { stage.simulation.openTasks == 2 * count }
         }
         #expect(errors == [])
     }

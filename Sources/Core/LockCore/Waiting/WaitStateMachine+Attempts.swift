@@ -78,7 +78,7 @@ extension WaitStateMachine {
         random: RandomSource
     ) -> [Action] {
         if let holder, let awaited = queueEntry?.nameIndex, holder.nameIndex != awaited, reason == .contended {
-            reservation.nameBecameFree(awaited, whileHeld: holder.nameIndex, at: now)
+            reservation.nameBecameFree(awaited, whileHeld: holder.nameIndex, nameCount: rules.nameCount, at: now)
         }
         failures.record(reason, mayBeSplit: mayBeSplit, at: now)
         if !rules.hasQueues, reason == .contended { yieldPolicy.lastContention = now }
@@ -115,6 +115,9 @@ extension WaitStateMachine {
         if outlook == .recoveryScheduled { failures.outageBegan = nil }
         return policy.tolerates(outlook, afterNanoseconds: max(outageBegan, joined).nanoseconds(until: now))
     }
+
+    /// Whether the attempts are failing for lack of a quorum; otherwise, `keepsWaitingTask` is true for every task.
+    package var isInOutage: Bool { failures.outageBegan != nil }
 
     /// Returns whether a task that does not wait retries, because the votes may have been split between clients.
     ///

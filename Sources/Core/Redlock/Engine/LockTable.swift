@@ -203,7 +203,7 @@ final class LockTable {
         case .throttled:
             services.backlog.leaveThrottle()
             replaceUncontended(operation, in: .idle).join(operation, yieldUntil: nil)
-        // The batch calls `continueAlone`, as it does after an unexpected reply.
+        // The batch calls `continueIndividually`, as it does after an unexpected reply.
         case .batched(let exchange, let index): exchange.separate(index)
         case .holding(let lease):
             operation.move(to: .finished)
