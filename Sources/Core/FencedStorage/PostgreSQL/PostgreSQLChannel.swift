@@ -5,10 +5,11 @@
     import CLibpq
     import RedlockSupport
     import PlatformLibc
+    import Synchronization
 
     /// A blocking libpq connection that sends requests, and reads their results within timeouts.
     ///
-    /// `@unchecked Sendable`: its owner calls it from one thread at a time, except for `cancel`, which is thread-safe.
+    /// `@unchecked Sendable`: its owner calls it from one thread at a time, except for `cancel` and `abandon`.
     final class PostgreSQLChannel: @unchecked Sendable {
         let connection: OpaquePointer
         /// Receives the topics of notifications.
@@ -18,6 +19,8 @@
 
         private let cancelHandle: OpaquePointer?
         private let statementTimeout: Duration
+        /// The instant at which an abandoned request stops waiting for the server.
+        private let abandonmentDeadline: Mutex<ContinuousClock.Instant?> = Mutex(nil)
         /// Whether the server has committed locally but stopped waiting for a standby's confirmation.
         private var isCommitUnconfirmed: Bool = false
 
@@ -53,6 +56,12 @@
             // file.
             return !isBroken && PQconsumeInput(connection) == 1 && PQconsumeInput(connection) == 1
                 && PQstatus(connection) == CONNECTION_OK
+        }
+
+        /// Cancels the running statement, and limits the wait for a server that does not react.
+        func abandon() {
+            abandonmentDeadline.withLock { $0 = $0 ?? .now + .seconds(2) }
+            CancelRequests.send(for: self)
         }
 
         /// Sends a cancel request, and blocks until the server has received it, not until the statement ends.
@@ -135,7 +144,12 @@
                 let isFlushed = PQflush(connection) == 0
                 let events = isFlushed ? Int16(POLLIN) : Int16(POLLIN) | Int16(POLLOUT)
                 let end = isCancelled ? nil : commitDeadline?()
-                guard Self.wait(for: events, on: connection, until: min(deadline, end ?? deadline)) else {
+                let deadline: ContinuousClock.Instant = min(deadline, abandonmentDeadline.withLock { $0 } ?? deadline)
+                let limit: ContinuousClock.Instant = min(deadline, end ?? deadline)
+                // Another thread may abandon the request, so the wait wakes up every second.
+                let wakeUp: ContinuousClock.Instant = min(limit, .now + .seconds(1))
+                guard Self.wait(for: events, on: connection, until: wakeUp) else {
+                    if wakeUp < limit { continue }
                     if let end, end < deadline {
                         // Cancel the statement and await its error, unless a renewal has extended the deadline.
                         isCancelled = ContinuousClock.now >= (commitDeadline?() ?? end)

@@ -87,7 +87,7 @@
 
         var isAlive: Bool { channel.isAlive }
 
-        func cancelInBackground() { CancelRequests.send(for: channel) }
+        func cancelInBackground() { channel.abandon() }
 
         /// Subscribes to changes, and returns their reader, which ends when the connection fails.
         func listen(on queue: DispatchQueue, _ receive: @escaping @Sendable (String) -> Void) throws(StorageError)
