@@ -76,7 +76,7 @@ export SWIFT_DETERMINISTIC_HASHING = 1
 
 .NOTPARALLEL:
 .PHONY: help build release install uninstall deb dist alerts endurance test test-only test-full lint check format docs examples demo shop report
-.PHONY: benchmarks bench trials trial simulator simulate mutated-simulator mutants mutant-controls quickstart necessity model deploys soak sanitize maintenance failovers late-kills gates cron-comparison clean
+.PHONY: benchmarks bench trials trial simulator simulate mutated-simulator mutants mutant-controls quickstart necessity model deploys soak sanitize maintenance failovers terminations late-kills gates cron-comparison clean
 .PHONY: upgrade previous-release requirements python-packages requirements-for-simulator requirements-for-tests
 
 ##@ Build and install
@@ -229,14 +229,14 @@ bench.session = $(call measure,sessions --peers Tests/Benchmarks/Peers/session-p
 bench.saga = $(call measure,sagas --peers Tests/Benchmarks/Peers/saga-peers $(BENCH_OPTIONS)) && $(call measure,waiting-sagas)
 $(foreach name,stock pool,$(eval bench.$(name) = $$(call measure,$(name) $$(BENCH_OPTIONS))))
 $(foreach name,instructions timetables,$(eval bench.$(name) = $$(call measure,$(name))))
-$(foreach name,acknowledged claims cluster crontab scale,$(eval bench.$(name) = Tests/Benchmarks/$(name).py $$(COMMAND)))
+$(foreach name,acknowledged claims cluster contention crontab scale,$(eval bench.$(name) = Tests/Benchmarks/$(name).py $$(COMMAND)))
 
 # The entry of the current target's table for NAME, or for the given default.
 entry = $(or $($@.$(or $(NAME),$(1))),$(error NAME must be one of: $(sort $(patsubst $@.%,%,$(filter $@.%,$(.VARIABLES))))))
 
 bench: ## Measures locks (a quarter of an hour; two minutes with SHORT=1), or the benchmark NAME; see docs/performance.md
 	@env -u REDLOCK_TOOLS $(MAKE) --no-print-directory $(if $(findstring .py,$(call entry,locks)),release,benchmarks)
-	@$(if $(filter scale,$(NAME)),env -u REDLOCK_TOOLS swift build $(RELEASE_FLAGS) --product ModuleCalls)
+	@$(if $(filter contention scale,$(NAME)),env -u REDLOCK_TOOLS swift build $(RELEASE_FLAGS) --product ModuleCalls)
 	@$(call entry,locks)
 	@$(if $(NAME),,$(and $(CHECK),$(filter Linux,$(shell uname -s)),$(bench.instructions)))
 
@@ -263,6 +263,10 @@ TIMES ?= 1
 maintenance: release ## Runs jobs through restarts, rotations, outages and changes of replicas (a quarter of an hour; Linux)
 	$(if $(REPLICA_EVENTS),,Tests/Trials/maintenance.py $(COMMAND))
 	Tests/Trials/replica_events.py $(COMMAND) $(TIMES) $(REPLICA_EVENTS)
+
+terminations: release ## Stops a service with all six modules at 200 random moments (five minutes)
+	swift build $(RELEASE_FLAGS) --product AllModulesService
+	Tests/Trials/terminations.py $(COMMAND) 200
 
 late-kills: release ## Measures how long before the expiry a guardian stops large jobs (seven minutes; Linux)
 	Tests/Trials/late_kills.py $(COMMAND)

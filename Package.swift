@@ -347,6 +347,13 @@ let testPrograms: [Target] = [
             "ResourceAllocation", "SessionManagement", "TaskScheduling",
         ]
     ),
+    executable(
+        "Tests/Support/AllModulesService",
+        [
+            "FencedStorage", "InventoryManagement", "LeaderElection", "MicroservicesCoordination", "Redlock",
+            "ResourceAllocation", "SessionManagement", "TaskScheduling", logging, serviceLifecycle, unixSignals,
+        ]
+    ),
     executable("Tests/Support/FencedWriter", ["FencedStorage", "Redlock", grdb]),
 ]
 
@@ -426,9 +433,9 @@ let integrationTests: [Target] = [
     tests(
         "IntegrationTests",
         [
-            "FencedStorage", "InventoryManagement", "LocalRedis", "MicroservicesCoordination", "Redlock", "RedlockCLI",
-            "RedlockTesting", "ResourceAllocation", "SagaHTTP", "ScriptedRedis", "ServiceSupport", "SessionManagement",
-            "TaskScheduling",
+            "FencedStorage", "InventoryManagement", "LeaderElection", "LocalRedis", "MicroservicesCoordination",
+            "Redlock", "RedlockCLI", "RedlockTesting", "ResourceAllocation", "SagaHTTP", "ScriptedRedis",
+            "ServiceSupport", "SessionManagement", "TaskScheduling",
             "TestSupport", asyncHTTPClient, hummingbird, inMemoryTracing, metricsTestKit, serviceLifecycle, tracing,
         ]
     ),

@@ -47,7 +47,7 @@ struct ShutdownTests {
     }
 
     @Test
-    func waitingEndsAndLeasesAreReleased() async throws {
+    func waitingEndsAndLeasesAreLeftToTheirHolders() async throws {
         try await Layout.three.withClient { client, redis in
             let holder = try RedlockClient(nodes: redis.urls, configuration: .patient, logger: .tracing)
             let theirs = try await holder.acquire("held elsewhere")
@@ -59,9 +59,27 @@ struct ShutdownTests {
             #expect(error?.code == .clientShutDown)
             #expect(!ours.isValid)
             #expect(await ours.ended())
-            for server in redis.servers { #expect(try await server.send("EXISTS", "ours".lockKey) == "0") }
+            #expect(try await holder.tryAcquire("ours") == nil, "its work may still run")
             await theirs.release()
             await holder.shutdown()
+        }
+    }
+
+    @Test
+    func aHolderThatIsToldOfTheShutdownReleasesItsLease() async throws {
+        try await Layout.three.withClient { client, redis in
+            let rival = try await RedlockClient.connected(to: redis)
+            let lease = try await client.acquire("ours", options: LockOptions(ttl: .seconds(20)))
+            let holder = Task.immediate {
+                #expect(await lease.ended())
+                let overlap = try await rival.tryAcquire("ours")
+                #expect(overlap == nil)
+                await lease.release()
+            }
+            await client.shutdown()
+            #expect(try await redis.hasNoLocks())
+            try await holder.value
+            await rival.shutdown()
         }
     }
 

@@ -132,7 +132,7 @@
                 let read = try await site.log.dueSagas(of: plan, in: plan.shards, except: [], limit: 1).records[0]
                 let writes = (0...1).map { number in
                     var record = read
-                    record.saga.abort(because: "\(number)")
+                    record.saga.abort(SagaAbort(.cancelled, reason: "\(number)"))
                     return SagaWrite(record: record, author: "\(number)", id: Int64(number))
                 }
                 func send() async throws -> [Bool] {

@@ -64,6 +64,10 @@ struct SagaMachineTests {
         (["p": .unknown("lost")], "a bc p p", .stuck),
         (["r": .refused("no")], "a bc p r", .stuck),
         (["b": .needsOperator("no barrier")], "a bc", .stuck),
+        (["b": .failedPermanently("no such SKU")], "a bc -b-c -a", .compensated),
+        (["p": .failedPermanently("no such SKU")], "a bc p", .stuck),
+        (["r": .failedPermanently("no such SKU")], "a bc p r", .stuck),
+        (["p": .refused("no"), "-c": .failedPermanently("no such SKU")], "a bc p -b-c -a", .stuck),
         (["p": .refused("no"), "-c": .unknown("down")], "a bc p -b-c -c -a", .stuck),
         (["p": .refused("no"), "-a": .answered(BarrierOutcome(.emptyCompensation))], "a bc p -b-c -a", .stuck),
     ]

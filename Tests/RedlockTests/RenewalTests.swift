@@ -22,6 +22,8 @@ struct RenewalTests {
 
         init(in environment: StandingStill) { self.environment = environment }
 
+        func reportQuarantineWait() {}
+
         func send(_ command: NodeCommand, to nodes: NodeSet, receiver: any ReplyReceiver, form: ScriptForm) {
             guard case .extend(let extend) = command else { return }
             renewedTokens.insert(extend.ownerToken)

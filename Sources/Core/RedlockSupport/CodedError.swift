@@ -12,10 +12,18 @@ extension DescribedError {
 
 /// An error that tells whether a retry can help.
 ///
-/// A leader campaigns again after a transient error. Conform the errors of your own database driver to get the same.
+/// A leader campaigns again after a transient error, and a saga does not retry a step after a permanent one. An error
+/// that is neither needs an operator, as a full disk does. Conform the errors of your own driver to get the same.
 public protocol RetryableError: Error {
     /// Whether the cause can end by itself, as an outage, a timeout or a conflict does.
     var isTransient: Bool { get }
+    /// Whether the request itself is at fault, so that repairing the system would not make it succeed.
+    var isPermanent: Bool { get }
+}
+
+extension RetryableError {
+    /// By default, every error that is not transient is permanent.
+    public var isPermanent: Bool { !isTransient }
 }
 
 /// An error with a code, which a `catch` clause can match, as in `catch RedlockError.timedOut`.

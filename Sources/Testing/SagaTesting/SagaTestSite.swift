@@ -65,7 +65,7 @@
             _ name: String,
             prepare: @escaping @Sendable (any SQLTransaction) throws -> Void = { _ in }
         ) async throws -> SagaBarrier {
-            let database = try await failingDatabase(name) { database in
+            let database = try await self.database(name) { database in
                 _ = try await SagaBarrier(database)
                 try await database.write { transaction in
                     try SagaEffect.createTable(in: transaction)
@@ -84,11 +84,16 @@
         }
 
         func makeLog() async throws -> SagaLog {
-            let database = try await failingDatabase("the log") { _ = try await SagaLog($0) }
+            let database = try await self.database("the log") { _ = try await SagaLog($0) }
             return try await SagaLog(database, runtime: clock.runtime { [clock] in clock.skip($0) })
         }
 
-        private func failingDatabase(
+        /// Creates an in-memory database with fault injection and the run's clock, for a module such as an inventory.
+        ///
+        /// - Parameters:
+        ///   - name: A name that is unique among the participants.
+        ///   - prepare: Creates the tables and initial data, without faults. Its errors are rethrown.
+        public func database(
             _ name: String,
             prepare: (any SQLDatabase) async throws -> Void
         ) async throws -> some SQLDatabase {

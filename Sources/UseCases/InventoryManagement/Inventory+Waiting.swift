@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Redlock
+
 extension Inventory {
     /// Waits in a FIFO queue that admits a limited number of buyers at a time, then runs the body.
     ///
@@ -24,8 +26,8 @@ extension Inventory {
     ///   - isolation: The caller's actor isolation.
     ///   - body: The work to do during the turn.
     /// - Returns: The result of the body.
-    /// - Throws: ``StockError`` with `storeUnavailable` after a 15 s database outage; `CancellationError`, which gives
-    ///   up the place; any error from the body.
+    /// - Throws: ``StockError`` with `storeUnavailable` after a 15 s database outage; `CancellationError`, also at a
+    ///   graceful shutdown, which gives up the place; any error from the body.
     @discardableResult
     public func withTurn<Value>(
         in room: String,
@@ -38,8 +40,10 @@ extension Inventory {
         guard size > 0 else {
             throw StockError(.invalidArgument, "the size of a waiting room must be at least 1, not \(size)")
         }
-        let buyer = try await waitingRooms.enter(room, size: size, ahead)
+        let buyer: Int64 = try await runtime.waitUnlessShutDown {
+            try await waitingRooms.enter(room, size: size, ahead)
+        }
         defer { waitingRooms.leave(room, buyer) }
-        return try await body()
+        return try await runtime.runBody(withGraceOf: redlock, body)
     }
 }

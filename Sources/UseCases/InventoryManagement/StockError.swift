@@ -56,6 +56,11 @@ public struct StockError: CodedError, Hashable {
         [.storeUnavailable, .outcomeUnknown, .locksUnavailable, .countUnderWay].contains(code)
     }
 
+    /// Whether the request itself is at fault.
+    public var isPermanent: Bool { code == .storeRejected ? isCausedByData : !isTransient && code != .newerSchema }
+
+    /// Whether the store has rejected the request's data, as opposed to needing an operator.
+    private var isCausedByData: Bool = false
     /// A description of the failure and its remedy.
     public let message: String
     /// The SKUs that are short; empty unless the code is `insufficient`.
@@ -131,6 +136,7 @@ extension StockError: StorageErrorTranslation {
                 error.rejectionMessage != nil ? .storeRejected : .storeUnavailable,
                 error.rejectionMessage ?? "the stock cannot be used now: \(error)"
             )
+            isCausedByData = error.isPermanent
         }
     }
 }

@@ -26,13 +26,7 @@ public struct ElectionService: Service {
     ///
     /// - Throws: as ``LeaderElector/run(_:)``.
     public func run() async throws {
-        try await cancelWhenGracefulShutdown {
-            do {
-                try await elector.run(lead)
-            } catch is CancellationError where Task.isShuttingDownGracefully {
-                return
-            }
-        }
+        try await elector.run(lead)
     }
 }
 

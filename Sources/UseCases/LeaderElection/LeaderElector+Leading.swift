@@ -69,9 +69,12 @@ extension LeaderElector {
     }
 
     private func waitUntilEligible() async throws {
-        while await !checkEligibility() {
-            set(.notEligible)
-            try await sleepBeforeRetry()
+        guard await !checkEligibility() else { return }
+        try await runtime.waitUnlessShutDown {
+            repeat {
+                set(.notEligible)
+                try await sleepBeforeRetry()
+            } while await !checkEligibility()
         }
     }
 
@@ -227,8 +230,8 @@ extension LeaderElector {
         _ endings: AsyncStream<TermEndReason>
     ) async -> TermOutcome<Result> {
         await withTaskGroup(of: TermOutcome<Result>?.self) { group in
-            group.addTask {
-                do { return .returned(try await body(term)) } catch { return .failed(error) }
+            group.addTask { [self] in
+                do { return .returned(try await body(term)) } catch { return .failed(cause(of: error, in: term)) }
             }
             group.addTask {
                 for await ending in endings { return .ended(ending) }
@@ -244,15 +247,19 @@ extension LeaderElector {
                 guard case .ended = step else { return step }
                 // Wait for the body without a timeout. It may react to its cancellation by throwing any error.
                 group.cancelAll()
-                while let last = await group.next() {
-                    guard case .failed(let error)? = last, !(error is CancellationError) else { continue }
-                    logger.info("the leader's body threw an error", metadata: ["error": "\(type(of: error))"])
-                }
+                await group.waitForAll()
                 return step
             }
             // This is unreachable, because the body's task always produces an outcome.
             return .failed(CancellationError())
         }
+    }
+
+    /// Returns `CancellationError` for any error of a body that was told to stop, unless its term was lost.
+    private func cause(of error: any Error, in term: Term) -> any Error {
+        guard Task.isCancelled || redlock.isStopping, term.isValid, !(error is CancellationError) else { return error }
+        logger.info("the leader's body threw an error as it stopped", metadata: ["error": "\(type(of: error))"])
+        return CancellationError()
     }
 
     /// Prepares the release, so that it wakes the successor and records in the history why the term ended.

@@ -135,11 +135,11 @@ public final class LeaderElector: Sendable {
 
     // MARK: Campaigning
 
-    /// Campaigns, leads, and campaigns again after each term, until the task is cancelled.
+    /// Campaigns, leads, and campaigns again after each term, until cancellation or graceful shutdown.
     ///
     /// It continues after a term is lost, handed over or resigned, and after a transient error of the nodes or the
     /// body; conform your own errors to `RetryableError`. While the body keeps failing, the delay grows to the lease
-    /// duration.
+    /// duration. A graceful shutdown cancels the body immediately, and any error that it then throws is only logged.
     ///
     /// - Parameter body: The leader's work, which must stop when cancelled. If it returns, the term ends, and other
     ///   candidates have one retry period to win the next.
@@ -148,6 +148,11 @@ public final class LeaderElector: Sendable {
     public func run(_ body: @escaping @Sendable (Term) async throws -> Void) async throws {
         try beginCampaigning()
         defer { endCampaigning() }
+        // The leader's work runs until it is cancelled, so a grace would only delay the next leader.
+        try await redlock.runService(grace: .zero) { try await campaignRepeatedly(body) }
+    }
+
+    private func campaignRepeatedly(_ body: @escaping @Sendable (Term) async throws -> Void) async throws {
         let outage: OutageLog = OutageLog(of: "the leader's work", logger)
         var backoff: Duration = .zero
         while true {
@@ -204,33 +209,15 @@ public final class LeaderElector: Sendable {
         try beginCampaigning()
         defer { endCampaigning() }
         var result: Result?
-        try await campaign(borrowing: { term in
+        try await BorrowedBody<Term>.lend { term in
             // The capture isolates this closure, which a child task calls, to the caller's actor.
             _ = isolation
             result = try await body(term)
-        })
+        } to: { borrowed in
+            try await campaign { try await borrowed($0) }
+        }
         guard let result else { preconditionFailure("a body that did not throw has returned a result") }
         return result
-    }
-
-    /// A box that passes a non-escaping body to a child task.
-    ///
-    /// It is `@unchecked Sendable`, because only one child task calls the body while the caller waits.
-    private final class BorrowedBody: @unchecked Sendable {
-        var call: ((Term) async throws -> Void)?
-    }
-
-    private func campaign(isolation: isolated (any Actor)? = #isolation, borrowing body: (Term) async throws -> Void)
-        async throws
-    {
-        try await withoutActuallyEscaping(body) { body in
-            _ = isolation
-            let borrowed: BorrowedBody = BorrowedBody()
-            borrowed.call = body
-            // A finished child task may release its captures late, which would let the body escape.
-            defer { borrowed.call = nil }
-            try await campaign { try await borrowed.call?($0) }
-        }
     }
 
     /// Ends the current term, if any, without waiting for the leader's work to stop.

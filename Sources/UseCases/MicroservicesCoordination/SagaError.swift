@@ -69,6 +69,17 @@ public struct SagaError: CodedError, Hashable {
     /// Whether a retry can help.
     public var isTransient: Bool { [.storeUnavailable, .outcomeUnknown, .unanswered].contains(code) }
 
+    /// Whether the request itself is at fault.
+    public var isPermanent: Bool {
+        switch code {
+        case .repeatedWithOtherInput, .notCancellable, .notWaiting, .invalidArgument, .undecodable, .tooLarge, .tooOld:
+            true
+        default: isCausedByData
+        }
+    }
+
+    /// Whether the store has rejected the request's data, as opposed to needing an operator.
+    private var isCausedByData: Bool = false
     /// A description of the failure and its remedy.
     public let message: String
     /// The event or step whose payload or result is unusable, for `undecodable` and `invalidArgument`.
@@ -113,12 +124,12 @@ extension SagaError: StorageErrorTranslation {
         case .invalidArgument: self.init(.invalidArgument, error.message)
         case .outcomeUnknown:
             self.init(.outcomeUnknown, "the database may have committed the change; retry the same request: \(error)")
-
         default:
             self.init(
                 error.rejectionMessage != nil ? .storeRejected : .storeUnavailable,
                 error.rejectionMessage ?? "the database has failed: \(error)"
             )
+            isCausedByData = error.isPermanent
         }
     }
 }

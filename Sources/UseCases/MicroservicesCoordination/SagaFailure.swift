@@ -4,8 +4,8 @@ public import FoundationSubset
 
 /// An error that a step throws to refuse or postpone a call that had no effect.
 ///
-/// Other errors leave the effect unknown and are retried, except that a permanent ``SagaError``, such as `undecodable`,
-/// makes the step stuck.
+/// Other errors leave the effect unknown, and are retried unless they are a permanent `RetryableError`. That aborts the
+/// saga before the pivot, and otherwise makes the step stuck, as a ``SagaError`` such as `undecodable` always does.
 @nonexhaustive public enum SagaFailure: LocalizedError, Hashable, Sendable {
     /// Requests another attempt under the ``SagaRetryPolicy``, no sooner than `after`, which is capped at a day.
     case retry(after: Duration? = nil, reason: String = "the participant asks for another attempt")

@@ -63,6 +63,12 @@ public struct PoolError: CodedError, Hashable {
         [.storeUnavailable, .outcomeUnknown, .timedOut, .gateUnavailable, .revoked, .databaseRestored].contains(code)
     }
 
+    /// Whether the request itself is at fault.
+    public var isPermanent: Bool {
+        [.neverSatisfiable, .wouldDeadlock, .conflictingRequest, .unknownUnit, .unknownClaim, .invalidArgument]
+            .contains(code)
+    }
+
     /// A description of the failure and its remedy.
     public let message: String
 

@@ -37,8 +37,8 @@ extension ResourcePool {
     ///   - isolation: The caller's actor isolation.
     ///   - body: The work, which is cancelled if the lease is lost or a revocation's deadline passes.
     /// - Returns: The result of the body.
-    /// - Throws: ``PoolError``; `RedlockError` with `lost` or `quorumUnavailable`; `CancellationError`, which removes
-    ///   the claim from the queue; any error from the body.
+    /// - Throws: ``PoolError``; `RedlockError` with `lost` or `quorumUnavailable`; `CancellationError`, also at a
+    ///   graceful shutdown, which removes the claim from the queue; any error from the body.
     public func withClaim<Value>(
         _ request: UnitRequest,
         named name: String? = nil,
@@ -53,25 +53,37 @@ extension ResourcePool {
         defer { registry.close(record.name) }
         let requestTime = runtime.now()
         let deadline: ContinuousClock.Instant? = wait.deadline(from: requestTime)
+        // A claim that does not wait never stays in the queue, and a nested one may block the claims ahead of it.
+        let place: ClaimThrottle.Place? = wait == .never || !record.outerClaims.isEmpty ? nil : throttle.enter(record)
+        defer { place.map(throttle.leave) }
+        var throttledTime: Duration = .zero
+        if let turn = place?.turn {
+            try await self.wait(for: turn, of: record, by: deadline)
+            throttledTime = runtime.now() - requestTime
+        }
+        nonisolated(nonsending) func work(_ claim: UnitClaim) async throws -> Value {
+            place.map(throttle.leave)
+            return try await body(claim)
+        }
         do {
             // Units are usually free, so the fast path locks the likely ones first and then needs only one transaction.
             let likelyUnits = store.poolState.likelyUnits(for: request)
             if !likelyUnits.isEmpty {
                 let options = lockOptions(record, .never)
-                if let value = try await use(likelyUnits, of: record, options, since: requestTime, by: deadline, body) {
+                if let value = try await use(likelyUnits, of: record, options, since: requestTime, by: deadline, work) {
                     return value
                 }
             }
             var isNew = true
             while true {
-                let units = try await assignedUnits(of: record, isNew: isNew, by: deadline)
+                let units = try await assignedUnits(of: record, isNew: isNew, after: throttledTime, by: deadline)
                 if let value = try await use(
                     units,
                     of: record,
                     lockOptions(record),
                     since: requestTime,
                     by: deadline,
-                    body
+                    work
                 ) {
                     return value
                 }
@@ -105,8 +117,8 @@ extension ResourcePool {
 
     /// Claims units without waiting.
     ///
-    /// The lease is renewed until ``UnitClaim/giveBack()`` is called or the process exits. Losing it cancels nothing,
-    /// so check ``UnitClaim/lease``. The parameters are those of `withClaim`.
+    /// The lease is renewed until ``UnitClaim/giveBack()`` is called; if the claim is dropped instead, it expires.
+    /// Losing it cancels nothing, so check ``UnitClaim/lease``. The parameters are those of `withClaim`.
     ///
     /// - Returns: The claim, or `nil` if it would have to wait.
     /// - Throws: ``PoolError``, `RedlockError` or `CancellationError`.
@@ -179,13 +191,34 @@ extension ResourcePool {
         deadline.map { max($0, runtime.now() + .seconds(5)) }
     }
 
+    /// Waits for a claim's turn in the throttle.
+    private func wait(for turn: AsyncStream<Never>, of record: ClaimRecord, by deadline: ContinuousClock.Instant?)
+        async throws
+    {
+        @Sendable func awaitTurn() async throws {
+            for await _ in turn {}
+            try Task.checkCancellation()
+        }
+        let reason: String = "\(ClaimThrottle.limit) identical claims of this process were ahead of it"
+        let timeout: PoolError = PoolError(.timedOut, "\(record.request) was not free in time: \(reason)")
+        // If no claim is waiting for units, the throttle only delays a burst, which gets as long as a transaction.
+        let end: ContinuousClock.Instant? = registry.hasWaiters ? deadline : storeDeadline(for: deadline)
+        try await runtime.waitUnlessShutDown {
+            guard let end else { return try await awaitTurn() }
+            try await runtime.withTimeLimit(end - runtime.now(), throwing: timeout, awaitTurn)
+        }
+    }
+
     /// Joins the queue, and waits until all units of the claim are assigned.
     ///
-    /// - Parameter isNew: Whether this is the first attempt, which takes over from any other process that waits under
-    ///   the same name, as is needed after a restart.
+    /// - Parameters:
+    ///   - isNew: Whether this is the first attempt, which takes over from any other process that waits under the same
+    ///     name, as is needed after a restart.
+    ///   - throttledTime: The time that the claim has already waited in this process.
     private func assignedUnits(
         of record: ClaimRecord,
         isNew: Bool,
+        after throttledTime: Duration,
         by deadline: ContinuousClock.Instant?
     ) async throws -> [String] {
         var isNew = isNew
@@ -197,11 +230,14 @@ extension ResourcePool {
                 takingBack: isNew && mustHurry,
                 inPlaceOfOthers: isNew,
                 isRepeat: !isNew,
+                after: throttledTime,
                 by: deadline
             )
             isNew = false
             guard units.isEmpty else { return units }
-            let laterUnits = try await wait(for: record, by: deadline)
+            let laterUnits: [String] = try await runtime.waitUnlessShutDown {
+                try await wait(for: record, by: deadline)
+            }
             guard laterUnits.isEmpty else { return laterUnits }
         }
     }
@@ -217,12 +253,13 @@ extension ResourcePool {
         takingBack: Bool,
         inPlaceOfOthers: Bool,
         isRepeat: Bool = false,
+        after throttledTime: Duration = .zero,
         by deadline: ContinuousClock.Instant? = nil
     ) async throws -> [String] {
         func ask() async throws -> [String] {
             try await store.transact(PoolScope(record), by: storeDeadline(for: deadline)) {
                 poolState throws(PoolError) in
-                try poolState.enqueue(record, inPlaceOfOthers: inPlaceOfOthers)
+                try poolState.enqueue(record, inPlaceOfOthers: inPlaceOfOthers, after: throttledTime)
                 poolState.extendHeartbeat(of: record.client)
                 return poolState.claims[record.name]?.units ?? []
             }
@@ -261,20 +298,21 @@ extension ResourcePool {
 
     /// Withdraws a failed claim; if the database is blocked, that continues in the background.
     private func abandon(_ record: ClaimRecord) async {
-        // A cancelled claim has no wait limit to keep, and its process may be about to exit.
-        let limit: Duration = .seconds(Task.isCancelled ? 10 : 2)
-        _ = await Task(executorPreference: runtime.executor) { [self] in
-            try await runtime.withTimeLimit(limit, throwing: CancellationError()) {
+        // A cancelled claim has no wait limit to keep, and its process may be about to exit, so it waits longer.
+        if Task.isCancelled {
+            try? await withdraw(record)
+        } else {
+            try? await runtime.withTimeLimit(.seconds(2), throwing: CancellationError()) {
                 try await self.withdraw(record)
             }
-        }.result
+        }
     }
 
     /// Removes a claim from the queue, even if the task is cancelled, because it would otherwise block other claims.
     func withdraw(_ record: ClaimRecord) async throws {
-        try await Task(executorPreference: runtime.executor) { [store] in
+        try await runtime.finishDespiteCancellation { [store] in
             try await store.transact(.partial()) { $0.withdraw(record) }
-        }.value
+        }
     }
 }
 

@@ -27,9 +27,9 @@ public struct UnitCleaner: Service {
     /// Defaults to `nil`, which means ``timeLimit``.
     public var stallTimeout: Duration?
 
-    /// Cleans until the graceful shutdown of the application, which lets the cleanings in progress finish.
+    /// Cleans until the graceful shutdown of the application, which gives running cleanings the `shutdownGrace`.
     ///
-    /// If the task is cancelled, or the client shuts down, their units stay unclean.
+    /// The unit of a cleaning that is cancelled stays unclean.
     ///
     /// - Throws: ``PoolError`` with `invalidArgument` if a time limit is not positive.
     public func run() async throws {
@@ -37,12 +37,14 @@ public struct UnitCleaner: Service {
             throw PoolError(.invalidArgument, "the timeLimit and stallTimeout of a cleaner must be positive")
         }
         let isDraining: AtomicFlag = AtomicFlag()
-        await withGracefulShutdownHandler {
-            await cleanAll(until: isDraining)
-        } onGracefulShutdown: {
-            isDraining.set()
-            pool.registry.refreshEvents.emit(())
-        }
+        do {
+            try await pool.redlock.runService {
+                await cleanAll(until: isDraining)
+            } onShutdown: {
+                isDraining.set()
+                pool.registry.refreshEvents.emit(())
+            }
+        } catch RedlockError.clientShutDown {}
     }
 
     /// Cleans like ``run()``, but without handling the graceful shutdown of a service group.
@@ -137,7 +139,7 @@ public struct UnitCleaner: Service {
             return .clean
         } catch {
             // Cancellation means that the cleaner was stopped or lost its lease, which is not a failure of the unit.
-            return Task.isCancelled ? .stopped : .failed("\(error)".printable(limit: 500))
+            return Task.isCancelled || pool.redlock.isStopping ? .stopped : .failed("\(error)".printable(limit: 500))
         }
     }
 

@@ -77,12 +77,12 @@ extension ResourcePool {
         let (units, problems) = await openUnits(definitions, under: lease)
         guard problems.isEmpty else {
             for unit in units { await unit.access?.close() }
-            // The task is shielded from cancellation, because the use is already recorded.
-            try await Task(executorPreference: runtime.executor) { [store, configuration] in
+            // This ignores cancellation, because the use is already recorded.
+            try await runtime.finishDespiteCancellation { [store, configuration] in
                 try await store.transact(.partial()) { [rest = configuration.lockTTL] in
                     $0.revertBegin(record.name, under: token, problems, for: rest)
                 }
-            }.value
+            }
             return nil
         }
         let claim = UnitClaim(record, units, under: lease, of: self)
@@ -122,7 +122,11 @@ extension ResourcePool {
                 let grant = ReceivedGrant(FencedResource(store.lockName(of: definition.name)), lease.fencingToken)
                 group.addTask {
                     do {
-                        let access = try await definition.open(under: grant, runtime: self.runtime) { lease.remaining }
+                        let access = try await definition.open(
+                            under: grant,
+                            runtime: self.runtime,
+                            validity: lease.remainingProvider
+                        )
                         return (index, .success(ClaimedUnit(definition, access)))
                     } catch {
                         return (index, .failure(error))
@@ -186,11 +190,12 @@ extension ResourcePool {
 
     /// Closes a claim's units and commits its end, even if the holder's task is cancelled.
     func end(_ claim: UnitClaim, _ decision: @escaping @Sendable (inout PoolState) -> Void) async throws {
-        try await Task(executorPreference: runtime.executor) { [store] in
-            await claim.closeUnits()
+        // The units must be closed before their locks are released, however long that takes.
+        await Task(executorPreference: runtime.executor) { await claim.closeUnits() }.value
+        try await runtime.finishDespiteCancellation { [store] in
             try await store.transact(.partial()) { decision(&$0) }
             claim.markGivenBack()
-        }.value
+        }
     }
 
     // MARK: Unavailable locks

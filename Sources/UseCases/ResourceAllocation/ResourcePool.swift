@@ -56,6 +56,7 @@ public final class ResourcePool: Sendable {
     let redlock: RedlockClient
     let configuration: Configuration
     let logger: Logger
+    let throttle: ClaimThrottle = ClaimThrottle()
     let store: PoolStore
     let registry: ClaimRegistry
     let monitor: PoolMonitor

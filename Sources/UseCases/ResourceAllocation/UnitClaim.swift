@@ -76,6 +76,16 @@ public final class UnitClaim: FencedGrant {
         began = pool.runtime.now()
     }
 
+    /// Closes the units of a dropped claim when its lease has ended, because its work may use them until then.
+    deinit {
+        guard state.withLock(\.areUnitsOpen), units.contains(where: { $0.access != nil }) else { return }
+        Task(executorPreference: pool.runtime.executor) {
+            [units, runtime = pool.runtime, remaining = lease.remainingProvider] in
+            while remaining() > .zero { try await runtime.sleep(for: min(remaining(), .seconds(1))) }
+            for unit in units { await unit.access?.close() }
+        }
+    }
+
     /// Returns the claimed units of one kind.
     public func units(kind: String) -> [ClaimedUnit] { units.filter { $0.definition.kind == kind } }
 

@@ -31,7 +31,7 @@
 
         /// Forwards a request that has valid saga headers, and responds to any other with status 400.
         ///
-        /// - Throws: The route's errors, except `SagaFailure` and `SagaError`, which become responses.
+        /// - Throws: The route's errors, except `SagaFailure`, `SagaError` and permanent errors, which become responses.
         public func handle(
             _ request: Request,
             context: Context,

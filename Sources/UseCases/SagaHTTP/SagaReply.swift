@@ -25,6 +25,14 @@
 
         static let refused = "refused"
         static let postponed = "postponed"
+        static let failed: String = "failed"
+    }
+
+    /// A permanent error of a participant.
+    private struct PermanentFailure: RetryableError, CustomStringConvertible {
+        let description: String
+
+        var isTransient: Bool { false }
     }
 
     extension SagaReply {
@@ -37,7 +45,7 @@
             )
         }
 
-        /// Creates the response for a `SagaFailure` or `SagaError`; nil for any other error.
+        /// Creates the response for a `SagaFailure`, a `SagaError` or a permanent error; nil for any other error.
         init?(_ error: any Error) {
             switch error {
             case SagaFailure.abort(let reason): self.init(status: 422, result: Self.refused, body: reason)
@@ -48,7 +56,7 @@
                     body: reason,
                     retryAfterMilliseconds: pause?.milliseconds
                 )
-            case let error as SagaError:
+            case let error as SagaError where error.code != .storeRejected || !error.isPermanent:
                 let status =
                     switch error.code {
                     case .invalidArgument, .undecodable: 400
@@ -59,6 +67,8 @@
                     default: 500
                     }
                 self.init(status: status, result: error.code.rawValue, body: error.message, event: error.event)
+            case let error as any RetryableError where error.isPermanent:
+                self.init(status: 422, result: Self.failed, body: "\(error)")
             default: return nil
             }
         }
@@ -81,6 +91,7 @@
                 throw SagaFailure.abort(reason: body)
             case Self.postponed:
                 throw SagaFailure.retry(after: retryAfterMilliseconds.map { .milliseconds($0) }, reason: body)
+            case Self.failed: throw PermanentFailure(description: body)
             case nil where status == 204: return BarrierOutcome(.performed)
             case nil where (200..<300).contains(status):
                 throw SagaError(

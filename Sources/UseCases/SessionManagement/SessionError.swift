@@ -60,6 +60,9 @@ public struct SessionError: CodedError, Hashable {
         [.storeUnavailable, .outcomeUnknown, .locksUnavailable, .busy, .conflict, .stale].contains(code)
     }
 
+    /// Whether the request itself is at fault.
+    public var isPermanent: Bool { !isTransient && ![.storeRejected, .newerSchema, .unreadable].contains(code) }
+
     /// A description of the problem and its remedy.
     ///
     /// It may name values, routes and servers: it is for operators, not for visitors.

@@ -44,6 +44,9 @@ public struct ScheduleError: CodedError, Hashable {
     /// Whether a retry can help, which is never the case.
     public var isTransient: Bool { false }
 
+    /// Whether the request itself is at fault.
+    public var isPermanent: Bool { ![.newerSchema, .otherDatabase, .unknownTimeZone].contains(code) }
+
     /// A description of the problem and its correction.
     public let message: String
 

@@ -11,9 +11,10 @@ import ResourceAllocation
 import SessionManagement
 import TaskScheduling
 
-/// Repeats the main call of a module for `scale.py`: `ModuleCalls CALL STORE NODES`.
+/// Repeats the main call of a module for `scale.py` and `contention.py`: `ModuleCalls CALL STORE NODES [KEYS]`.
 ///
 /// For each line `COUNT CONCURRENCY` of its input, it makes that many calls, and then prints the seconds that they took.
+/// With `KEYS`, the calls are those of ``ContendedCalls``, spread over that many keys.
 @main
 enum ModuleCalls {
     typealias Call = @Sendable () async throws -> Void
@@ -24,7 +25,13 @@ enum ModuleCalls {
     static func main() async throws {
         let words = CommandLine.arguments
         let redlock = try RedlockClient(nodes: words[3].split(separator: ",").map(String.init))
-        let call = try await call(named: words[1], try await database(at: words[2]), redlock)
+        let database: any SQLDatabase = try await database(at: words[2])
+        let call: Call =
+            if let keyCount = words.dropFirst(4).first.flatMap({ Int($0) }) {
+                try await ContendedCalls(database: database, redlock: redlock, keyCount: keyCount).call(named: words[1])
+            } else {
+                try await call(named: words[1], database, redlock)
+            }
         while let numbers = readLine()?.split(separator: " ").compactMap({ Int($0) }) {
             let time = try await ContinuousClock().measure {
                 for _ in 0..<numbers[0] / numbers[1] {
@@ -39,6 +46,13 @@ enum ModuleCalls {
         for coordinator in coordinators { coordinator.drain() }
         for task in services { try await task.value }
         await redlock.shutdown()
+    }
+
+    /// Runs a coordinator until the input ends.
+    @MainActor
+    static func start(_ coordinator: SagaCoordinator) {
+        coordinators.append(coordinator)
+        services.append(Task.detached { try await coordinator.run() })
     }
 
     private static func database(at address: String) async throws -> any SQLDatabase {
@@ -97,9 +111,7 @@ enum ModuleCalls {
                 version: 1,
                 stages: [.pivot("pay", .call("bank") { _ -> Void in })]
             )
-            let coordinator = try await SagaCoordinator(log, redlock: redlock, definitions: [definition])
-            coordinators.append(coordinator)
-            services.append(Task.detached { try await coordinator.run() })
+            start(try await SagaCoordinator(log, redlock: redlock, definitions: [definition]))
             return {
                 let id = SagaID()
                 try await log.start(definition, id: id, 1)

@@ -32,6 +32,22 @@ extension Runtime {
         for await result in results { return try result.get() }
         throw CancellationError()
     }
+
+    /// Runs a closure to its end even if the task is cancelled, but then waits for it for only 5 s.
+    ///
+    /// - Throws: The closure's error; `CancellationError` if it continues in the background.
+    package func finishDespiteCancellation(_ body: @escaping @Sendable () async throws -> Void) async throws {
+        let (end, report): (AsyncStream<Never>, AsyncStream<Never>.Continuation) = AsyncStream.makeStream()
+        let work: Task<Void, any Error> = Task(executorPreference: executor) {
+            defer { report.finish() }
+            try await body()
+        }
+        for await _ in end {}
+        guard Task.isCancelled else { return try await work.value }
+        try await Task(executorPreference: executor) {
+            try await withTimeLimit(.seconds(5), throwing: CancellationError()) { try await work.value }
+        }.value
+    }
 }
 
 extension Result where Failure == any Error {

@@ -203,7 +203,8 @@
                     let refusal: (any Error)? = state.withLock { state in
                         if state.isClosed { return Self.closedError }
                         if Task.isCancelled { return CancellationError() }
-                        state.waiters.append(Waiter(number: number, continuation: continuation))
+                        let index: Int = state.waiters.lastIndex { $0.number < number }.map { $0 + 1 } ?? 0
+                        state.waiters.insert(Waiter(number: number, continuation: continuation), at: index)
                         return nil
                     }
                     if let refusal { return continuation.resume(throwing: refusal) }
@@ -223,7 +224,10 @@
 
         private func failWaiter(_ number: UInt64, _ error: any Error) {
             let waiter = state.withLock { state -> Waiter? in
-                guard let index = state.waiters.firstIndex(where: { $0.number == number }) else { return nil }
+                // The waiters are sorted, so the timer of a waiter that was served searches nothing.
+                guard let index = state.waiters.firstIndex(where: { $0.number >= number }),
+                    state.waiters[index].number == number
+                else { return nil }
                 return state.waiters.remove(at: index)
             }
             waiter?.continuation.resume(throwing: error)

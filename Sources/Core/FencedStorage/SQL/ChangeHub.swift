@@ -39,6 +39,8 @@ final class ChangeHub: Sendable {
 final class ChangeListeners: Sendable {
     private struct State {
         var topics: [String: EventHub<Void>] = [:]
+        /// The number of topics at which those without listeners are removed next.
+        var pruningCount: Int = 0
         var isWatched = false
         var isClosed = false
     }
@@ -48,7 +50,10 @@ final class ChangeListeners: Sendable {
     /// Adds a listener, and returns its stream and whether the caller must start watching for changes.
     fileprivate func listen(to topic: String) -> (AsyncStream<Void>, mustWatch: Bool) {
         state.withLock { state in
-            state.topics = state.topics.filter(\.value.hasListeners)
+            if state.topics.count >= state.pruningCount {
+                state.topics = state.topics.filter(\.value.hasListeners)
+                state.pruningCount = 2 * state.topics.count
+            }
             let hub = state.topics[topic] ?? EventHub()
             state.topics[topic] = hub
             if state.isClosed { hub.close() }

@@ -49,6 +49,11 @@ public struct StorageError: CodedError, Hashable {
     /// Whether a retry can help.
     public var isTransient: Bool { hasTransientCode || cause == .readOnly || cause == .tooManyConnections }
 
+    /// Whether the request itself is at fault.
+    public var isPermanent: Bool {
+        cause == .constraint || cause == .encoding || code == .invalidArgument || code == .rowMissing
+    }
+
     /// PostgreSQL's SQLSTATE code, or `nil` if the database sent none.
     ///
     /// See https://www.postgresql.org/docs/current/errcodes-appendix.html.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import LockCore
+internal import ServiceLifecycle
 internal import Synchronization
 
 /// A marker for whether a lease has a fencing token: ``Fenced`` or ``Unfenced``.
@@ -84,6 +85,9 @@ public final class Lease<Fencing: LeaseFencing>: LeaseProtocol {
     /// The remaining validity; zero after the lease has ended.
     public var remaining: Duration { held.remaining }
 
+    /// Returns ``remaining`` without referencing the lease, so that it does not keep a dropped lease renewed.
+    package var remainingProvider: @Sendable () -> Duration { { [held] in held.remaining } }
+
     /// Whether the lease is valid now, by the continuous clock.
     public var isValid: Bool { remaining > .zero }
 
@@ -112,17 +116,24 @@ public final class Lease<Fencing: LeaseFencing>: LeaseProtocol {
     /// Waits until the lease is lost or released, or the task is cancelled.
     ///
     /// A lease that is renewed is lost a margin before its validity ends, so that what runs under it can stop; see
-    /// ``LockOptions/cancellationMargin``.
+    /// ``LockOptions/cancellationMargin``. A lease from `acquire` is also lost if it outlasts
+    /// ``RedlockConfiguration/shutdownGrace`` after the graceful shutdown of the caller's service.
     ///
     /// - Returns: whether it was lost.
     public func ended() async -> Bool {
         let held = self.held
         let (end, watcher): (AsyncStream<Never>, HeldLease.EndWatcher) = AsyncStream.makeStream()
         engine.submit { _ in held.add(watcher) }
-        for await _ in end {}
+        await withGracefulShutdownHandler {
+            for await _ in end {}
+        } onGracefulShutdown: {
+            self.stopWorkAfterGrace()
+        }
         if Task.isCancelled { engine.submit { _ in held.remove(watcher) } }
         return held.state.withLock { $0.loss != nil }
     }
+
+    func stopWorkAfterGrace() { engine.stopWork(under: held, after: client.remainingGrace()) }
 
     /// Cancels the body that runs under the lease, as a loss would; the lock stays held until the body has ended.
     package func cancelBody() { held.canceller?.cancel() }

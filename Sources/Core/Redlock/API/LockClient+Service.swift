@@ -3,30 +3,39 @@
 internal import ServiceLifecycle
 
 extension LockClient {
-    /// Waits for graceful shutdown or task cancellation, then shuts the client down with a grace time of 10 s.
+    /// Waits for graceful shutdown, then shuts the client down with ``RedlockConfiguration/shutdownGrace``.
     ///
-    /// Use it to run the client in a service group. The client also works without this call.
+    /// Use it to run the client in a service group; the client also works without this call. If the task is cancelled,
+    /// the client shuts down without a grace time.
     public func run() async throws {
         try? await gracefulShutdown()
-        await shutdown(graceTime: .seconds(10))
+        core.shutdownNotice.post(Task.isCancelled ? .request : .serviceGroup)
+        await shutdown(graceTime: core.remainingGrace())
     }
 
-    /// Shuts the client down, failing new and waiting calls and releasing its leases.
+    /// Shuts the client down, failing new and waiting calls and ending its leases.
     ///
-    /// A `withLock` body that outlasts the grace time is cancelled, and its lock is released when it ends; this method
-    /// waits for that as long as the lock could live. Detached leases stay held.
+    /// A lease that outlasts the grace time is lost: its body is cancelled, and ``Lease/ended()`` returns. This method
+    /// then waits for the release, as long as the lock could live. It frees no lock itself, because the work may still
+    /// run, so a lease that is never released expires with its TTL. Detached leases stay held.
     ///
     /// Returns when the nodes have responded to all commands, or after a node timeout. If the process exits earlier,
     /// released locks may stay on some nodes until they expire.
     ///
-    /// - Parameter graceTime: the time that holders get to finish; zero by default.
+    /// - Parameter graceTime: the time that holders get to finish; zero by default. Cancellation ends it.
     public func shutdown(graceTime: Duration = .zero) async {
         await core.shutdown(graceTime: graceTime)
     }
 }
 
 extension LockClientCore {
+    /// Returns the time that remains of the shutdown grace, which the first call begins.
+    func remainingGrace() -> Duration {
+        shutdownNotice.remainingGrace(of: engine.context.configuration.shutdownGrace, at: runtime.now())
+    }
+
     func shutdown(graceTime: Duration) async {
+        shutdownNotice.post(.request)
         // The first partition shuts down last, because it ends the event stream that all partitions share.
         let others: [LockEngine] = partitions?.close() ?? []
         guard !others.isEmpty else { return await Self.shutDown(engine, graceTime: graceTime) }
@@ -39,10 +48,13 @@ extension LockClientCore {
     }
 
     private static func shutDown(_ engine: LockEngine, graceTime: Duration) async {
+        if graceTime > .zero {
+            let (grace, end): (AsyncStream<Never>, AsyncStream<Never>.Continuation) = AsyncStream.makeStream()
+            engine.submit { $0.awaitHolders(graceNanoseconds: graceTime.nanoseconds) { end.finish() } }
+            for await _ in grace {}
+        }
         await withCheckedContinuation { continuation in
-            engine.submit { engine in
-                engine.shutDown(graceNanoseconds: max(.zero, graceTime).nanoseconds) { continuation.resume() }
-            }
+            engine.submit { $0.shutDown { continuation.resume() } }
         }
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import LockCore
+internal import ServiceLifecycle
 internal import Synchronization
 internal import Tracing
 
@@ -10,7 +11,8 @@ extension LockClient {
     /// The lease is renewed while the body runs. If renewal fails, the body is cancelled
     /// ``LockOptions/cancellationMargin`` before expiry. If the lock is taken away, the next renewal cancels the body;
     /// a loss that only the release detects also throws. The lock is released after the body has
-    /// returned. A body that ignores cancellation keeps running without the lock.
+    /// returned. A body that ignores cancellation keeps running without the lock. At the graceful shutdown of the
+    /// caller's service, the wait ends, or the body is cancelled after ``RedlockConfiguration/shutdownGrace``.
     ///
     /// - Parameters:
     ///   - resource: the name of the lock, 1 to 512 bytes without control characters.
@@ -163,9 +165,14 @@ private final class BodyScope: @unchecked Sendable {
             // The capture isolates this closure to the caller's actor.
             _ = isolation
             self.body = body
-            await withDiscardingTaskGroup { group in
-                guard #available(macOS 26, *) else { return group.addTask { await self.run() } }
-                group.addImmediateTask { await self.run() }
+            await withGracefulShutdownHandler {
+                _ = isolation
+                await withDiscardingTaskGroup { group in
+                    guard #available(macOS 26, *) else { return group.addTask { await self.run() } }
+                    group.addImmediateTask { await self.run() }
+                }
+            } onGracefulShutdown: {
+                self.lease.stopWorkAfterGrace()
             }
             self.body = nil
         }

@@ -100,6 +100,7 @@ public final class LockClientCore: Sendable {
     let partitions: Partitions?
     let configurationWarnings: [String]
     let waitGraph: Mutex<WaitGraph> = Mutex(WaitGraph())
+    let shutdownNotice: ShutdownNotice = ShutdownNotice()
     /// The executor that runs tasks on the engine's event loop.
     let taskExecutor: any TaskExecutor
     /// The real or simulated runtime services, such as the clock, for the use-case modules.
@@ -238,7 +239,8 @@ extension LockClient {
     /// - Returns: the lease; release it when the work is done.
     /// - Throws: `RedlockError` with `timedOut` if others held the lock all the time, `quorumUnavailable` if too few
     ///   nodes answered, `notALock` if the key contains foreign data, `heldByTask` if the task runs under the
-    ///   lock already, in a `withLock`; `CancellationError` if the task is cancelled, and then nothing stays locked.
+    ///   lock already, in a `withLock`; `CancellationError` if the task is cancelled or its service shuts down, and then
+    ///   nothing stays locked.
     public func acquire(
         _ resource: String,
         options: LockOptions = LockOptions(),
@@ -308,7 +310,11 @@ extension LockClientCore {
         operation.assign(to: engine)
         // The closures capture little, so that the frames of a waiter fit into its task's first allocation.
         await withTaskCancellationHandler {
-            await SuspendedCaller.suspend(on: engine.context.inbox) { operation.start(resuming: $0) }
+            await withGracefulShutdownHandler {
+                await SuspendedCaller.suspend(on: engine.context.inbox) { operation.start(resuming: $0) }
+            } onGracefulShutdown: {
+                operation.endWaitForShutdown()
+            }
         } onCancel: {
             operation.cancel()
         }

@@ -74,6 +74,12 @@ public struct RedlockConfiguration: Sendable {
     /// Whether ``outageTolerance`` also covers nodes that this client has never reached.
     package var toleratesOutageAtStart: Bool = false
 
+    /// The time for which bodies may continue after a graceful shutdown has begun, from zero to a day; 10 s by default.
+    ///
+    /// They are then cancelled. It also covers scheduled runs, saga steps, claims and cleanings. All services of a group
+    /// share it, but each gets at least 0.5 s. Keep it below the time after which your platform kills the process.
+    public var shutdownGrace: Duration = .seconds(10)
+
     /// The time for which this client's tasks may pass a lock among themselves; 200 ms by default.
     ///
     /// A hand-over needs no round trip, so raising it speeds up local waiters and delays other processes. Zero disables
@@ -257,6 +263,10 @@ extension RedlockConfiguration {
         try require(connectTimeout <= .seconds(600), "the connect timeout must be at most 600 s")
         try require(maximumQueuedAcquires >= 1, "the maximum of queued acquires must be at least 1")
         try require(handOverTime >= .zero, "the hand-over time must not be negative")
+        try require(
+            (.zero ... .seconds(86_400)).contains(shutdownGrace),
+            "the shutdown grace must be between 0 and a day"
+        )
         try require(outageTolerance >= .zero, "the outage tolerance must not be negative")
         try require(
             maximumTTL >= nodeTimeout * 10,

@@ -18,8 +18,8 @@ public struct RedlockError: CodedError {
         public static let timedOut = Code("timedOut")
         /// Too few nodes responded or could vote, so the lock may be held or free.
         ///
-        /// A failed extension keeps the previous expiry, and a failed release may take up to the TTL. Retry, and run
-        /// `redlock doctor` if the error persists.
+        /// A failed extension keeps the previous expiry, and a failed release may take up to the TTL. Retry if the error
+        /// is transient, and run `redlock doctor` if it persists.
         public static let quorumUnavailable = Code("quorumUnavailable")
         /// The client's queue was full, or the wait ended while the call was queued.
         ///
@@ -76,6 +76,8 @@ public struct RedlockError: CodedError {
         public let node: String
         /// The node's response, or the reason why it gave none.
         public let outcome: String
+        /// Whether the node has rejected the client's password, or a permission is missing.
+        var isDenial: Bool = false
 
         /// The address and the outcome.
         public var description: String { "\(node): \(outcome)" }
@@ -84,8 +86,14 @@ public struct RedlockError: CodedError {
     /// The kind of error.
     public let code: Code
 
-    /// Whether a retry can help.
-    public var isTransient: Bool { code.isOutage || [.timedOut, .lost, .leaseEnds, .deadlock].contains(code) }
+    /// Whether a retry can help; it cannot while the nodes reject the client's password, or a permission is missing.
+    public var isTransient: Bool {
+        guard code.isOutage else { return [.timedOut, .lost, .leaseEnds, .deadlock].contains(code) }
+        return nodes.isEmpty || 2 * nodes.count(where: \.isDenial) < nodes.count
+    }
+
+    /// Whether the request itself is at fault.
+    public var isPermanent: Bool { [.invalidArgument, .heldByTask, .notHeld].contains(code) }
 
     /// The name of the lock, if the call concerned one.
     public let resource: String?

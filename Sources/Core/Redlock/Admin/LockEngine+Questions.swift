@@ -72,6 +72,7 @@ extension LockEngine {
     func scan(_ node: Int, matching pattern: String, _ body: ([[UInt8]]) -> Void) async throws(NodeFailure) {
         var cursor = "0"
         repeat {
+            guard !Task.isCancelled else { throw NodeFailure(.closed, "the scan was cancelled") }
             let reply = try await ask(node, [.plain(["SCAN", cursor, "MATCH", pattern, "COUNT", "1000"])]).get()[0]
             guard case .array(let parts) = reply, parts.count == 2, let next = parts[0].string,
                 let found = parts[1].array

@@ -6,6 +6,7 @@ public import Logging
 public import NIOCore
 public import NIOPosix
 public import RedisTransport
+internal import ServiceLifecycle
 
 extension RedlockClient {
     /// Enrols a new set of nodes, so that they can vote immediately.
@@ -93,7 +94,9 @@ extension RedlockClient {
         while true {
             try await engine.waitUntilConnected()
             guard await engine.onLoop({ $0.admission.quorumOutlook == .recoveryScheduled }) else { return }
+            await engine.onLoop { $0.admission.reportQuarantineWait() }
             try await runtime.sleep(for: .milliseconds(100))
+            if Task.isShuttingDownGracefully { throw CancellationError() }
         }
     }
 

@@ -126,6 +126,7 @@ extension RedlockClient {
             }
             names.withLock { $0.formUnion(locks) }
         }
+        try Task.checkCancellation()
         for (node, failure) in failures { problems[node] = failure.message }
         guard await !engine.quorum.withoutJoiningMembers.isBlocked(by: NodeSet(problems.keys)) else {
             let message =

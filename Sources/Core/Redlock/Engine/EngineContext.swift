@@ -2,6 +2,7 @@
 
 import LockCore
 import Logging
+import Synchronization
 
 /// The state that all components of an engine share: configuration, environment, and event reporting.
 ///
@@ -13,6 +14,8 @@ final class EngineContext: @unchecked Sendable {
     var quorum: Quorum
     /// The reason why each node's replicas did not acknowledge its last vote; a reconnection does not clear it.
     var acknowledgementProblems: [Int: String] = [:]
+    /// The message with which each disconnected node has rejected the client's password or permissions.
+    let denials: Mutex<[Int: String]> = Mutex([:])
     let allNodes: NodeSet
     let configuration: RedlockConfiguration
     let nodeNames: [String]
@@ -101,8 +104,13 @@ final class EngineContext: @unchecked Sendable {
 
     /// Returns one report per node, with the node's problem or else the default `outcome`.
     func report(_ problems: [Int: String], otherwise outcome: String = "no response") -> [RedlockError.NodeReport] {
-        nodeNames.indices.map { node in
-            RedlockError.NodeReport(node: nodeNames[node], outcome: (problems[node] ?? outcome).printable(limit: 500))
+        let denials: [Int: String] = denials.withLock(\.self)
+        return nodeNames.indices.map { node in
+            RedlockError.NodeReport(
+                node: nodeNames[node],
+                outcome: (problems[node] ?? outcome).printable(limit: 500),
+                isDenial: problems[node].map { $0 == denials[node] || $0.containsACLError } ?? false
+            )
         }
     }
 }

@@ -4,25 +4,40 @@ import LockCore
 import Synchronization
 
 extension LockEngine {
-    /// Shuts the engine down gracefully; see `RedlockClient.shutdown`.
-    func shutDown(graceNanoseconds: Int64, completion: @escaping () -> Void) {
+    /// Refuses new work, and calls back when the holders have finished or the grace has passed.
+    func awaitHolders(graceNanoseconds: Int64, completion: @escaping () -> Void) {
         refuseWork()
-        unfinished.whenIdle(until: context.now.advanced(byNanoseconds: graceNanoseconds)) { [self] in
-            let latestExpiry = keeper.all.map(\.validUntil).max() ?? context.now
-            for lease in keeper.all { endForShutdown(lease) }
-            let responseDeadline = context.now.advanced(byNanoseconds: context.nodeTimeoutNanoseconds * 2)
-            unfinished.whenIdle(until: max(latestExpiry, responseDeadline)) { [self] in
-                releases.whenRetriesHaveEnded { [self] in disconnectWhenDrained(completion) }
+        unfinished.whenIdle(until: context.now.advanced(byNanoseconds: graceNanoseconds), completion)
+    }
+
+    /// Ends all leases, and disconnects when their holders have released them; see `RedlockClient.shutdown`.
+    func shutDown(completion: @escaping () -> Void) {
+        refuseWork()
+        let latestExpiry: Instant = keeper.all.map(\.validUntil).max() ?? context.now
+        for lease in keeper.all { endForShutdown(lease) }
+        let responseDeadline: Instant = context.now.advanced(byNanoseconds: context.nodeTimeoutNanoseconds * 2)
+        unfinished.whenIdle(until: max(latestExpiry, responseDeadline)) { [self] in
+            releases.whenRetriesHaveEnded { [self] in disconnectWhenDrained(completion) }
+        }
+    }
+
+    /// Tells the holder of a lease to stop once the grace has passed; may be called from any thread.
+    ///
+    /// A body keeps its lease until it returns. The holder of another lease can only be told through its loss.
+    func stopWork(under lease: HeldLease, after grace: Duration) {
+        submit { engine in
+            _ = engine.context.schedule(inNanoseconds: grace.nanoseconds) {
+                guard let canceller = lease.canceller else { return engine.endForShutdown(lease) }
+                canceller.cancel()
             }
         }
     }
 
+    /// Ends a lease, but leaves its release to the holder, because only that knows when the work has stopped.
     private func endForShutdown(_ lease: HeldLease) {
+        if lease.beginAwaitingRelease() { unfinished.bodyBegan() }
         keeper.markLost(lease, .shutDown)
-        // A body must return before its lock is released; it then submits the release itself.
-        guard !lease.hasBody else { return }
-        lease.state.withLock { $0.isReleased = true }
-        locks.release(lease, resuming: nil)
+        unfinished.notifyIfIdle()
     }
 
     /// Disconnects once the nodes have replied to all pending commands.

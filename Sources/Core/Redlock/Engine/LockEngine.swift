@@ -89,7 +89,7 @@ final class LockEngine: @unchecked Sendable {
         endsBody: Bool,
         resuming caller: SuspendedCaller?
     ) {
-        if endsBody { unfinished.bodyEnded() }
+        if endsBody || lease.endAwaitingRelease() { unfinished.bodyEnded() }
         locks.release(lease, to: preferredWaiter, resuming: caller)
     }
 
@@ -179,6 +179,7 @@ extension LockEngine: ReplyTimeoutDelegate {
         if let failure = context.profile.failure(inHandshake: handshakeReplies) {
             return context.environment.abandonConnection(to: node, failure)
         }
+        context.denials.withLock { $0[node] = nil }
         sender.nodeConnected(node)
         context.reporter.connected(node)
         releaser.retry(at: node)
@@ -191,6 +192,9 @@ extension LockEngine: ReplyTimeoutDelegate {
 
     func linkWentDown(_ node: Int, failure: NodeFailure) {
         lastOverdue[node] = nil
+        let isDenial: Bool =
+            [.authentication, .permission].contains(failure.kind) && admission.needsOperator(failure, of: node)
+        context.denials.withLock { $0[node] = isDenial ? failure.message : nil }
         let isReplyTimeout: Bool = failure.kind == .timedOut && sender.connectedNodes.contains(node)
         if isReplyTimeout { context.throttle.nodeTimedOut() }
         keeper.connectionFailed(to: node, isReplyTimeout: isReplyTimeout)
@@ -208,7 +212,9 @@ extension LockEngine {
     var holdsLeases: Bool { keeper.protectsWork }
 
     func votesChanged() {
-        context.throttle.quorumChanged(isPresent: context.quorum.isReached(by: admission.votingNodes))
+        let hasQuorum: Bool = context.quorum.isReached(by: admission.votingNodes)
+        if hasQuorum { context.reporter.quorumReturned() }
+        context.throttle.quorumChanged(isPresent: hasQuorum)
         keeper.votesChanged()
         backlog.votesChanged()
         resumeWaitersForNodes()

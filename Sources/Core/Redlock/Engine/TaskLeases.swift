@@ -9,6 +9,9 @@ protocol LeaseProtocol: AnyObject, Sendable {
 
     var held: HeldLease { get }
     var engine: LockEngine { get }
+
+    /// Tells the holder to stop when the grace of a shutdown has passed.
+    func stopWorkAfterGrace()
 }
 
 /// The task-local stack of leases under which a task runs, with the innermost last.

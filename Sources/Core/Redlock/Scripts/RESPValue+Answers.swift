@@ -72,3 +72,11 @@ extension RESPValue {
         return number
     }
 }
+
+extension String {
+    /// Whether this text quotes an error with which the access control list refused a command, in a script or outside.
+    var containsACLError: Bool {
+        // Scripts report the second form before Redis 7.2, and the third since.
+        ["NOPERM ", "The user executing the script can't", "ACL failure in script"].contains(where: contains)
+    }
+}

@@ -18,30 +18,66 @@ struct RoomBuyers: Sendable {
         var positionUpdates: [(notify: @Sendable (Int) -> Void, ahead: Int)] = []
     }
 
+    /// The buyers that the stored queue must gain and lose.
+    struct Changes: Sendable {
+        var arrived: Set<Int64> = []
+        var departed: Set<Int64> = []
+
+        var isEmpty: Bool { arrived.isEmpty && departed.isEmpty }
+    }
+
     private var waiters: [Int64: Waiter] = [:]
     /// The buyers whose turn is in progress.
     private var admitted: Set<Int64> = []
+    private var changes: Changes = Changes()
+    private var largestRoomSize: Int = 0
+    /// The number of waiters that want to know their position.
+    private var observerCount: Int = 0
 
-    var buyerNumbers: [Int64] { admitted.union(waiters.keys).sorted() }
+    var isEmpty: Bool { waiters.isEmpty && admitted.isEmpty }
+
+    /// The number of places at the front of the queue that concern these buyers.
+    var relevantPlaceCount: Int { observerCount > 0 ? .max : largestRoomSize }
+
+    /// Returns the changes since the last call, or all buyers as arrivals if the stored queue is not known.
+    mutating func takeChanges(isComplete: Bool) -> Changes {
+        defer { changes = Changes() }
+        return isComplete ? Changes(arrived: admitted.union(waiters.keys)) : changes
+    }
 
     mutating func add(_ waiter: Waiter, as buyer: Int64) {
         waiters[buyer] = waiter
+        changes.arrived.insert(buyer)
+        largestRoomSize = max(largestRoomSize, waiter.roomSize)
+        if waiter.onPositionChange != nil { observerCount += 1 }
     }
 
     /// Removes a buyer whose turn has ended.
     mutating func remove(_ buyer: Int64) {
         admitted.remove(buyer)
+        recordDeparture(of: buyer)
     }
 
     /// Removes a waiting buyer and returns its continuation, or `nil` if the buyer is not waiting.
     mutating func removeWaiter(_ buyer: Int64) -> CheckedContinuation<Void, any Error>? {
-        waiters.removeValue(forKey: buyer)?.continuation
+        guard let waiter = endWait(of: buyer) else { return nil }
+        recordDeparture(of: buyer)
+        return waiter.continuation
     }
 
     /// Removes all waiting buyers and returns their continuations.
     mutating func removeAllWaiters() -> [CheckedContinuation<Void, any Error>] {
-        defer { waiters = [:] }
-        return waiters.values.map(\.continuation)
+        waiters.keys.sorted().compactMap { removeWaiter($0) }
+    }
+
+    private mutating func endWait(of buyer: Int64) -> Waiter? {
+        let waiter: Waiter? = waiters.removeValue(forKey: buyer)
+        if waiter?.onPositionChange != nil { observerCount -= 1 }
+        return waiter
+    }
+
+    private mutating func recordDeparture(of buyer: Int64) {
+        if changes.arrived.remove(buyer) == nil { changes.departed.insert(buyer) }
     }
 
     /// Admits the buyers whose queue position is within the room's size, and updates the positions of the others.
@@ -49,10 +85,10 @@ struct RoomBuyers: Sendable {
     /// - Parameter buyersBefore: The number of buyers ahead of each buyer, including admitted ones.
     mutating func admit(_ buyersBefore: [Int64: Int]) -> QueueUpdates {
         var updates = QueueUpdates()
-        for buyer in waiters.keys.sorted() {
-            guard var waiter = waiters[buyer], let before = buyersBefore[buyer] else { continue }
+        for (buyer, before) in buyersBefore.sorted(by: <) {
+            guard var waiter = waiters[buyer] else { continue }
             if before < waiter.roomSize {
-                waiters[buyer] = nil
+                _ = endWait(of: buyer)
                 admitted.insert(buyer)
                 updates.turns.append(waiter.continuation)
             } else if waiter.reportedPosition != before - waiter.roomSize {

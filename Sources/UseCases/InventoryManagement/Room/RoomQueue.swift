@@ -11,29 +11,41 @@ struct RoomQueue: Sendable {
     /// The notification topic on which departures of buyers are announced.
     var topic: String { "stock_room_buyers/\(room)" }
 
-    /// Stores this process's current buyers: appends new ones to the queue, and removes those that have left.
+    /// A process's update of its buyers.
+    struct Report: Sendable {
+        /// The sequence number, which is higher than all previous ones of this process.
+        let number: Int
+        /// The number of the report that this one continues; nil if its arrivals are all buyers of the process.
+        let base: Int?
+        let changes: RoomBuyers.Changes
+        /// Whether the process has no buyers left.
+        let isLast: Bool
+        let relevantPlaceCount: Int
+    }
+
+    /// Appends a process's new buyers to the queue, and removes those that have left.
     ///
-    /// - Parameters:
-    ///   - buyers: The numbers of the buyers.
-    ///   - number: The report's sequence number, which is higher than all previous ones of this process.
-    ///   - dead: The dead processes, whose buyers are removed.
-    /// - Returns: The number of buyers ahead of each buyer, and the latest report number of each process.
-    func report(
-        _ buyers: [Int64],
-        as number: Int,
-        without dead: Set<String>,
-        in database: any SQLDatabase
-    ) async throws -> (buyersBefore: [Int64: Int], reports: [String: Int]) {
+    /// - Parameter dead: The dead processes, whose buyers are removed.
+    /// - Returns: The number of buyers ahead of each buyer, and the latest report number of each process; nil if the
+    ///   database lacks the report's base, because this process was presumed dead or commits were lost.
+    func store(_ report: Report, without dead: Set<String>, in database: any SQLDatabase) async throws
+        -> (buyersBefore: [Int64: Int], reports: [String: Int])?
+    {
         try await database.write { transaction in
-            let reports = try storeReportNumber(buyers.isEmpty ? nil : number, without: dead, in: transaction)
-            let dialect = transaction.dialect
-            let list = StoredJSON.text(ofRows: buyers.map { [.integer($0)] }, named: ["buyer"])
-            let table = JSONTable("\(list)", as: "present", ["buyer": "bigint"], for: dialect)
+            guard let reports = try storeNumber(of: report, without: dead, in: transaction) else { return nil }
+            let dialect: SQLDialect = transaction.dialect
+            func numbers(_ buyers: Set<Int64>) -> SQL {
+                let list: String = StoredJSON.text(ofRows: buyers.sorted().map { [.integer($0)] }, named: ["buyer"])
+                let table: JSONTable = JSONTable("\(list)", as: "present", ["buyer": "bigint"], for: dialect)
+                return "(SELECT \(sql: table["buyer"]) AS buyer FROM \(sql: table.source))"
+            }
+            let hasLeft: SQL =
+                report.base == nil
+                ? "NOT IN \(sql: numbers(report.changes.arrived))" : "IN \(sql: numbers(report.changes.departed))"
             let leftCount = try transaction.run(
                 """
                 DELETE FROM stock_room_buyers WHERE room = \(room) AND (
-                    \(sql: dialect.isOne("process", of: dead))
-                    OR process = \(process) AND buyer NOT IN (SELECT \(sql: table["buyer"]) FROM \(sql: table.source))
+                    \(sql: dialect.isOne("process", of: dead)) OR process = \(process) AND buyer \(sql: hasLeft)
                 )
                 """
             )
@@ -42,48 +54,46 @@ struct RoomQueue: Sendable {
                 INSERT INTO stock_room_buyers (room, place, process, buyer)
                 SELECT \(room), last + row_number() OVER (ORDER BY buyer), \(process), buyer
                 FROM (SELECT coalesce(max(place), 0) AS last FROM stock_room_buyers WHERE room = \(room)) AS queue,
-                    (SELECT \(sql: table["buyer"]) AS buyer FROM \(sql: table.source)) AS newcomers
+                    \(sql: numbers(report.changes.arrived)) AS newcomers
                 WHERE buyer NOT IN (SELECT buyer FROM stock_room_buyers WHERE room = \(room) AND process = \(process))
                 """
             )
             if leftCount > 0 { try transaction.announceChange(of: topic) }
-            return (try buyersBefore(in: transaction), reports)
+            return (try buyersBefore(amongFirst: report.relevantPlaceCount, in: transaction), reports)
         }
     }
 
-    /// Locks the room's row and stores this process's report number.
+    /// Locks the room's row and stores the number of this process's report.
     ///
     /// The lock serialises reports, which keeps the queue in report order and prevents deadlocks.
     ///
-    /// - Parameter number: The report's sequence number, or `nil` if this process has no buyers left.
-    /// - Returns: The latest report number of each process that has buyers in the room.
-    private func storeReportNumber(
-        _ number: Int?,
-        without dead: Set<String>,
-        in transaction: any SQLTransaction
-    ) throws -> [String: Int] {
+    /// - Returns: The latest report number of each process that has buyers in the room; nil if the base is missing.
+    private func storeNumber(of report: Report, without dead: Set<String>, in transaction: any SQLTransaction) throws
+        -> [String: Int]?
+    {
         try transaction.run("INSERT INTO stock_rooms (name, reports) VALUES (\(room), '{}') ON CONFLICT DO NOTHING")
         let row = try transaction.row(
             "SELECT reports FROM stock_rooms WHERE name = \(room) \(sql: transaction.dialect.forUpdate)"
         )
         var reports: [String: Int] = try row?.getJSON("reports") ?? [:]
+        guard report.base == nil || report.base == reports[process] else { return nil }
         for process in dead { reports[process] = nil }
-        reports[process] = number
+        reports[process] = report.isLast ? nil : report.number
         try transaction.run("UPDATE stock_rooms SET reports = \(StoredJSON.text(of: reports)) WHERE name = \(room)")
         return reports
     }
 
-    /// Returns the number of buyers ahead of each buyer of this process.
-    func buyersBefore(in database: any SQLDatabase) async throws -> [Int64: Int] {
-        try await database.read { try buyersBefore(in: $0) }
+    /// Returns the number of buyers ahead of each buyer of this process that has one of the first places.
+    func buyersBefore(amongFirst count: Int, in database: any SQLDatabase) async throws -> [Int64: Int] {
+        try await database.read { try buyersBefore(amongFirst: count, in: $0) }
     }
 
-    private func buyersBefore(in transaction: any SQLTransaction) throws -> [Int64: Int] {
+    private func buyersBefore(amongFirst count: Int, in transaction: any SQLTransaction) throws -> [Int64: Int] {
         let rows = try transaction.rows(
             """
             SELECT buyer, buyers_before FROM (
                 SELECT process, buyer, row_number() OVER (ORDER BY place) - 1 AS buyers_before
-                FROM stock_room_buyers WHERE room = \(room)
+                FROM stock_room_buyers WHERE room = \(room) ORDER BY place LIMIT \(count)
             ) AS queue WHERE process = \(process)
             """
         )

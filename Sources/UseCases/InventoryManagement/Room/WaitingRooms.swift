@@ -6,8 +6,8 @@ import Synchronization
 
 /// The waiting rooms that contain buyers of this process.
 ///
-/// The queue is in the database. A process reports all of its buyers in one transaction, which also returns their
-/// positions. It polls again whenever the queue may have changed.
+/// The queue is in the database. A process reports its arrivals and departures in one transaction, which also returns
+/// their positions. It polls again whenever the queue may have changed.
 final class WaitingRooms: Sendable {
     private struct Room {
         var buyers = RoomBuyers()
@@ -89,10 +89,9 @@ final class WaitingRooms: Sendable {
     @discardableResult
     private func removeBuyer<Answer: Sendable>(from room: String, _ body: (inout RoomBuyers) -> Answer?) -> Answer? {
         state.withLock { state in
-            guard var entry = state.rooms[Name(room)] else { return nil }
-            defer { state.rooms[Name(room)] = entry }
-            entry.watcher.wake()
-            return body(&entry.buyers)
+            guard let index = state.rooms.index(forKey: Name(room)) else { return nil }
+            state.rooms.values[index].watcher.wake()
+            return body(&state.rooms.values[index].buyers)
         }
     }
 
@@ -103,22 +102,25 @@ final class WaitingRooms: Sendable {
         let queue = RoomQueue(room: room, process: processID)
         var detector = DeadProcessDetector(timeout: timeout)
         var dead: Set<String> = []
-        var reported: (buyers: [Int64], time: ContinuousClock.Instant)?
+        var stored: (number: Int, time: ContinuousClock.Instant)?
         try await watcher.run(on: database.changes(of: queue.topic), runtime) {
             let began = runtime.now()
-            let (buyers, number) = state.withLock { state in
-                state.lastReportNumber += 1
-                return (state.rooms[Name(room)]?.buyers.buyerNumbers ?? [], state.lastReportNumber)
-            }
-            if let reported, reported.buyers == buyers, began - reported.time < timeout / 4 {
-                notifyBuyers(try await queue.buyersBefore(in: database), in: room)
+            // A report that fails loses its changes, so the next one is complete.
+            let last: (number: Int, time: ContinuousClock.Instant)? = stored.take()
+            let report: RoomQueue.Report = makeReport(for: room, after: last?.number)
+            if let last, report.changes.isEmpty, began - last.time < timeout / 4 {
+                stored = last
+                notifyBuyers(
+                    try await queue.buyersBefore(amongFirst: report.relevantPlaceCount, in: database),
+                    in: room
+                )
             } else {
-                let response = try await queue.report(buyers, as: number, without: dead, in: database)
+                guard let response = try await queue.store(report, without: dead, in: database) else { return .zero }
                 dead = detector.findDeadProcesses(at: response.reports, runtime.now())
-                reported = (buyers, began)
+                stored = (report.number, began)
                 notifyBuyers(response.buyersBefore, in: room)
             }
-            if closeIfEmpty(room, after: buyers) { return nil }
+            if report.isLast, closeIfEmpty(room) { return nil }
             // Throttle polling, so that all processes together use only a small share of the database's time.
             try? await runtime.sleep(for: min(max(.milliseconds(20), (runtime.now() - began) * 10), .milliseconds(500)))
             return timeout / 4
@@ -127,7 +129,20 @@ final class WaitingRooms: Sendable {
             dead = []
             guard outage > timeout || (error as? StorageError)?.rejectionMessage != nil else { return }
             fail(error, in: room)
-            if closeIfEmpty(room, after: []) { throw error }
+            if closeIfEmpty(room) { throw error }
+        }
+    }
+
+    private func makeReport(for room: String, after base: Int?) -> RoomQueue.Report {
+        state.withLock { state in
+            state.lastReportNumber += 1
+            return RoomQueue.Report(
+                number: state.lastReportNumber,
+                base: base,
+                changes: state.rooms[Name(room)]?.buyers.takeChanges(isComplete: base == nil) ?? RoomBuyers.Changes(),
+                isLast: state.rooms[Name(room)]?.buyers.isEmpty != false,
+                relevantPlaceCount: state.rooms[Name(room)]?.buyers.relevantPlaceCount ?? 0
+            )
         }
     }
 
@@ -144,12 +159,12 @@ final class WaitingRooms: Sendable {
         for turn in turns { turn.resume(throwing: error) }
     }
 
-    /// Closes the room if this process has no buyers in it and has reported that to the database.
+    /// Closes the room if this process has no buyers in it.
     ///
     /// - Returns: Whether the room is closed, so that polling can stop.
-    private func closeIfEmpty(_ room: String, after reported: [Int64]) -> Bool {
+    private func closeIfEmpty(_ room: String) -> Bool {
         state.withLock { state in
-            guard reported.isEmpty, state.rooms[Name(room)]?.buyers.buyerNumbers.isEmpty != false else { return false }
+            guard state.rooms[Name(room)]?.buyers.isEmpty != false else { return false }
             state.rooms[Name(room)] = nil
             return true
         }

@@ -17,6 +17,8 @@ extension SagaCoordinator {
                 try await redlock.withLock(log.lockName(of: shard), options: options) {
                     try await hold(shard, dispatcher, under: $0)
                 }
+            } catch _ where isStopping.isSet {
+                return
             } catch is StallMonitor.StalledWaiterError {
                 logger.debug(
                     "the coordinator left a shard's queue until its thread pool recovers",
@@ -48,7 +50,8 @@ extension SagaCoordinator {
                 coordinator: redlock.identifier.rawValue,
                 maximumRoundDuration: configuration.callTimeout * 2 + configuration.lockTTL,
                 logger: logger,
-                outage: logOutage
+                outage: logOutage,
+                isStopping: isStopping
             ),
             lease
         )
@@ -79,6 +82,8 @@ extension SagaCoordinator {
             SagaMetrics.recordStaleRefusal(record.saga.plan.version)
             if shard.isActive { lockOutage.failed(error) }
             shard.leave()
+        } catch is CancellationError {
+            // The next coordinator repeats the interrupted calls.
         } catch {
             logOutage.failed(error)
         }

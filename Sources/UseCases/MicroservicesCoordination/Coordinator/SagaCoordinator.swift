@@ -20,7 +20,7 @@ public final class SagaCoordinator: Service {
         /// The default is 10 s. It must be from 1 ms to a day, and valid for the lock client. A lower value speeds up
         /// failover, but renews more often and tolerates shorter stalls.
         public var lockTTL: Duration = .seconds(10)
-        /// The time after which a call is cancelled and counts as unanswered.
+        /// The time after which a call is cancelled and counts as unanswered, unless its step has its own timeout.
         ///
         /// The default is 30 s; the range is 1 ms to a day. A call that times out may still take effect. A higher value
         /// lets a hung participant delay retries and draining for longer.
@@ -68,6 +68,8 @@ public final class SagaCoordinator: Service {
     private let dispatchers: [SagaDispatcher]
     let abandonedCalls: AbandonedCalls
     let isDraining = AtomicFlag()
+    /// Whether a shutdown has told the calls in flight to stop.
+    let isStopping: AtomicFlag = AtomicFlag()
     private let drainRequest = AsyncStream.makeStream(of: Never.self)
     private let hasRun = Atomic(false)
 
@@ -132,13 +134,15 @@ public final class SagaCoordinator: Service {
 
     /// Runs sagas until graceful shutdown, ``drain()``, or cancellation of the task.
     ///
-    /// Cancellation interrupts the calls in flight, and the next coordinator repeats them.
+    /// Cancellation interrupts the calls in flight, as a graceful shutdown does after the client's `shutdownGrace`. The
+    /// next coordinator repeats them, and those that throw during the shutdown, without using an attempt.
     ///
     /// - Throws: `RedlockError` if the client is shut down; ``SagaError`` if the coordinator has run before.
     public func run() async throws {
-        try await withGracefulShutdownHandler {
+        try await redlock.runService {
             try await coordinate()
-        } onGracefulShutdown: {
+        } onShutdown: {
+            self.isStopping.set()
             self.drain()
         }
     }

@@ -20,12 +20,15 @@ package struct SagaDriver: Sendable {
     private let maximumRoundDuration: Duration
     private let logger: Logger
     private let outage: OutageLog?
+    private let isStopping: AtomicFlag?
 
     /// - Parameters:
     ///   - token: The token with which the coordinator was admitted to the shard.
     ///   - author: The name of the coordinator in timelines.
     ///   - coordinator: The identifier of the coordinator in the log; `author` by default.
-    ///   - maximumRoundDuration: The maximum duration of a round of calls, including the wait for their locks.
+    ///   - maximumRoundDuration: The maximum duration of a round of calls, including the wait for their locks; a
+    ///     step's own timeout adds to it.
+    ///   - isStopping: Set once the calls have been told to stop.
     package init(
         _ log: SagaLog,
         _ definition: AnySagaDefinition,
@@ -35,7 +38,8 @@ package struct SagaDriver: Sendable {
         coordinator: String? = nil,
         maximumRoundDuration: Duration = .zero,
         logger: Logger,
-        outage: OutageLog? = nil
+        outage: OutageLog? = nil,
+        isStopping: AtomicFlag? = nil
     ) {
         self.log = log
         self.definition = definition
@@ -46,6 +50,7 @@ package struct SagaDriver: Sendable {
         self.maximumRoundDuration = maximumRoundDuration
         self.logger = logger
         self.outage = outage
+        self.isStopping = isStopping
     }
 
     /// Drives a saga until it has ended, is stuck or has to wait.
@@ -107,7 +112,9 @@ package struct SagaDriver: Sendable {
                     results,
                     at: now,
                     retrying: definition.retryPolicy,
-                    random: log.runtime.randomFraction()
+                    stepPolicies: definition.stepPolicies,
+                    random: log.runtime.randomFraction(),
+                    isStopping: isStopping?.isSet == true
                 )
             }
             let calls: [PlannedCall] =
@@ -116,7 +123,8 @@ package struct SagaDriver: Sendable {
                 : next.saga.nextCalls(at: now) { [input = next.input] in
                     try definition.waitTime(of: [$0], input: input, at: now)
                 }
-            next.caller = calls.isEmpty ? nil : (coordinator, now + maximumRoundDuration)
+            let ownTimeout: Duration = calls.compactMap { definition.timeouts[$0.step] }.max() ?? .zero
+            next.caller = calls.isEmpty ? nil : (coordinator, now + maximumRoundDuration + ownTimeout)
             let hasChanges: Bool =
                 !calls.isEmpty || !next.saga.unloggedEvents.isEmpty || next.saga.dueTime != next.storedStatus.due
             guard !results.isEmpty || hasChanges && !isHandOver else { return [] }

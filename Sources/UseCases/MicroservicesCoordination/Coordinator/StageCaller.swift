@@ -44,6 +44,9 @@ struct StageCaller: Sendable {
                 ?? calls.map { _ in
                     error.code == .invalidArgument ? .needsOperator(reason) : .postponed(reason, pause: nil)
                 }
+        } catch is CancellationError {
+            // A shutdown has ended the wait, so no call was made.
+            return calls.map { _ in .postponed("the wait for the locks of the stage was cancelled", pause: nil) }
         } catch {
             return calls.map { _ in CallResult(error) }
         }
@@ -60,10 +63,11 @@ struct StageCaller: Sendable {
     private func result(of call: PreparedCall, under grant: (any FencedGrant)?) async -> CallResult {
         let runtime = redlock.runtime
         let began = redlock.runtime.now()
+        let timeout: Duration = call.definition.timeouts[call.planned.step] ?? configuration.callTimeout
         let result: CallResult
         do {
             let outcome = try await SagaTracing.withSpan(of: call) {
-                try await abandonedCalls.perform(call, under: grant, timeout: configuration.callTimeout)
+                try await abandonedCalls.perform(call, under: grant, timeout: timeout)
             }
             result = .answered(outcome)
         } catch {

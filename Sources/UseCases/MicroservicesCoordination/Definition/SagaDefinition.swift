@@ -6,7 +6,7 @@ import Redlock
 /// The steps of one version of a saga.
 ///
 /// Changing the names, order or kinds of steps, the shard count or the compensation order needs a new version, as does
-/// a type change other than a new optional field. Step code, URLs and the retry policy may change freely.
+/// a type change other than a new optional field. Step code, URLs, timeouts and retry policies may change freely.
 ///
 /// Keep the old version deployed until it has no open sagas, or add ``migrating(from:_:)``. Sagas without a coordinator
 /// for their version are orphaned, and wait beyond their deadline.
@@ -69,6 +69,9 @@ public struct SagaDefinition<Input: Codable & Equatable & Sendable>: SagaDefinin
         erased = AnySagaDefinition(plan: plan, planText: try? StoredJSON.text(of: plan), retryPolicy: retryPolicy)
         for stage in stages {
             for step in stage.steps {
+                try step.validateLimits()
+                erased.timeouts[step.name] = step.timeout
+                erased.stepPolicies[step.name] = step.retryPolicy
                 if let wait = step.wait {
                     erased.waits[step.name] = { try wait.duration(SagaJSON.value(Input.self, of: $0, "the input"), $1) }
                 }
@@ -120,6 +123,10 @@ public struct AnySagaDefinition: Sendable {
     /// The plan as the JSON that the log stores.
     fileprivate(set) var planText: String?
     let retryPolicy: SagaRetryPolicy
+    /// The retry policies of the steps that have their own.
+    fileprivate(set) var stepPolicies: [String: SagaRetryPolicy] = [:]
+    /// The timeouts of the steps that have their own.
+    fileprivate(set) var timeouts: [String: Duration] = [:]
     fileprivate var handlers: [PlannedCall: CallHandler] = [:]
     /// The functions that convert the JSON input of each older version.
     fileprivate(set) var migrations: [SagaVersion: @Sendable (String) throws -> String] = [:]

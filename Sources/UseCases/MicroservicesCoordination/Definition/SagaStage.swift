@@ -22,6 +22,8 @@ public struct SagaStage<Input: Sendable>: Sendable {
         let role: SagaPlan.Role
         let actions: [SagaCall.Operation: SagaAction<Input>]
         var wait: Wait?
+        var timeout: Duration?
+        var retryPolicy: SagaRetryPolicy?
     }
 
     let steps: [Step]
@@ -80,5 +82,38 @@ public struct SagaStage<Input: Sendable>: Sendable {
     /// - Parameter names: Returns the names of at most 64 locks for an input.
     public func locking(_ names: @escaping @Sendable (Input) -> [String]) -> SagaStage {
         SagaStage(steps: steps, lockNames: lockNames + [names])
+    }
+
+    /// Returns a stage whose calls, including compensations, are cancelled after this time instead of the `callTimeout`.
+    ///
+    /// The range is 1 ms to a day. In a parallel stage, it applies to the steps that have no timeout of their own.
+    public func timeout(_ limit: Duration) -> SagaStage {
+        changingSteps { $0.timeout = $0.timeout ?? limit }
+    }
+
+    /// Returns a stage whose actions are retried by this policy instead of the definition's.
+    ///
+    /// If a step with a compensation uses up these attempts, the saga is compensated without waiting for its deadline.
+    /// Compensations keep the definition's policy. In a parallel stage, it applies to the steps that have none.
+    public func retrying(_ policy: SagaRetryPolicy) -> SagaStage {
+        changingSteps { $0.retryPolicy = $0.retryPolicy ?? policy }
+    }
+
+    private func changingSteps(_ change: (inout Step) -> Void) -> SagaStage {
+        var steps: [Step] = steps
+        for index in steps.indices { change(&steps[index]) }
+        return SagaStage(steps: steps, lockNames: lockNames)
+    }
+}
+
+extension SagaStage.Step {
+    func validateLimits() throws(SagaError) {
+        guard wait == nil || timeout == nil && retryPolicy == nil else {
+            throw SagaError(.invalidArgument, "\(name) is a timer or an event, and makes no call to time out or retry")
+        }
+        guard timeout.map(Duration.validDelayRange.contains) ?? true else {
+            throw SagaError(.invalidArgument, "the timeout of \(name) must be 1 ms to a day")
+        }
+        try retryPolicy?.validate()
     }
 }

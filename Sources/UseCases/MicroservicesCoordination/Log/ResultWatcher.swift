@@ -26,6 +26,8 @@ final class ResultWatcher: Sendable {
 
     /// The delay after each poll; without it, constant notifications under load would cause polls to slow the sagas.
     private static let delayAfterPoll = Duration.milliseconds(25)
+    /// The least delay for each saga that was polled, which keeps the share of time spent polling constant.
+    private static let delayPerSaga: Duration = .microseconds(200)
     private static let outageTimeout: Duration = .seconds(30)
 
     init(_ database: any SQLDatabase, _ runtime: Runtime) {
@@ -90,7 +92,7 @@ final class ResultWatcher: Sendable {
                 for waiter in waiters { waiter.notify(.failure(error)) }
             }
         }
-        try? await runtime.sleep(for: Self.delayAfterPoll)
+        try? await runtime.sleep(for: max(Self.delayAfterPoll, Self.delayPerSaga * waiters.count))
         return SagaLogSchema.pollInterval
     }
 

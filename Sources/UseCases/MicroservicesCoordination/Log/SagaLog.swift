@@ -135,20 +135,21 @@ public final class SagaLog: Sendable {
     /// Waits until a saga has ended or is stuck, whichever process runs it.
     ///
     /// - Throws: ``SagaError`` with `unknownSaga`, or with `storeUnavailable` after an outage of 30 s;
-    ///   `CancellationError`. The saga continues in either case.
+    ///   `CancellationError`, also at a graceful shutdown. The saga continues in either case.
     public func result(of id: SagaID) async throws -> SagaResult {
-        try await resultWatcher.result(of: id)
+        try await runtime.waitUnlessShutDown { try await resultWatcher.result(of: id) }
     }
 
     /// Waits for a limited time until a saga has ended or is stuck.
     ///
-    /// - Returns: The result, or nil if the saga is still in progress after the timeout; it is not cancelled.
+    /// - Returns: The result, or nil if the saga is still in progress after the timeout, or at the graceful shutdown of
+    ///   the caller's service; it is not cancelled.
     /// - Throws: The errors of ``result(of:)``.
     public func result(of id: SagaID, timeout: Duration) async throws -> SagaResult? {
         struct TimedOut: Error {}
         do {
             return try await runtime.withTimeLimit(timeout, throwing: TimedOut()) { try await self.result(of: id) }
-        } catch is TimedOut {
+        } catch let error where error is TimedOut || error is CancellationError && !Task.isCancelled {
             // A short timeout can end before the first read.
             return try? await runtime.withTimeLimit(.seconds(1)) { try await self.status(of: id).result }
         }

@@ -36,8 +36,18 @@ package enum CallResult: Hashable, Sendable {
     case postponed(String, pause: Duration?, isBehindBarrier: Bool = false)
     /// The call may have taken effect, or may still do so.
     case unknown(String, pause: Duration? = nil)
+    /// The request itself is at fault. Unlike a refusal, this does not prove that the step had no effect.
+    case failedPermanently(String)
     /// Another attempt would not help, or would do harm.
     case needsOperator(String, cause: Cause? = nil)
+
+    /// Whether a shutdown of the coordinator may have caused this result.
+    var mayBeInterruption: Bool {
+        switch self {
+        case .postponed, .unknown, .failedPermanently: true
+        case .answered, .refused, .needsOperator: false
+        }
+    }
 
     /// Classifies an error thrown by a step.
     package init(_ error: any Error) {
@@ -58,8 +68,10 @@ package enum CallResult: Hashable, Sendable {
             case .markLost: self = .needsOperator(error.reason, cause: .markLost)
             case .tooOld: self = .needsOperator(error.reason, cause: .tooOld)
             case .tooLarge: self = .needsOperator(error.reason)
+            case _ where error.isPermanent: self = .failedPermanently(error.reason)
             default: self = .unknown(error.reason, pause: error.retryAfter)
             }
+        case let error as any RetryableError where error.isPermanent: self = .failedPermanently("\(error)".forTimeline)
         default: self = .unknown("\(error)".forTimeline)
         }
     }

@@ -13,7 +13,7 @@ extension Saga {
         for step in stuckSteps where self[step].setback?.cause != .effectOutsideBarrier {
             self[step].setback = nil
         }
-        abort(because: "cancelled" + (reason.map { ": \($0.forTimeline)" } ?? ""))
+        abort(SagaAbort(.cancelled, reason: reason?.forTimeline))
     }
 
     /// Returns whether the results of calls that were planned from an earlier state still apply to this one.

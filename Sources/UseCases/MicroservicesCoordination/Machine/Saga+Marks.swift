@@ -79,9 +79,9 @@ extension Saga {
             return Marks(phase: .toHold, setback: failureWithRetry(of: step, because: reason, after: pause, retry))
         case .needsOperator(let reason, cause: .markLost):
             guard canAbort else { return Marks(phase: .toHold, setback: recordStuck(step, because: reason)) }
-            abort(because: reason)
+            abort(SagaAbort(.failed, step: step, reason: reason))
         // Code in front of the barrier may reject a late call, which must not change the outcome of the saga.
-        case .answered, .refused, .needsOperator: break
+        case .answered, .refused, .failedPermanently, .needsOperator: break
         }
         return Marks(phase: .held)
     }
@@ -96,7 +96,7 @@ extension Saga {
             .unknown(let reason, let pause) where marks.phase != .rejected:
             return Marks(phase: .held, setback: failureWithRetry(of: step, because: reason, after: pause, retry))
         case .postponed(let reason, _, _), .unknown(let reason, _), .refused(let reason, _),
-            .needsOperator(let reason, _):
+            .failedPermanently(let reason), .needsOperator(let reason, _):
             return Marks(
                 phase: .rejected,
                 setback: retry.setback(after: (marks.setback?.failures ?? 0) + 1, because: reason)

@@ -79,7 +79,7 @@ extension Saga {
             let needsRelease: Bool = hasMarks || progress.marks[step] != nil
             markUndone(step)
             if needsRelease { progress.marks[step] = Marks(phase: .held) }
-            if !isCompensating { abort(because: "an operator has resolved \(step) as undone") }
+            if !isCompensating { abort(SagaAbort(.resolved, step: step)) }
         }
     }
 

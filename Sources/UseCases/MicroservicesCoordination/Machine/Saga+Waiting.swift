@@ -57,8 +57,8 @@ extension Saga {
         }
         self[step] = Step()
         unloggedEvents.append(SagaEvent(.timedOut, step: step))
-        let reason: String = "the event \(step) did not arrive in time"
-        if canAbort { abort(because: reason) } else { leaveToOperator(step, because: reason) }
+        let timeout: SagaAbort = SagaAbort(.eventTimedOut, step: step)
+        if canAbort { abort(timeout) } else { leaveToOperator(step, because: timeout.description) }
     }
 
     private mutating func resume(_ step: String, with answer: SagaAnswer, as kind: SagaEvent.Kind, at now: UnixTime) {

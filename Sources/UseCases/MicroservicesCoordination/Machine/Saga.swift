@@ -13,7 +13,7 @@ package struct Saga: Hashable, Sendable {
         private(set) var format: Int = 2
         /// The index of the first stage whose results are not all logged; its steps may have been called.
         var stage = 0
-        /// The reason for compensating the saga; once set, it is never cleared.
+        /// The description of the ``SagaAbort``; once set, it is never cleared.
         var abortReason: String?
         var steps: [String: Step] = [:]
         /// The input converted to the current version, if the saga was migrated.
@@ -182,95 +182,6 @@ package struct Saga: Hashable, Sendable {
         return nil
     }
 
-    /// Applies the results of one round of calls.
-    ///
-    /// - Parameter jitter: A random number from 0 to 1, which spreads the retries of sagas that failed together.
-    mutating func receive(
-        _ results: [(call: PlannedCall, result: CallResult)],
-        at now: UnixTime,
-        retrying policy: SagaRetryPolicy,
-        random jitter: Double
-    ) {
-        let retry: RetryContext = RetryContext(policy: policy, now: now, jitter: jitter)
-        let wasFinished: Bool = isFinished
-        var refusal: String?
-        for (call, result) in results {
-            let step = call.step
-            if call.marks != nil {
-                receiveMarkResult(result, of: call, retry)
-                continue
-            }
-            unloggedEvents.append(SagaEvent(call, result))
-            if call.operation == .action, closesAttempt(result) { self[step].openAttempts -= 1 }
-            if isCompensating, call.operation != .compensation {
-                receiveAfterCancellation(result, of: step)
-                continue
-            }
-            switch result {
-            case .answered(let outcome) where outcome.kind == .emptyCompensation && self[step].answer != nil:
-                leaveToOperator(step, because: "it is done, and the barrier has found nothing to undo: undo it by hand")
-            case .answered where isCompensating: markUndone(step)
-            case .answered(let outcome):
-                self[step] = Step(answer: outcome.answer)
-                if outcome.hasMarks == true, role.isRepeatable { scheduleMarkHold(of: step) }
-            case .refused(let reason, _) where isCompensating || role == .retriable:
-                leaveToOperator(step, because: "refused, though it must succeed: \(reason)")
-            case .refused(let reason, _):
-                self[step].setback = nil
-                refusal = refusal ?? "\(step) was refused: \(reason)"
-            case .postponed(let reason, let pause, _), .unknown(let reason, let pause):
-                let setback: StepFailure = failureWithRetry(of: step, because: reason, after: pause, retry)
-                self[step].setback = setback
-            case .needsOperator(let reason, let cause): markStuck(reason, cause, of: call, at: now)
-            }
-        }
-        if let refusal { abort(because: refusal) }
-        if !wasFinished { advance(at: now) }
-    }
-
-    /// Returns whether the result of an action proves that the attempt needs neither a compensation nor an inquiry.
-    private func closesAttempt(_ result: CallResult) -> Bool {
-        switch result {
-        case .refused(_, let isBehindBarrier), .postponed(_, _, let isBehindBarrier):
-            !isBehindBarrier || role != .compensable
-        case .answered, .unknown, .needsOperator: false
-        }
-    }
-
-    /// The inputs that determine the time of a retry.
-    struct RetryContext {
-        let policy: SagaRetryPolicy
-        let now: UnixTime
-        let jitter: Double
-
-        func setback(after failures: Int, because reason: String, atLeast requestedDelay: Duration? = nil)
-            -> StepFailure
-        {
-            let pause: Duration = policy.backoffDelay(
-                afterFailures: failures,
-                atLeast: requestedDelay ?? .zero,
-                random: jitter
-            )
-            return StepFailure(failures: failures, reason: reason, nextAttempt: now + pause)
-        }
-    }
-
-    /// Schedules a retry, or makes the step stuck if its attempts are exhausted and the deadline cannot abort the saga.
-    mutating func failureWithRetry(
-        of step: String,
-        because reason: String,
-        after requestedDelay: Duration?,
-        _ retry: RetryContext
-    )
-        -> StepFailure
-    {
-        let failures: Int = (setback(of: step)?.failures ?? 0) + 1
-        guard failures >= retry.policy.attempts, !canAbort else {
-            return retry.setback(after: failures, because: reason, atLeast: requestedDelay)
-        }
-        return recordStuck(step, because: "attempt \(failures) was the last: \(reason)", failures: failures)
-    }
-
     // MARK: Transitions
 
     /// Enters the next stage if this one is done.
@@ -283,20 +194,18 @@ package struct Saga: Hashable, Sendable {
     }
 
     private mutating func abortAtDeadline() {
-        let failureDetails = (activeSteps + markCalls.map(\.step)).compactMap { step in
-            setback(of: step).map { "; \(step): \($0.reason)" }
-        }
-        abort(because: "the deadline has passed" + (failureDetails.first ?? ""))
+        let failing: String? = (activeSteps + markCalls.map(\.step)).first { setback(of: $0) != nil }
+        abort(SagaAbort(.deadline, step: failing, reason: failing.flatMap(setback)?.reason))
     }
 
-    mutating func abort(because reason: String) {
+    mutating func abort(_ cause: SagaAbort) {
         // Compensations count their own failures.
         for step in activeSteps + unansweredSteps.filter({ !self[$0].isStuck || awaitsCorrection($0) }) {
             self[step].setback = nil
         }
         for step in progress.marks.keys { progress.marks[step]?.setback = nil }
-        progress.abortReason = reason
-        unloggedEvents.append(SagaEvent(.aborted, detail: reason))
+        progress.abortReason = cause.description
+        unloggedEvents.append(SagaEvent(.aborted, detail: cause.description))
     }
 
     /// Records a step as compensated, which also removes its marks.

@@ -82,7 +82,7 @@ public struct SagaEvent: Hashable, Sendable {
         case .refused(let reason, _):
             kind = call.marks == nil ? .refused : .marksFailed
             detail = reason
-        case .unknown(let reason, _), .needsOperator(let reason, _):
+        case .unknown(let reason, _), .failedPermanently(let reason), .needsOperator(let reason, _):
             kind = call.marks == nil ? .failed : .marksFailed
             detail = reason
         }

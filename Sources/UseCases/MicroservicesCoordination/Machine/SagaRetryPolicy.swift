@@ -12,7 +12,8 @@ public struct SagaRetryPolicy: Hashable, Sendable {
     public var longestPause: Duration
     /// The number of failed calls after which a pivot, a retriable step or a compensation is stuck.
     ///
-    /// The default is 100; the minimum is 1. An action with a compensation is instead retried until the deadline.
+    /// The default is 100; the minimum is 1. An action with a compensation is instead retried until the deadline,
+    /// unless the policy is its own; see ``SagaStage/retrying(_:)``.
     public var attempts: Int
 
     /// Creates a policy, whose defaults outlast an outage of about an hour.

@@ -7,9 +7,13 @@ extension PoolState {
     ///
     /// A claim that is repeated after a crash or a lost response keeps its position.
     ///
-    /// - Parameter inPlaceOfOthers: Whether to take over from another process that waits under this name, even if it
-    ///   seems alive. A process that has just crashed and restarted still seems alive.
-    mutating func enqueue(_ claim: ClaimRecord, inPlaceOfOthers: Bool = false) throws(PoolError) {
+    /// - Parameters:
+    ///   - inPlaceOfOthers: Whether to take over from another process that waits under this name, even if it seems
+    ///     alive. A process that has just crashed and restarted still seems alive.
+    ///   - waitedTime: The time that the claim has already waited in its process.
+    mutating func enqueue(_ claim: ClaimRecord, inPlaceOfOthers: Bool = false, after waitedTime: Duration = .zero)
+        throws(PoolError)
+    {
         var claim: ClaimRecord = claim
         if claim.request.needs.flatMap(\.choices).contains(where: { units[$0.kind] != nil }) {
             claim.request = claim.request.resolvingNames(among: definitions { !$0.isRemoved })
@@ -50,7 +54,7 @@ extension PoolState {
                     "\(claim.request) is held by tasks that wait for units of this one, which would deadlock: claim all units at once"
                 )
             }
-            claim.since = now
+            claim.since = now - waitedTime
             claim.number = (claims.all.map(\.number).max() ?? 0) + 1
             claims[claim.name] = claim
         }

@@ -10,13 +10,18 @@ final class ClaimRegistry: Sendable {
         let continuation: CheckedContinuation<[String], any Error>
     }
 
+    /// A weak reference, so that a claim that its owner has dropped is no longer renewed.
+    private struct Holder {
+        weak var claim: UnitClaim?
+    }
+
     private struct State {
         /// The names of the claims that tasks of this process currently have open.
         var openNames: Set<String> = []
         /// The claims that wait for units, by name.
         var waiters: [String: Waiter] = [:]
         /// The claims that hold units, by name.
-        var holders: [String: UnitClaim] = [:]
+        var holders: [String: Holder] = [:]
         /// The number of cleaners and other tasks that wait for changes to units.
         var observerCount = 0
         var cleanedKinds: [String: Int] = [:]
@@ -107,7 +112,7 @@ final class ClaimRegistry: Sendable {
 
     // MARK: Holders
 
-    func add(_ holder: UnitClaim) { state.withLock { $0.holders[holder.name] = holder } }
+    func add(_ holder: UnitClaim) { state.withLock { $0.holders[holder.name] = Holder(claim: holder) } }
     func remove(_ holder: UnitClaim) { _ = state.withLock { $0.holders.removeValue(forKey: holder.name) } }
 
     // MARK: Notifications
@@ -123,7 +128,8 @@ final class ClaimRegistry: Sendable {
                 state.waiters[name] = nil
                 return ServedClaim(waiter: waiter, units: isOwn ? claim?.units ?? [] : [])
             }
-            return (served, state.holders.values.sorted { $0.name < $1.name })
+            state.holders = state.holders.filter { $0.value.claim != nil }
+            return (served, state.holders.values.compactMap(\.claim).sorted { $0.name < $1.name })
         }
         for claim in served { claim.waiter.continuation.resume(returning: claim.units) }
         for holder in holders {

@@ -72,7 +72,10 @@ extension TaskScheduler {
     }
 
     private func ending(after error: any Error) -> RunEnding {
-        if Task.isCancelled, !(error is RunFailure) {
+        if Task.isCancelled || isStopping, !(error is RunFailure) {
+            if !(error is CancellationError) {
+                logger.info("a run threw an error as it stopped", metadata: ["error": "\(type(of: error))"])
+            }
             return isStopping ? .shutdown : .interrupted(reason: RunRecord.lockLossReason)
         }
         // Swift's default description of an error prints all of its fields, which may contain secrets.

@@ -39,7 +39,7 @@ extension TaskScheduler {
         var mark: StoreMark = remembered?.merged(with: own) ?? own
         do {
             mark = try await redlock.publish(mark, as: "schedule/\(name)")
-        } catch let error as RedlockError where error.code.isOutage {
+        } catch let error as RedlockError where error.code.isOutage || error.code == .clientShutDown {
             // During an outage of the lock servers, their last response stays valid until its deadline.
             guard let remembered, workers.now < remembered.usableUntil else {
                 updateReadiness(aside: "the lock nodes cannot be used: \(error)", for: .locks)

@@ -78,6 +78,8 @@ extension TaskScheduler {
             // The heartbeat reports the outage.
             logger.debug("the ledger cannot be used", metadata: ["task": "\(id)", "reason": "\(error)"])
         } catch is Declined {
+        } catch RedlockError.clientShutDown where isStopping {
+            // The other runs keep their grace.
         } catch is CancellationError where isDraining && !Task.isCancelled {
             // Draining cancelled the wait for the lock.
         }

@@ -115,9 +115,9 @@ public final class TaskScheduler: Service {
 
     /// Runs due tasks until the calling task is cancelled or the worker is drained.
     ///
-    /// Cancellation cancels the running bodies and records their results. ``drain()``, or a graceful shutdown of the
-    /// `ServiceGroup`, lets them finish. An outage of the ledger or the lock servers is logged and reported as an
-    /// event, and each task then applies its ``CatchUp`` policy.
+    /// Cancellation cancels the running bodies and records their results. ``drain()`` lets them finish. A graceful
+    /// shutdown lets them finish within the client's `shutdownGrace`, and records a run that throws as cancelled. An
+    /// outage of the ledger or the lock servers is logged and reported as an event, and each task then applies its ``CatchUp`` policy.
     ///
     /// - Throws: `CancellationError`; ``ScheduleError`` with `runsAlready`; a permanent `StorageError` or
     ///   `RedlockError`.
@@ -133,11 +133,14 @@ public final class TaskScheduler: Service {
             throw ScheduleError(.runsAlready, "the scheduler \"\(name)\" runs already on \"\(worker)\"")
         }
         defer { state.withLock { $0.isRunning = false } }
-        let outcome: Result<Void, any Error> = await Result(awaiting: {
-            try await withGracefulShutdownHandler(operation: runLoops, onGracefulShutdown: drain)
-        })
-        if isDraining { await sendFinalHeartbeat() }
-        try outcome.get()
+        try await redlock.runService {
+            let outcome: Result<Void, any Error> = await Result(awaiting: runLoops)
+            if isDraining { await sendFinalHeartbeat() }
+            try outcome.get()
+        } onShutdown: { [self] in
+            state.withLock { $0.isStopping = true }
+            drain()
+        }
     }
 
     /// Returns this worker, which is itself a service.
@@ -179,7 +182,7 @@ public final class TaskScheduler: Service {
     }
 
     var isDraining: Bool { state.withLock { $0.isDraining } }
-    /// Whether the running bodies are being cancelled because this worker is shutting down.
+    /// Whether the running bodies have been told to stop, because this worker is shutting down.
     var isStopping: Bool { state.withLock { $0.isStopping } }
 
     /// Runs a body that waits for a lock, and cancels the wait if the worker is drained.

@@ -39,7 +39,7 @@ package enum AdmissionState: Hashable, Sendable {
     }
 
     /// Whether the node will get its vote without an operator.
-    var isTemporary: Bool {
+    package var isTemporary: Bool {
         switch self {
         case .quarantined, .enrolling, .refreshing, .settling: true
         case .standby, .unknown, .admitted, .notEnrolled, .enrolmentFailed, .refused, .membersDisagree, .unacknowledged:

@@ -121,6 +121,14 @@ extension AcquireOperation {
     }
 
     func cancel() { engine?.submit { $0.locks.cancel(self) } }
+
+    /// Cancels the operation if it is still waiting shortly after the graceful shutdown of its service.
+    func endWaitForShutdown() {
+        engine?.submit { [self] engine in
+            guard waits else { return }
+            _ = engine.context.schedule(inNanoseconds: GracePeriod.forWaits.nanoseconds) { engine.locks.cancel(self) }
+        }
+    }
 }
 
 // MARK: The event loop

@@ -18,10 +18,27 @@ extension NodeAdmission: VotingNodes, VoteAuditing {
 
     var quorumOutlook: WaitStateMachine.QuorumOutlook {
         machine.outlook(unfit: evictions.persistentlyEvictingNodes) { node in
-            guard let failure = context.environment.failure(of: node) else { return nil }
-            let mayBeRotating: Bool =
-                machine.hadQuorum && context.environment.endpoint(of: node)?.mayBeRotating(failure) == true
-            return (failure.isPermanent && !mayBeRotating, failure.kind == .unreachable)
+            context.environment.failure(of: node).map { (needsOperator($0, of: node), $0.kind == .unreachable) }
+        }
+    }
+
+    /// Returns whether a connection failure will last; credentials that have worked and can be reloaded may be rotating.
+    func needsOperator(_ failure: NodeFailure, of node: Int) -> Bool {
+        failure.isPermanent
+            && !(machine.hadQuorum && context.environment.endpoint(of: node)?.mayBeRotating(failure) == true)
+    }
+
+    func reportQuarantineWait() {
+        guard quorumOutlook == .recoveryScheduled else { return }
+        let waits: [(milliseconds: Int64, node: Int)] = context.allNodes.subtracting(votingNodes)
+            .filter { machine.nodes[$0].state.isTemporary }.map { (waitMilliseconds(of: $0), $0) }.sorted(by: <)
+        var voters: NodeSet = votingNodes
+        for (milliseconds, node) in waits {
+            voters.insert(node)
+            guard context.quorum.isReached(by: voters) else { continue }
+            guard milliseconds > 0 else { return }
+            let end: UnixTime = UnixTime(milliseconds: context.environment.wallMicroseconds / 1_000 + milliseconds)
+            return context.reporter.waitsForQuarantine(of: node, until: end, because: problem(of: node))
         }
     }
 

@@ -38,6 +38,8 @@ protocol VotingNodes: AnyObject {
     /// Returns whether a node can store locks; a Sentinel has no keys, and a cluster node rejects most keys.
     func canHaveLocks(_ node: Int) -> Bool
 
+    /// Reports that a call waits for a quorum; does nothing unless a quarantine is the cause.
+    func reportQuarantineWait()
     /// Inspects a node again, after a reply that suggests that its state has changed.
     func inspect(_ node: Int)
     /// Inspects the nodes whose records were not read recently, ahead of the next command.

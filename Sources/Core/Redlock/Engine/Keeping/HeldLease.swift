@@ -56,7 +56,6 @@ final class HeldLease: @unchecked Sendable {
         var stopRequest: StopRequest?
         /// The nodes' results in the last failed extension.
         var problems: [RedlockError.NodeReport] = []
-
     }
 
     /// Whether the lock passes to another task of this client when the lease ends.
@@ -102,6 +101,8 @@ final class HeldLease: @unchecked Sendable {
     private var endHandlers: [() -> Void] = []
     /// The tasks that wait in `Lease.ended()`, which leave when they are cancelled.
     private var endWatchers: [EndWatcher] = []
+    /// Whether a shutdown waits for the holder of this lease, which has no body, to release it.
+    private var isReleaseAwaited: Bool = false
     private var lateLossHandlers: [() -> Void] = []
     /// For each node, the start and TTL of the last known extension; nil for a node without one.
     ///
@@ -226,6 +227,16 @@ final class HeldLease: @unchecked Sendable {
     }
 
     func remove(_ watcher: EndWatcher) { endWatchers.removeAll { $0 == watcher } }
+
+    /// Returns whether a shutdown should wait for the release, which it does if the holder will learn of the loss.
+    func beginAwaitingRelease() -> Bool {
+        guard !hasBody, !endWatchers.isEmpty else { return false }
+        isReleaseAwaited = true
+        return true
+    }
+
+    /// Returns whether a shutdown was waiting for the release.
+    func endAwaitingRelease() -> Bool { exchange(&isReleaseAwaited, with: false) }
 
     /// Registers a handler that is called after the end handlers, if the release detects a loss.
     func onLateLoss(_ handler: @escaping () -> Void) { lateLossHandlers.append(handler) }

@@ -3,6 +3,7 @@
 import Hiredis
 import LockCore
 import RedisTransport
+import ServiceLifecycle
 import Synchronization
 
 /// The engines of a set that has a cluster: one for each hash tag, with its own connections and node records.
@@ -73,6 +74,7 @@ final class Partitions: Sendable {
                 else { throw error }
             }
             try await Task.sleep(for: .milliseconds(100))
+            if Task.isShuttingDownGracefully { throw CancellationError() }
         }
     }
 

@@ -3,6 +3,7 @@
 import LockCore
 import Logging
 import RedisTransport
+import Synchronization
 
 /// The single source of the engine's logs, metrics and events, which keeps the three consistent.
 final class EngineReporter: Sendable {
@@ -10,6 +11,7 @@ final class EngineReporter: Sendable {
     private let metrics = LockMetrics()
     let logger: Logger
     private let nodeNames: [String]
+    private let hasReportedQuarantine: Atomic<Bool> = Atomic(false)
 
     init(nodeNames: [String], logger: Logger) {
         self.nodeNames = nodeNames
@@ -156,6 +158,19 @@ final class EngineReporter: Sendable {
             logger.warning("node has no vote", metadata: nodeMetadata(node, ["reason": "\(reason)"]))
         }
     }
+
+    /// Logs that calls wait for a quarantine, unless that was logged since the last quorum.
+    ///
+    /// - Parameter node: the node whose vote will complete the quorum.
+    func waitsForQuarantine(of node: Int, until end: UnixTime, because cause: String) {
+        guard !hasReportedQuarantine.exchange(true, ordering: .relaxed) else { return }
+        logger.warning(
+            "lock requests wait until a quarantine ends",
+            metadata: nodeMetadata(node, ["until": "\(end)", "reason": "\(cause.printable(limit: 500))"])
+        )
+    }
+
+    func quorumReturned() { hasReportedQuarantine.store(false, ordering: .relaxed) }
 
     /// Logs that a node has refused to enqueue this client, which polls it instead.
     func queueEntryRefused(by node: Int, _ problem: String, isFirstReport: Bool) {

@@ -341,11 +341,15 @@ extension LockWaiters: AttemptReceiver {
             return services.failures.fail(refused, agreedSlotCount: count, of: lock)
         }
         if reason == .contended {
-            context.reporter.contended(lock.resource, isOfModule: queue.all.allSatisfy(\.terms.isOfModule))
+            context.reporter.contended(lock.resource, isOfModule: queue.first?.terms.isOfModule != false)
         }
-        for operation in queue.all.filter({ !keepsWaiting($0, at: now) }) { giveUp(operation) }
+        if machine.isInOutage || queue.nonWaitingCount > 0 {
+            for operation in queue.all.filter({ !keepsWaiting($0, at: now) }) { giveUp(operation) }
+        }
         perform(machine.waitersReviewed(in: situation))
-        if reason == .quorumUnavailable, queue.count > 0 { nodes.reconnect() }
+        guard reason == .quorumUnavailable, queue.count > 0 else { return }
+        nodes.voters.reportQuarantineWait()
+        nodes.reconnect()
     }
 
     private func keepsWaiting(_ operation: AcquireOperation, at now: Instant) -> Bool {
