@@ -199,14 +199,14 @@ struct BatchRoundTests {
     }
 
     @Test
-    func aShutdownReleasesLeasesWithoutAWaitingLine() async throws {
+    func aShutdownEndsLeasesWithoutAWaitingLine() async throws {
         try await withClaims { client, redis, calls in
             await client.shutdown()
             for call in calls {
                 let lease = try await call.value
                 #expect(!lease.isValid)
             }
-            #expect(try await redis.hasNoLocks())
+            #expect(try await !redis.hasNoLocks(), "their work may still run")
         }
     }
 

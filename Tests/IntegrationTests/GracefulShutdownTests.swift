@@ -235,14 +235,5 @@
             let error = await #expect(throws: RedlockError.self) { try await campaign.value }
             #expect(error?.code == .clientShutDown)
         }
-
-        @Test
-        func anErrorOfACancelledLeaderIsACancellation() async throws {
-            let elector = try await LeaderElector(makeLocks().makeClient(), name: "lead", identity: "one")
-            let campaign = Task { try await elector.run { _ in try await Reaction.failsWhenCancelled.work() } }
-            try await eventually { if case .leading = elector.status { true } else { false } }
-            campaign.cancel()
-            await #expect(throws: CancellationError.self) { try await campaign.value }
-        }
     }
 #endif

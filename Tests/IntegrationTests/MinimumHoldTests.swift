@@ -137,7 +137,9 @@ struct MinimumHoldTests {
             #expect(lost.releaseOutcome == .released)
             try await next.extend()
             let open = try await client.acquire("open", options: options, renewal: .manual)
+            let holder = Task.immediate { if await open.ended() { await open.release() } }
             await client.shutdown()
+            await holder.value
             #expect(try await other.tryAcquire("open", renewal: .manual) == nil)
             guard case .kept = open.releaseOutcome else {
                 Issue.record("\(String(describing: open.releaseOutcome))")

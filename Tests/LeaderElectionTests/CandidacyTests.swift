@@ -91,8 +91,8 @@ struct CandidacyTests {
         }
     }
 
-    @Test("A cancelled leader is heard out, whether its fitness is asked for or not")
-    func cancelledLeadersAreHeardOut() async throws {
+    @Test("Any error of a cancelled leader is a cancellation, with or without an eligibility check")
+    func anErrorOfACancelledLeaderIsACancellation() async throws {
         struct Failure: Error {}
         for isEligible in [nil, { true }] as [(@Sendable () async -> Bool)?] {
             try await withCandidates(1, plan: { _ in CandidatePlan(isEligible: isEligible) }) { electors, _ in
@@ -104,8 +104,8 @@ struct CandidacyTests {
                 }
                 try await eventually { electors[0].isLeading }
                 leading.cancel()
-                await #expect(throws: Failure.self) { try await leading.value }
-                #expect(try await electors[0].history().last?.ending == "failed: Failure")
+                await #expect(throws: CancellationError.self) { try await leading.value }
+                #expect(try await electors[0].history().last?.ending == "cancelled")
             }
         }
     }
