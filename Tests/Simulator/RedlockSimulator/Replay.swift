@@ -14,6 +14,8 @@ struct Replay {
             shorter.faults.remove(at: index)
             if let violation = Simulation(shorter).run().violation, violation.rule == latest.rule {
                 (shortest, latest) = (shorter, violation)
+                // An earlier fault may have been needed only together with this one.
+                index = 0
             } else {
                 index += 1
             }
