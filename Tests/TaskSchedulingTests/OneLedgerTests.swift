@@ -78,8 +78,12 @@
                     try await eventually { book.count > 0 }
                     worker.link.state.change { $0.replacement = emptied.ledger.storage }
                     let requests = worker.link.state.value.reserveCount
-                    // The first request may still have gone to the original ledger.
-                    try await eventually { worker.link.state.value.reserveCount > requests + 2 }
+                    // The first request may still have gone to the original ledger. A worker that rereads a record
+                    // notices the replacement by itself, and stops asking.
+                    try await eventually {
+                        worker.link.state.value.reserveCount > requests + 2
+                            || !worker.events.reasonsToStandAside.isEmpty
+                    }
                 }
                 #expect(try await emptied.account(of: "t").isEmpty)
             }
