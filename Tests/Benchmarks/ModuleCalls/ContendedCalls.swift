@@ -89,7 +89,7 @@ struct ContendedCalls: Sendable {
     }
 
     private func claim() async throws -> KeyedCall {
-        let pool: ResourcePool = try await ResourcePool("lab", in: database, redlock: redlock)
+        let pool: ResourcePool = try await ResourcePool("lab-\(keyCount)", in: database, redlock: redlock)
         try await pool.define(
             (0..<keyCount).map {
                 UnitDefinition("key-\($0)", kind: "board", protectedBy: .processGroup, needsCleaning: false)
