@@ -266,6 +266,25 @@
             }
         }
 
+        @Test func aQueueForConnectionsThatMovesDoesNotTimeOut() async throws {
+            var configuration = PostgreSQLGuard.Configuration()
+            configuration.maximumConnections = 1
+            configuration.waitTimeout = .seconds(1)
+            try await withStore(configuration) { store, _ in
+                try await withThrowingDiscardingTaskGroup { group in
+                    for index in 1...80 {
+                        group.addTask {
+                            try await store.write(ReceivedGrant(FencedResource("\(index)"), FencingToken(rawValue: 1)))
+                            { _ in
+                                try await Task.sleep(for: .milliseconds(20))
+                            }
+                        }
+                    }
+                }
+                #expect(try await store.highestToken(of: "80") == FencingToken(rawValue: 1))
+            }
+        }
+
         @Test(arguments: [
             "postgresql://u:pa/ss@host/db", "postgresql://u:p@hunter2@host/db", "host=a\0sslmode=require", "nonsense",
         ])

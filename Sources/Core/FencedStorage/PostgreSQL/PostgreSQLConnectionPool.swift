@@ -22,10 +22,21 @@
             var openCount = 0
             var waiters: Deque<Waiter> = []
             var lastWaiterNumber: UInt64 = 0
+            /// When a waiter last got a connection; a queue that moves is busy rather than stuck.
+            var lastProgress: ContinuousClock.Instant = .now
+            var hasStallTimer: Bool = false
             var isClosed = false
             /// The number of commits with an unknown outcome, and the number of those since replicated or lost for
             /// certain.
             var unknownCommits: (all: Int, settled: Int) = (0, 0)
+
+            /// Since when the first waiter has seen no progress.
+            var stalledSince: ContinuousClock.Instant? { waiters.first.map { max($0.arrival, lastProgress) } }
+
+            mutating func serveFirstWaiter(withConnection: Bool) -> Waiter {
+                if withConnection { lastProgress = .now }
+                return waiters.removeFirst()
+            }
         }
 
         /// A caller that is waiting for a connection.
@@ -33,6 +44,7 @@
         /// It is resumed with a connection, or with nil, which permits it to open one.
         private struct Waiter {
             let number: UInt64
+            let arrival: ContinuousClock.Instant = .now
             let continuation: CheckedContinuation<PostgreSQLConnection?, any Error>
         }
 
@@ -118,7 +130,7 @@
             let isUsable = connection.isUsable
             let waiter: Waiter? = state.withLock { state in
                 if connection.hasUnknownCommit { state.unknownCommits.all += 1 }
-                if let waiter = state.waiters.popFirst() { return waiter }
+                if !state.waiters.isEmpty { return state.serveFirstWaiter(withConnection: isUsable) }
                 if isUsable, !state.isClosed { state.idle.append(connection) } else { state.openCount -= 1 }
                 scheduleSweep(&state)
                 return nil
@@ -205,15 +217,10 @@
                         if Task.isCancelled { return CancellationError() }
                         let index: Int = state.waiters.lastIndex { $0.number < number }.map { $0 + 1 } ?? 0
                         state.waiters.insert(Waiter(number: number, continuation: continuation), at: index)
+                        scheduleStallTimer(&state)
                         return nil
                     }
                     if let refusal { return continuation.resume(throwing: refusal) }
-                    let limit = configuration.waitTimeout.clampedTimeout.milliseconds
-                    DispatchQueue.global().asyncAfter(deadline: .now() + .milliseconds(Int(limit))) { [weak self] in
-                        let message =
-                            "no connection became free within \(limit) ms; does a write wait for another inside it?"
-                        self?.failWaiter(number, StorageError(.timedOut, message))
-                    }
                     // A connection may have become free before this waiter was queued.
                     serveWaiters()
                 }
@@ -222,9 +229,33 @@
             }
         }
 
+        private func scheduleStallTimer(_ state: inout State) {
+            guard !state.hasStallTimer, let since = state.stalledSince else { return }
+            state.hasStallTimer = true
+            let delay: Duration = max(since + configuration.waitTimeout.clampedTimeout - .now, .zero)
+            DispatchQueue.global().asyncAfter(deadline: .now() + .milliseconds(Int(delay.milliseconds) + 1)) {
+                [weak self] in self?.failStalledWaiters()
+            }
+        }
+
+        private func failStalledWaiters() {
+            let limit: Duration = configuration.waitTimeout.clampedTimeout
+            let stalled: [Waiter] = state.withLock { state in
+                var stalled: [Waiter] = []
+                while let since = state.stalledSince, since + limit <= .now {
+                    stalled.append(state.waiters.removeFirst())
+                }
+                state.hasStallTimer = false
+                scheduleStallTimer(&state)
+                return stalled
+            }
+            let message: String =
+                "no connection became free within \(limit.milliseconds) ms; does a write wait for another inside it?"
+            for waiter in stalled { waiter.continuation.resume(throwing: StorageError(.timedOut, message)) }
+        }
+
         private func failWaiter(_ number: UInt64, _ error: any Error) {
             let waiter = state.withLock { state -> Waiter? in
-                // The waiters are sorted, so the timer of a waiter that was served searches nothing.
                 guard let index = state.waiters.firstIndex(where: { $0.number >= number }),
                     state.waiters[index].number == number
                 else { return nil }
@@ -238,10 +269,12 @@
             while true {
                 let served: (Waiter, PostgreSQLConnection?)? = state.withLock { state in
                     guard !state.waiters.isEmpty else { return nil }
-                    if let connection = state.idle.take() { return (state.waiters.removeFirst(), connection) }
+                    if let connection = state.idle.take() {
+                        return (state.serveFirstWaiter(withConnection: true), connection)
+                    }
                     guard state.openCount < configuration.maximumConnections else { return nil }
                     state.openCount += 1
-                    return (state.waiters.removeFirst(), nil)
+                    return (state.serveFirstWaiter(withConnection: false), nil)
                 }
                 guard let (waiter, connection) = served else { return }
                 waiter.continuation.resume(returning: connection)

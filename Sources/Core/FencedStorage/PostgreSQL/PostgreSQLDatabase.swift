@@ -49,7 +49,8 @@
             public var table = "fencing_tokens"
             /// The maximum wait for a free connection, or for a server that has too many clients.
             ///
-            /// Defaults to 10 seconds. Zero fails without waiting.
+            /// The wait starts again whenever a caller that came earlier gets a connection, so a burst of calls
+            /// queues instead of failing. Defaults to 10 seconds. Zero fails without waiting.
             public var waitTimeout = Duration.seconds(10)
             /// Whether direct connections keep prepared statements and other session state.
             ///
