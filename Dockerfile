@@ -16,9 +16,11 @@ RUN make install DESTDIR=/image PREFIX=/usr
 
 FROM debian:bookworm-slim
 RUN apt-get update \
-    && apt-get install -y --no-install-recommends ca-certificates libhiredis0.14 libpq5 libsqlite3-0 \
+    && apt-get install -y --no-install-recommends ca-certificates curl libhiredis0.14 libpq5 libsqlite3-0 \
     && rm -rf /var/lib/apt/lists/* \
-    && useradd --system --create-home redlock
+    && groupadd --system --gid 999 redlock \
+    && useradd --system --uid 999 --gid 999 --create-home redlock
 COPY --from=build /image/ /
-USER redlock
+# A number, because Kubernetes cannot verify runAsNonRoot for a name.
+USER 999:999
 ENTRYPOINT ["redlock"]

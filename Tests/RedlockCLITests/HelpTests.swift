@@ -15,6 +15,18 @@ struct HelpTests {
     }
 
     @Test
+    func theHelpOfRunIsShortAndTheRestIsOneStepAway() async throws {
+        let brief = try await Executable.run(["run", "--help"]).output
+        #expect(
+            brief.split(separator: "\n", omittingEmptySubsequences: false).count <= 51 && !brief.contains("--min-hold")
+        )
+        for arguments in [["help", "run"], ["run", "--help-hidden"]] {
+            let full = try await Executable.run(arguments).output
+            #expect(full.contains("--min-hold <") && full.contains("REDLOCK_FENCING_TOKEN"))
+        }
+    }
+
+    @Test
     func everyPageFitsEightyColumns() async throws {
         let paths = paths(try await CommandHelp.read())
         #expect(paths.count > 60)

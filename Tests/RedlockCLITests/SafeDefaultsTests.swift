@@ -58,8 +58,8 @@ struct SafeDefaultsTests {
         let result = try await shell(
             """
             $REDLOCK run --ttl 3s --on-loss continue a -c 'touch held; until [ -e go ]; do sleep 0.05; done; echo done' 2>log &
-            await test -e held; $REDLOCK release --force a >/dev/null
-            touch go; wait $!; echo $?; cat log >&2
+            await test -e held; $REDLOCK release --force --now a >/dev/null
+            await grep -q 'continues without it' log; touch go; wait $!; echo $?; cat log >&2
             """
         )
         #expect(result.output == "done\n75\n" && result.errors.contains("continues without it"), "\(result)")

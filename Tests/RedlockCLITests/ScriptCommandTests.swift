@@ -14,7 +14,7 @@ struct ScriptCommandTests {
         try await withEnrolledRedis(nodes: 3) { redis in
             let urls = redis.urls
             let acquire = try await Executable.run(["acquire", "--ttl", "20s", "--label", "me", "a"], redis: urls)
-            #expect(acquire.exitCode == 0 && acquire.errors.isEmpty)
+            #expect(acquire.exitCode == 0 && acquire.errors.contains("expires at"))
             let token = acquire.output.trimmingCharacters(in: .whitespacesAndNewlines)
             #expect(acquire.output == token + "\n" && token.count > 16)
             #expect(try await Executable.run(["run", "-n", "a", "--", "true"], redis: urls).exitCode == 1)

@@ -54,9 +54,9 @@ struct SkippedWritesTests {
                 }
             }
             #expect(try await run("init").exitCode == 0)
-            #expect(try await run("acquire", "earlier").exitCode == 0)
+            #expect(try await run("acquire", "--ttl", "30s", "earlier").exitCode == 0)
             if evidence == .recordAfterRewrite { try await rewrite() }
-            #expect(try await run("acquire", "payroll").exitCode == 0)
+            #expect(try await run("acquire", "--ttl", "30s", "payroll").exitCode == 0)
             if evidence == .statisticsOnly {
                 // As in the records of releases before 0.4.0.
                 let record = try #require(try await server.send("GET", "redlock:node"))

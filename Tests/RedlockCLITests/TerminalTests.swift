@@ -218,7 +218,7 @@ struct TerminalTests {
             let job = #"echo $$ >$ID; \#(Self.stopRedlock); exec \#(Self.asOtherUser) sh -c "kill -STOP $$; sleep 100""#
             try await Self.play([
                 ["export ID=$(mktemp); \(Self.withoutKill) run --ttl 3s b -c '\(job)'\n", "Stopped"],
-                ["sleep 3; bg\n", "cannot be stopped"],
+                ["sleep 3; bg\n", "the command cannot be stopped"],
                 ["kill -USR1 %1\n", "USR1 was not forwarded"], ["fg\n", "run --ttl"], ["\u{1A}", "Stopped"],
                 ["state=$(cat /proc/$(cat $ID)/stat); kill -KILL $(cat $ID); rm $ID; echo $state\n", "\\) T "],
             ])

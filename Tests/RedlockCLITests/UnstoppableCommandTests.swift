@@ -31,6 +31,30 @@
             }
         }
 
+        @Test
+        func aDescendantThatCannotBeStoppedIsReportedAndRefusesAForcedRelease() async throws {
+            try await withOtherUser { user, redis in
+                let wrapper = ["sh", "-c", "sleep 1; \"$@\"", "sh"]
+                let running = try user.redlock(["run", "x", "--"] + wrapper + user.asRoot("sleep 15"), redis)
+                try await running.waitFor("runs as another user")
+                let refusal = try await Executable.run(["release", "--force", "x"], redis: redis.urls)
+                #expect(refusal.exitCode == 1 && refusal.errors.contains("--now"), "\(refusal)")
+                let result = try await running.result()
+                #expect(result.exitCode == 0 && result.errorLines.count == 1, "\(result)")
+            }
+        }
+
+        @Test(arguments: 1...6)
+        func aShortageOfThreadsIsAnError(limit: Int) async throws {
+            try await withOtherUser { user, redis in
+                // The limit counts all processes of a user, so this one has no others.
+                let line =
+                    "setpriv --reuid \(61_000 + limit) prlimit --nproc=\(limit) \(user.folder)/redlock run x -- true"
+                let result = try await Executable.shell(line, redis: redis.urls)
+                #expect(result.exitCode == 71)
+            }
+        }
+
         /// The control of all tests here: a command of the same user is stopped, and told to be.
         @Test
         func aCommandOfTheSameUserIsStopped() async throws {
@@ -209,7 +233,7 @@
                 try await eventually("the step's id") { !processIDs(in: running.output).isEmpty }
                 let step = processIDs(in: running.output)[0]
                 defer { kill(step, SIGKILL) }
-                if !limit.isEmpty { try await running.waitFor("cannot be stopped") }
+                if !limit.isEmpty { try await running.waitFor("the command cannot be stopped") }
                 running.send(SIGTSTP)
                 try await running.waitFor("cannot be suspended")
                 kill(step, SIGKILL)

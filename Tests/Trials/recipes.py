@@ -313,11 +313,6 @@ class RecipeTests(unittest.TestCase):
         site.run(recipe("recipes.md", "./first-half"))
         site.run(recipe("recipes.md", "--renew"))
         self.assertNotRegex(site.run("redlock list"), "batch|deploy")
-        losing = recipe("recipes.md", "./first-half").replace(
-            "./second-half", "redlock release --force --now batch"
-        )
-        (site.folder / "script").write_text(losing)
-        self.assertEqual(site.run("sh script >&2 || echo $?"), "75\n")
 
     def test_a_lock_is_broken(self):
         site = self.site
@@ -340,37 +335,27 @@ class RecipeTests(unittest.TestCase):
         self.assertEqual(site.run("./entry & ./entry & ./entry; wait"), "done\n" * 3)
         self.assertEqual(site.run("touch broken; ./entry || echo $?"), "1\n")
 
-    def test_a_child_holds_the_lock(self):
+    def test_the_leader_gets_the_traffic(self):
         site = self.site
-        for program, file, marker, statement, wait in (
-            (
-                "python3",
-                "a.py",
-                "subprocess",
-                "print(token, flush=True)",
-                "threading.Event().wait()",
-            ),
-            (
-                "node",
-                "a.mjs",
-                "child_process",
-                "console.log(token)",
-                "await new Promise(() => {})",
-            ),
-        ):
-            text, line = recipe("recipes.md", marker), f"{program} {file}"
-            (site.folder / file).write_text(text)
-            self.assertLess(*map(int, site.run(f"{line}; {line}").split()))
-            site.run(f"! {line}", REDLOCK_REDIS="redis://127.0.0.1:1")
-            (site.folder / file).write_text(
-                text.replace(statement, f"{statement}; {wait}")
+        arguments = re.search(
+            r"args: \[(.*)\]", recipe("recipes.md", "readinessProbe")
+        )[1]
+        line = "redlock " + arguments.replace(",", "")
+        for host in (5, 6):
+            address = f"{site.subnet}{host}"
+            (site.folder / "health").touch()
+            site.start(f"api-{host}", f"python3 -m http.server -b {address} 8080")
+            site.start(
+                f"elector-{host}", re.sub(r"0\.0\.0\.0|127\.0\.0\.1", address, line)
             )
-            site.start_until(r"\d{16}", program, line)
-            site.run("redlock status invoices/42; redlock release --force invoices/42")
-            self.assertEqual(site.processes[program].wait(60), 75)
-            site.start_until(r"\d{16}", program, line)
-            site.stop(program, signal.SIGKILL)
-            site.run("redlock run -w 60s invoices/42 -- true")
+
+        def statuses():
+            return [get(f"http://{site.subnet}{host}:8081/")[0] for host in (5, 6)]
+
+        wait_until(lambda: sorted(statuses()) == [200, 503], 60)
+        before = statuses()
+        site.processes[f"api-{5 + before.index(200)}"].send_signal(signal.SIGSTOP)
+        wait_until(lambda: statuses() == before[::-1], 60)
 
     def test_the_prometheus_configuration(self):
         text = recipe("monitoring.md", "scrape_configs")

@@ -19,6 +19,9 @@ package struct ListenerConfiguration: Sendable {
         self.keyFile = keyFile
     }
 
+    /// Whether the system chooses the port.
+    package var hasAnyPort: Bool { port == 0 }
+
     package var isLoopback: Bool {
         ["localhost", "::1"].contains(bind) || bind.hasPrefix("127.") && bind.allSatisfy { $0.isNumber || $0 == "." }
     }

@@ -14,18 +14,9 @@ extension WorkerMonitor {
             let router: Router<BasicRequestContext> = Router(options: .autoGenerateHeadEndpoints)
             router.get("health") { _, _ in Response(healthWith: self.problems) }
             router.get("metrics") { _, _ in Response(self.metrics, type: "text/plain; version=0.0.4") }
-            let (addresses, sink):
-                (AsyncThrowingStream<String, any Error>, AsyncThrowingStream<String, any Error>.Continuation) =
-                    AsyncThrowingStream.makeStream()
-            Task { [responder = router.buildResponder()] in
-                do { try await site.serve(responder, options: "--listen") { sink.yield($0) } } catch {
-                    sink.finish(throwing: error)
-                }
-            }
-            for try await address in addresses { return address }
-            throw CancellationError()
+            return try await site.start(router.buildResponder())
         #else
-            throw UsageError("--listen needs a redlock that was built with the trait Hummingbird")
+            throw ListenerConfiguration.missingTraitError
         #endif
     }
 }

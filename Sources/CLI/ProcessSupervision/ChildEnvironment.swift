@@ -4,6 +4,7 @@ import CommandSupport
 import FencedStorage
 import Foundation
 import Redlock
+import Synchronization
 
 /// Builds the command's environment: this process's variables without credentials, plus those that describe the lock.
 ///
@@ -19,8 +20,18 @@ package enum ChildEnvironment {
         "REDLOCK_ACTION_TOKEN",
     ]
 
-    /// The environment of this process, without its own secrets.
-    package static let inherited: [[UInt8]] = withoutSecrets(InheritedState.ofThisProcess.environment)
+    private static let base: Mutex<[[UInt8]]> = Mutex(withoutSecrets(InheritedState.ofThisProcess.environment))
+
+    /// The environment of this process, without its own secrets and with the overrides.
+    package static var inherited: [[UInt8]] { base.withLock(\.self) }
+
+    /// Sets a variable for all later children, or unsets it.
+    package static func override(_ variable: String, with value: String?) {
+        base.withLock { entries in
+            entries.removeAll { name(of: $0) == variable }
+            if let value { entries.append(Array("\(variable)=\(value)".utf8)) }
+        }
+    }
 
     package static func withoutSecrets(_ environment: [[UInt8]]) -> [[UInt8]] {
         environment.compactMap { entry in

@@ -85,6 +85,35 @@ enum ChildProcess {
         )
     }
 
+    /// Starts a program without a guardian or a terminal; the caller must reap it.
+    ///
+    /// - Parameter inheritance: the descriptors and signals that it inherits; nil for none.
+    static func startInOwnSession(
+        _ arguments: [[UInt8]],
+        environment: [[UInt8]],
+        output: Int32,
+        inheritance: UnsafePointer<cinheritance>? = nil
+    ) throws -> pid_t {
+        var process: pid_t = 0
+        let error: Int32 = withCStrings(arguments) { arguments in
+            withCStrings(environment) { environment in
+                var request = cspawn_request()
+                request.inheritance = inheritance
+                request.program = UnsafePointer(arguments[0])
+                request.arguments = UnsafePointer(arguments)
+                request.environment = UnsafePointer(environment)
+                request.standard_input = -1
+                request.standard_output = output
+                request.standard_error = -1
+                request.process_group = Int32(CSPAWN_SESSION_OWN)
+                request.terminal = -1
+                return cspawn(&request, &process)
+            }
+        }
+        guard error == 0 else { throw CommandFailure(systemError: error, "the background process cannot be started") }
+        return process
+    }
+
     /// Resumes suspended guardians, which cannot enforce their deadlines, and passes each dead guardian to its job.
     ///
     /// All other exited children are reaped: orphans, if this is PID 1 of a container, and children inherited from a

@@ -13,6 +13,10 @@ package struct Grant: Sendable {
     package var environment: [(name: String, value: String)] = []
     /// Additional open descriptors for the command to inherit.
     package var descriptors: [Int32] = []
+    /// Called once the job is guarded; if it throws, the job is left alone and the lock is released.
+    package var onStart: @Sendable () throws -> Void = {}
+    /// Called when a signal asks the job to end.
+    package var onTermination: @Sendable () -> Void = {}
     /// Called with the command's exit status before ``commandEnded`` opens, unless no command was started.
     package var onCommandExit: @Sendable (ChildExitStatus) -> Void = { _ in }
     /// Called for a signal that arrives after the command has ended, while the release may still wait.

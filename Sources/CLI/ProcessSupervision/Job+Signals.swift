@@ -32,6 +32,7 @@ extension Job {
     func send(_ number: Int32, to scope: Scope) -> (delivery: Delivery, processes: String?) {
         receiveReports()
         guard guardian != nil || wasGuardianKilled else { return (.noProcess, nil) }
+        if let family { return send(number, to: family) }
         if number == SIGKILL, [.session, .all].contains(scope) { killGroups(onlyInSession: scope == .session) }
         var members: [cprocess]? = scope == .group && !hasCommandEnded ? command : processes(in: scope)
         let names: String? = Self.describe(members ?? [])
@@ -51,8 +52,35 @@ extension Job {
             if number == SIGKILL, member.is_zombie { ctree_kill_group_of(member.id, processID) }
             results.append(ctree_signal(&member, number))
         }
-        if results.contains(0) { return (.delivered, names) }
-        return (results.first { $0 != ESRCH }.map { .refused(SystemError.text(of: $0)) } ?? .noProcess, names)
+        return (Delivery(results), names)
+    }
+
+    /// Signals each member of a family, whose process group may also have unrelated members.
+    private func send(_ number: Int32, to family: OpaquePointer) -> (delivery: Delivery, processes: String?) {
+        if var guardian {
+            cfamily_prepare_stop(family, &guardian, number == SIGKILL)
+        } else {
+            cfamily_prepare_stop(family, nil, number == SIGKILL)
+        }
+        let members: [cprocess] = Self.members(of: family)
+        let results: [Int32] = members.map { member in withUnsafePointer(to: member) { ctree_signal($0, number) } }
+        return (Delivery(results), Self.describe(members))
+    }
+
+    private static func members(of family: OpaquePointer) -> [cprocess] {
+        var members: [cprocess] = []
+        var member: cprocess = cprocess()
+        var cursor: Int = 0
+        while cfamily_next(family, &cursor, &member) { members.append(member) }
+        return members
+    }
+
+    /// Describes a process of the job that this process may not signal, or returns nil if there is none.
+    func findUnkillableProcess() -> String? {
+        guard let top = family == nil ? root : processID, case let id = ctree_find_unkillable(top), id != 0 else {
+            return nil
+        }
+        return WatchedProcess(id: id)?.entry.summary ?? "process \(id)"
     }
 
     /// Sends SIGCONT; if the lock is no longer held, only to the processes that can be killed.
@@ -77,6 +105,7 @@ extension Job {
         receiveReports()
         guard guardian != nil || wasGuardianKilled else { return false }
         if scope == .all ? guardian != nil : awaitsEmptySession { return true }
+        if let family { return !Self.members(of: family).isEmpty }
         // A scan misses the child of a process that exits during it, and a cached scan misses new processes.
         // The group is therefore trusted over the scans, unless only a zombie can be keeping it in existence.
         if kill(-processID, 0) == 0 || errno != ESRCH, !((wasGroupKilled || isSessionEmpty) && hasLingeringZombie) {
@@ -98,12 +127,7 @@ extension Job {
 
     private static func describe(_ members: [cprocess]) -> String? {
         guard !members.isEmpty else { return nil }
-        let names: [String] = members.prefix(8).map { member in
-            let name: String = withUnsafeBytes(of: member.name) {
-                String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self)
-            }
-            return "\(name.printable())[\(member.id)]"
-        }
+        let names: [String] = members.prefix(8).map(\.summary)
         return names.joined(separator: ", ")
             + (members.count > names.count ? " and \(members.count - names.count) more" : "")
     }
@@ -133,6 +157,7 @@ extension Job {
 
     /// Returns the processes in the scope, or nil if the process table cannot be read.
     private func processes(in scope: Scope) -> [cprocess]? {
+        if let family { return Self.members(of: family) }
         guard let descendants = descendants() else { return nil }
         let members: [cprocess] = descendants.filter { member, branch in
             // An adopted orphan counts until it is reaped, because the scan may have missed a child that it forked.
@@ -155,6 +180,15 @@ extension Job {
         case .session: member.session == session
         case .all, .unreached: true
         }
+    }
+}
+
+extension Job.Delivery {
+    /// Summarises the error numbers of sending one signal to several processes.
+    fileprivate init(_ results: [Int32]) {
+        self =
+            results.contains(0)
+            ? .delivered : results.first { $0 != ESRCH }.map { .refused(SystemError.text(of: $0)) } ?? .noProcess
     }
 }
 

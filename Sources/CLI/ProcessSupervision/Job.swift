@@ -24,6 +24,8 @@ final class Job {
     let session: pid_t
     /// Whether every orphan that this process adopts comes from a guardian that was killed.
     let ownsOrphans: Bool
+    /// The `cfamily` of a process that this one did not start, which then stands for the command; otherwise nil.
+    private(set) var family: OpaquePointer?
     /// The guardian process, or nil once it has been dismissed or killed.
     private(set) var guardian: cguardian?
     /// The time at which the guardian kills the job.
@@ -53,6 +55,17 @@ final class Job {
         self.ownsOrphans = ownsOrphans
         Self.activeJobs.insert(ObjectIdentifier(self))
         ChildProcess.guardians.insert(guardian.process)
+    }
+
+    /// Starts a guardian for a process that is already running.
+    convenience init(guarding process: WatchedProcess, until deadline: ContinuousClock.Instant) throws {
+        var head: cprocess = process.entry
+        var guardian: cguardian = cguardian()
+        guard let family = cfamily_guard(&head, Self.guardianTime(of: deadline), &guardian) else {
+            throw CommandFailure(systemError: errno, "process \(process.id) cannot be supervised")
+        }
+        self.init(command: head.id, session: head.session, guardian: guardian, deadline: deadline, ownsOrphans: true)
+        self.family = family
     }
 
     /// Returns the command's latest state change since the previous call, if any.

@@ -42,6 +42,16 @@ package enum ProcessLimits {
         )
     }
 
+    /// Checks that the threads of a client can be started, because Dispatch would wait for them and NIO would crash.
+    package static func requireThreads() throws {
+        let error: Int32 = cprocess_probe_threads(5)
+        guard error != 0 else { return }
+        throw CommandFailure(
+            exitCode: ExitStatus.systemError,
+            "no thread can be started: \(SystemError.text(of: error)); raise the limit of processes (ulimit -u)"
+        )
+    }
+
     /// Returns the number of commands that can run concurrently, raising the soft descriptor limit if necessary.
     package static func commandCapacity(wanted: Int?) throws -> Int {
         // A command has two output pipes and a guardian, and background processes can keep pipes open.

@@ -13,6 +13,7 @@ package protocol SupervisedLease: Sendable {
     var releaseOutcome: ReleaseOutcome? { get }
     var wasIntactAfterLoss: Bool { get }
     var isAskedToStop: Bool { get }
+    func setCanStop(_ canStop: Bool)
     func waiveMinimumHold()
     func planRelease(to client: ClientIdentifier?, because reason: String?)
 }
@@ -45,6 +46,7 @@ package struct JobDeadline: SupervisedLease {
     package var releaseOutcome: ReleaseOutcome? { nil }
     package var wasIntactAfterLoss: Bool { false }
     package var isAskedToStop: Bool { false }
+    package func setCanStop(_ canStop: Bool) {}
     package func waiveMinimumHold() {}
     package func planRelease(to client: ClientIdentifier?, because reason: String?) {}
 }

@@ -14,6 +14,8 @@ package final class Supervisor {
     private let jobControl: JobControl
     private var supervision: Supervision
     private var grant: Grant?
+    /// The time of the next search for a process that may not be signalled.
+    private var nextPermissionCheck: ContinuousClock.Instant = .now
     /// The running job, or nil before it has started and after it has ended.
     private(set) var job: Job?
 
@@ -70,7 +72,9 @@ package final class Supervisor {
     /// The time at which `handle` must be called even if no event has arrived.
     var nextCheck: ContinuousClock.Instant? {
         // Sending a signal may have consumed the guardian's report.
-        runningJob?.hasCommandEnded == true ? .now : supervision.nextTick(after: leaseSnapshot)
+        if runningJob?.hasCommandEnded == true { return .now }
+        return [supervision.nextTick(after: leaseSnapshot), job.map { _ in nextPermissionCheck }].compactMap(\.self)
+            .min()
     }
 
     func handle(_ event: RunEvent?) {
@@ -86,6 +90,9 @@ package final class Supervisor {
             // A job that has already ended needs no stop.
             observeJob()
             send(.stopRequested)
+        case .releaseRequested(let request):
+            send(.workEnded)
+            if record.stopReason != nil { request.refuse() }
         case .warning(let text):
             reporter.report(.warning(text))
         case .finished, nil:
@@ -95,6 +102,15 @@ package final class Supervisor {
         if let runningJob, jobControl.shouldResume(runningJob) { resume() }
         send(.tick)
         job?.setDeadline(supervision.deadline(at: leaseSnapshot))
+        checkPermissionsIfDue()
+    }
+
+    /// Searches often while the job starts, and then every second, but for at most a hundredth of the time.
+    private func checkPermissionsIfDue() {
+        let now: ContinuousClock.Instant = .now
+        guard let job, let start = record.start, now >= nextPermissionCheck else { return }
+        send(.permissionsChecked(unkillable: job.findUnkillableProcess()))
+        nextPermissionCheck = now + max(.milliseconds(50), min(now - start, .seconds(1)), (.now - now) * 100)
     }
 
     private func makeResult(_ error: (any Error)?) -> JobResult {
@@ -132,12 +148,16 @@ package final class Supervisor {
     private func receive(signal number: Int32) {
         switch number {
         case SIGCHLD: ChildProcess.reapChildren { $0 == job?.guardian?.process ? job : nil }
+        // A supervised process gets its own signals, and needs its lock until it ends.
+        case _ where job?.family != nil: break
         case SIGCONT:
             observeJob()
             resume()
         case SIGTSTP: jobControl.stopRequested(job, isLockHeld: grant?.lease.isValid == true)
         case SIGTTIN, SIGTTOU: jobControl.pipelineStopped(beside: runningJob)
-        default: send(.signal(number))
+        default:
+            send(.signal(number))
+            if terminationSignal != nil { grant?.onTermination() }
         }
     }
 
@@ -180,6 +200,8 @@ package final class Supervisor {
                 isTimeUnknown: job.wasUnreapedAtKill
             )
             send(.commandEnded(end))
+            // Only the parent of a supervised process learns its status.
+            guard job.family == nil else { return }
             reporter.report(.exited(code: status.exitCode, signal: status.signal.map(SignalName.init(number:))))
         }
     }
@@ -211,6 +233,7 @@ package final class Supervisor {
             reporter.report(.unstoppable(reason: reason, keepsLock: keepsLock, lockEndsAfter: lockEndsAfter))
         case .announceOverrun: reporter.report(.overrun)
         case .warn(let text): warn(text)
+        case .setCanStop(let canStop): grant?.lease.setCanStop(canStop)
         case .release: release()
         case .expediteRelease: grant?.expediteRelease()
         }
@@ -227,23 +250,31 @@ package final class Supervisor {
                 validity: grant.lease.validUntil - .now
             )
         )
-        let deadline: Int64? = plan.maximumHold.map { Int64(Date().timeIntervalSince1970 * 1_000) + $0.milliseconds }
         do {
-            job = try jobControl.start(
-                arguments: plan.arguments,
-                environment: ChildEnvironment.entries(
-                    inherited: plan.environment,
-                    names: grant.names ?? plan.names,
-                    grant,
-                    deadlineMilliseconds: deadline
-                ),
-                passingOn: grant.descriptors,
-                guardedUntil: supervision.deadline(at: leaseSnapshot)
-            )
+            job = try makeJob(of: plan, under: grant, guardedUntil: supervision.deadline(at: leaseSnapshot))
             job?.isProtected = { [weak self] in self?.record.stopReason != .lost && grant.lease.isValid }
+            nextPermissionCheck = .now + .milliseconds(20)
+            try grant.onStart()
         } catch {
             send(.startFailed(CommandFailure(error)))
         }
+    }
+
+    private func makeJob(of plan: JobPlan, under grant: Grant, guardedUntil end: ContinuousClock.Instant) throws -> Job
+    {
+        if let process = plan.supervisedProcess { return try Job(guarding: process, until: end) }
+        let deadline: Int64? = plan.maximumHold.map { Int64(Date().timeIntervalSince1970 * 1_000) + $0.milliseconds }
+        return try jobControl.start(
+            arguments: plan.arguments,
+            environment: ChildEnvironment.entries(
+                inherited: plan.environment,
+                names: grant.names ?? plan.names,
+                grant,
+                deadlineMilliseconds: deadline
+            ),
+            passingOn: grant.descriptors,
+            guardedUntil: end
+        )
     }
 
     private func forward(_ number: Int32, to scope: Job.Scope) {

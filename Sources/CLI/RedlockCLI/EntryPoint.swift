@@ -45,6 +45,7 @@ enum EntryPoint {
             let loopCount: Int = ["serve", "pool"].contains(arguments.first) ? System.coreCount : 1
             NIOSingletons.groupLoopCountSuggestion = loopCount
             var command = try RedlockCommand.parseInvocation(StockLinesArgument.packingOperands(arguments))
+            try ProcessLimits.requireThreads()
             if var lockCommand = command as? any ResourceCommand {
                 if !lockCommand.names.isEmpty { resource = lockCommand.names.joined(separator: ", ") }
                 for name in lockCommand.names { try checkName(name) }

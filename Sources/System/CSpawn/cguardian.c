@@ -29,6 +29,8 @@
 #define KILL_SESSION_GROUPS (INT64_MIN + 2)
 /// Sent instead of a deadline by `cguardian_watch_session`.
 #define WATCH_SESSION (INT64_MIN + 3)
+/// Sent instead of a deadline by `cguardian_wake`.
+#define WAKE (INT64_MIN + 4)
 
 int64_t cguardian_now(void) {
     struct timespec now;
@@ -55,7 +57,7 @@ static struct cguardian_job job;
 static bool is_command_reaped, is_empty, is_session_empty, is_supervisor_dead;
 static bool kills_all_groups, kills_session_groups, watches_session;
 static bool was_command_unreaped_at_kill, has_survivor;
-static int64_t last_kill;
+static int64_t last_kill, next_family_scan = INT64_MAX;
 
 /// A signal to the command's parent is meant for the supervisor.
 static void relay(int number, siginfo_t *information, void *context) {
@@ -103,20 +105,34 @@ static bool has_child_in_session(void) {
     return child != 0;
 }
 
-static void reap_and_report(void) {
-    if (is_empty) return;
-    struct cguardian_report report = {.status = -1, .was_unreaped_at_kill = was_command_unreaped_at_kill};
+static void reap(struct cguardian_report *report) {
     int status;
     pid_t child;
     while ((child = reap_child(&status)) > 0) {
         if (child != job.command || is_command_reaped) continue;
-        report.status = status;
-        if (WIFEXITED(status)) report.start_error = *job.start_error;
+        report->status = status;
+        if (WIFEXITED(status)) report->start_error = *job.start_error;
         is_command_reaped = !WIFSTOPPED(status);
     }
-    report.is_empty = is_empty = child < 0 && (job.adopts_orphans || (kill(-job.command, 0) != 0 && errno == ESRCH));
-    report.is_session_empty = watches_session && !is_session_empty && !has_child_in_session();
-    is_session_empty |= report.is_session_empty;
+    is_empty = child < 0 && (job.adopts_orphans || (kill(-job.command, 0) != 0 && errno == ESRCH));
+    report->is_session_empty = watches_session && !is_session_empty && !has_child_in_session();
+    is_session_empty |= report->is_session_empty;
+}
+
+static void observe_family(struct cguardian_report *report) {
+    struct cfamily_state state = cfamily_update(job.family);
+    if (!state.is_head_running && !is_command_reaped) report->status = SIGKILL;
+    if (state.last_kill != 0) last_kill = state.last_kill;
+    is_command_reaped = !state.is_head_running;
+    is_empty = state.is_empty;
+    next_family_scan = is_empty ? INT64_MAX : state.next_scan;
+}
+
+static void reap_and_report(void) {
+    if (is_empty) return;
+    struct cguardian_report report = {.status = -1, .was_unreaped_at_kill = was_command_unreaped_at_kill};
+    if (job.family != NULL) observe_family(&report); else reap(&report);
+    report.is_empty = is_empty;
     if (report.status == -1 && !is_empty && !report.is_session_empty) return;
     report.last_kill = has_survivor ? cguardian_now() : last_kill;
     // Reports of stops must never block, or fill the channel: a suspended supervisor does not read it.
@@ -147,7 +163,7 @@ static void receive_messages(void) {
         else if (message == KILL_ALL_GROUPS) kills_all_groups = true;
         else if (message == KILL_SESSION_GROUPS) kills_session_groups = true;
         else if (message == WATCH_SESSION) watches_session = true;
-        else job.deadline = message;
+        else if (message != WAKE) job.deadline = message;
     }
     job.deadline = 0;
 }
@@ -156,6 +172,12 @@ static void kill_job(bool is_first_round) {
     // Killing groups slows reaping, which must not delay the first scan that covers all sessions.
     if (!is_first_round) kills_all_groups = true;
     if (is_first_round) was_command_unreaped_at_kill = !is_command_reaped;
+    if (job.family != NULL) {
+        struct cwalk_result result = cfamily_kill(job.family);
+        has_survivor = result.has_survivor;
+        if (result.last_kill != 0) last_kill = result.last_kill;
+        return;
+    }
     if (!is_command_reaped) kill(-job.command, SIGKILL);
     if (is_first_round || has_survivor) last_kill = cguardian_now();
     has_survivor = !is_command_reaped && kill(job.command, 0) != 0 && errno == EPERM;
@@ -172,14 +194,16 @@ static void kill_job(bool is_first_round) {
     last_kill = cguardian_now();
 }
 
-/// Returns early for a signal or a new deadline.
+/// Returns early for a signal, a message, or the end of a family's head.
 static void sleep_until(int64_t time, const sigset_t *mask) {
     int64_t left = time - cguardian_now();
     struct timespec timeout = {.tv_nsec = left < 0 ? 0 : left < LONGEST_SLEEP ? left : LONGEST_SLEEP};
     fd_set readable;
     FD_ZERO(&readable);
     if (!is_supervisor_dead) FD_SET(STDIN_FILENO, &readable);
-    pselect(1, &readable, NULL, NULL, &timeout, mask);
+    int head = job.head_descriptor > 0 && !is_command_reaped ? job.head_descriptor : 0;
+    if (head != 0) FD_SET(head, &readable);
+    pselect(head + 1, &readable, NULL, NULL, &timeout, mask);
 }
 
 void cguardian_run(struct cguardian_job given) {
@@ -195,7 +219,7 @@ void cguardian_run(struct cguardian_job given) {
         if (is_empty && is_supervisor_dead) _exit(0);
         int64_t due = is_empty ? INT64_MAX : job.deadline > next_round ? job.deadline : next_round;
         if (now < due) {
-            sleep_until(due, &mask);
+            sleep_until(due < next_family_scan ? due : next_family_scan, &mask);
             continue;
         }
         // Repeated until no child is left, because a process may fork during the scan.
@@ -222,6 +246,8 @@ void cguardian_kill_groups(const struct cguardian *guardian, bool only_session) 
 }
 
 void cguardian_watch_session(const struct cguardian *guardian) { send_message(guardian, WATCH_SESSION); }
+
+void cguardian_wake(const struct cguardian *guardian) { send_message(guardian, WAKE); }
 
 int cguardian_receive(const struct cguardian *guardian, struct cguardian_report *report) {
     ssize_t count = recv(guardian->channel, report, sizeof *report, MSG_DONTWAIT);

@@ -7,6 +7,7 @@
 #include "internal.h"
 
 #include <errno.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -53,7 +54,7 @@ bool cprocess_read(pid_t id, struct cprocess *process) {
 
     // Numbered as in proc_pid_stat(5).
     enum { STATE = 3, PARENT, GROUP, SESSION, FLAGS = 9, THREADS = 20, START = 22, PENDING = 31, IGNORED = 33 };
-    enum { PF_SIGNALED = 0x400 };
+    enum { PF_FORKNOEXEC = 0x40, PF_SIGNALED = 0x400 };
     uint64_t fields[IGNORED + 1];
     const char *space = end;
     for (int field = STATE; field <= IGNORED; field++) {
@@ -69,6 +70,7 @@ bool cprocess_read(pid_t id, struct cprocess *process) {
         .ignored_signals = (uint32_t)fields[IGNORED],
         .is_zombie = (end[2] == 'Z' || end[2] == 'X') && fields[THREADS] <= 1,
         .is_dying = (fields[FLAGS] & PF_SIGNALED) != 0 || (fields[PENDING] & 1 << (SIGKILL - 1)) != 0,
+        .is_fork = (fields[FLAGS] & PF_FORKNOEXEC) != 0,
     };
     size_t length = (size_t)(end - name - 1);
     memcpy(process->name, name + 1, length < sizeof process->name ? length : sizeof process->name - 1);
@@ -107,6 +109,23 @@ pid_t cprocess_parent(pid_t id) {
 bool cprocess_is_named(pid_t id, const char *name) {
     struct cprocess process;
     return cprocess_read(id, &process) && strcmp(process.name, name) == 0;
+}
+
+static void *pass_gate(void *gate) {
+    pthread_mutex_lock(gate);
+    pthread_mutex_unlock(gate);
+    return NULL;
+}
+
+int cprocess_probe_threads(int count) {
+    pthread_t threads[8];
+    pthread_mutex_t gate = PTHREAD_MUTEX_INITIALIZER;
+    int started = 0, error = 0;
+    pthread_mutex_lock(&gate);
+    while (started < count && started < 8 && (error = pthread_create(&threads[started], NULL, pass_gate, &gate)) == 0) started++;
+    pthread_mutex_unlock(&gate);
+    while (started > 0) pthread_join(threads[--started], NULL);
+    return error;
 }
 
 void cprocess_limit_arenas(void) {

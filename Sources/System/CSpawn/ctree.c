@@ -65,15 +65,21 @@ bool ctree_scan(pid_t session) {
 
 bool ctree_refresh(void) { return cguardian_now() < table.expiry || ctree_scan(CTREE_ALL_SESSIONS); }
 
-static const struct cprocess *parent_of(const struct cprocess *child) {
+const struct cprocess *ctree_entry(size_t index) { return index < table.count ? &table.entries[index] : NULL; }
+
+const struct cprocess *ctree_find(pid_t id) {
     for (size_t low = 0, high = table.count; low < high;) {
         size_t middle = (low + high) / 2;
-        const struct cprocess *entry = &table.entries[middle];
-        // A process that is younger than the child has reused the id during the scan.
-        if (entry->id == child->parent) return entry->start <= child->start ? entry : NULL;
-        if (entry->id < child->parent) low = middle + 1; else high = middle;
+        if (table.entries[middle].id == id) return &table.entries[middle];
+        if (table.entries[middle].id < id) low = middle + 1; else high = middle;
     }
     return NULL;
+}
+
+static const struct cprocess *parent_of(const struct cprocess *child) {
+    const struct cprocess *parent = ctree_find(child->parent);
+    // A process that is younger than the child has reused the id during the scan.
+    return parent != NULL && parent->start <= child->start ? parent : NULL;
 }
 
 /// The child of `root` that is the process or its ancestor; 0 if there is none.
@@ -105,7 +111,7 @@ pid_t ctree_next(pid_t root, size_t *cursor, struct cprocess *descendant) {
     return 0;
 }
 
-static bool is_running(const struct cprocess *known) {
+bool ctree_is_running(const struct cprocess *known) {
     struct cprocess current;
     return read_again(known, &current) && !current.is_zombie;
 }
@@ -116,13 +122,13 @@ int ctree_signal(const struct cprocess *process, int signal) {
     int handle = (int)syscall(SYS_pidfd_open, process->id, 0u);
     if (handle >= 0) {
         int error = ESRCH;
-        if (is_running(process)) error = syscall(SYS_pidfd_send_signal, handle, signal, NULL, 0u) ? errno : 0;
+        if (ctree_is_running(process)) error = syscall(SYS_pidfd_send_signal, handle, signal, NULL, 0u) ? errno : 0;
         close(handle);
         // A seccomp filter may allow only one of the two calls.
         if (error == 0 || error == ESRCH) return error;
     }
 #endif
-    if (!is_running(process)) return ESRCH;
+    if (!ctree_is_running(process)) return ESRCH;
     return kill(process->id, signal) == 0 ? 0 : errno;
 }
 

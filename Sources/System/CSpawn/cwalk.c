@@ -3,9 +3,9 @@
 #define _GNU_SOURCE
 #endif
 
-// Kills the caller's descendants by following the kernel's lists of children. Async-signal-safe, for guardians.
+// Walks through descendants by following the kernel's lists of children. Async-signal-safe, for guardians.
 //
-// It suspends them all before it kills any. A suspended process can neither fork nor reap, whereas an exit would move its
+// A kill suspends them all first. A suspended process can neither fork nor reap, whereas an exit would move its
 // children during the walk, and compete with the walk for the processor.
 
 #include "ctree.h"
@@ -55,7 +55,8 @@ static bool has_exited(pid_t id) {
 #endif
 }
 
-static void visit_child(struct walk *walk, pid_t id) {
+static void visit_child(pid_t id, void *context) {
+    struct walk *walk = context;
     if (id >= ID_LIMIT || walk->target_count == CAPACITY || (walk->seen[id / 8] & 1 << id % 8) != 0) return;
     walk->seen[id / 8] |= 1 << id % 8;
     if (walk->killed_group != 0 && getpgid(id) == walk->killed_group) {
@@ -71,30 +72,69 @@ static void visit_child(struct walk *walk, pid_t id) {
     if (kill(child->parent, 0) != 0 && errno == EPERM) ctree_signal(child, SIGKILL);
 }
 
+struct listing {
+    pid_t parent;
+    void (*visit)(pid_t child, void *context);
+    void *context;
+    bool is_supported;
+};
+
 static void visit_thread(pid_t thread, void *context) {
-    struct walk *walk = context;
+    struct listing *listing = context;
     char path[64] = "/proc/", text[4096];
-    strcpy(cspawn_append_decimal(path, walk->parent), "/task/");
+    strcpy(cspawn_append_decimal(path, listing->parent), "/task/");
     strcpy(cspawn_append_decimal(path, thread), "/children");
     int file = open(path, O_RDONLY | O_CLOEXEC);
     if (file < 0) return;
-    walk->result.is_supported = true;
+    listing->is_supported = true;
     pid_t id = 0;
     for (ssize_t count; (count = read(file, text, sizeof text)) > 0;) {
         // Each id is followed by a space, and may span two reads.
         for (ssize_t index = 0; index < count; index++) {
-            if (text[index] == ' ') visit_child(walk, id);
+            if (text[index] == ' ') listing->visit(id, listing->context);
             id = text[index] == ' ' ? 0 : id * 10 + (text[index] - '0');
         }
     }
     close(file);
 }
 
-static void visit_children_of(struct walk *walk, pid_t parent) {
+/// Returns false if the children cannot be listed.
+static bool list_children(pid_t parent, void (*visit)(pid_t child, void *context), void *context) {
+    struct listing listing = {.parent = parent, .visit = visit, .context = context};
     char path[32] = "/proc/";
     strcpy(cspawn_append_decimal(path, parent), "/task");
+    cprocess_list(path, visit_thread, &listing);
+    return listing.is_supported;
+}
+
+static void visit_children_of(struct walk *walk, pid_t parent) {
     walk->parent = parent;
-    cprocess_list(path, visit_thread, walk);
+    if (list_children(parent, visit_child, walk)) walk->result.is_supported = true;
+}
+
+struct search {
+    pid_t found;
+    /// Each level takes 12 kB of the stack.
+    int levels_left;
+};
+
+static void search_unkillable(pid_t id, void *context) {
+    struct search *search = context;
+    struct cprocess process;
+    if (search->found != 0 || search->levels_left == 0) return;
+    if (kill(id, 0) != 0 && errno == EPERM) {
+        if (!cprocess_read(id, &process) || !process.is_zombie) search->found = id;
+        return;
+    }
+    search->levels_left--;
+    list_children(id, search_unkillable, search);
+    search->levels_left++;
+}
+
+pid_t ctree_find_unkillable(pid_t root) {
+    struct search search = {.levels_left = 32};
+    if (cprocess_is_own_namespace()) search_unkillable(root, &search);
+    return search.found;
 }
 
 /// Members come last: they are already killed, but keep their children until they have exited.
@@ -137,6 +177,11 @@ struct cwalk_result cwalk_kill_descendants(pid_t killed_group) {
 }
 
 #else
+
+pid_t ctree_find_unkillable(pid_t root) {
+    (void)root;
+    return 0;
+}
 
 struct cwalk_result cwalk_kill_descendants(pid_t killed_group) {
     (void)killed_group;

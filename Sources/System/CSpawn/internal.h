@@ -48,6 +48,33 @@ struct cwalk_result {
 /// Unlike a scan, it reads nothing about unrelated processes.
 struct cwalk_result cwalk_kill_descendants(pid_t killed_group);
 
+struct cfamily;
+
+struct cfamily_state {
+    bool is_head_running, is_empty;
+    /// When it has killed a member at the supervisor's request, by the clock of `cguardian_now`; otherwise 0.
+    int64_t last_kill;
+    int64_t next_scan;
+};
+
+/// Scans for members if that is due or requested, and kills them if that is requested.
+struct cfamily_state cfamily_update(struct cfamily *family);
+
+/// Kills the members, including those that were started since the last scan.
+struct cwalk_result cfamily_kill(struct cfamily *family);
+
+/// Interrupts the guardian's sleep, and resumes it if it was suspended. Never blocks.
+void cguardian_wake(const struct cguardian *guardian);
+
+/// The process with this id in the last scan, or NULL.
+const struct cprocess *ctree_find(pid_t id);
+
+/// The process at this index in the last scan, or NULL beyond its end.
+const struct cprocess *ctree_entry(size_t index);
+
+/// Whether the process still exists under its id, and is not a zombie.
+bool ctree_is_running(const struct cprocess *known);
+
 /// Makes orphaned descendants children of this process, or stops doing so. Returns false if the system cannot.
 bool cguardian_adopt_orphans(bool adopts);
 
@@ -57,6 +84,10 @@ struct cguardian_job {
     bool adopts_orphans;
     /// Shared with the command until exec: becomes the `start_error` of the report.
     const volatile struct cguardian_start_error *start_error;
+    /// The processes to guard in place of a command, or NULL.
+    struct cfamily *family;
+    /// A descriptor that becomes readable when the head of the family has ended; 0 or less if there is none.
+    int head_descriptor;
 };
 
 /// The main loop of a guardian. All signals must be blocked, and standard input must be the channel to the supervisor.
@@ -68,9 +99,6 @@ void cspawn_close_descriptors(const struct cinheritance *inheritance, int kept);
 /// Waits for a number; 0 if the channel closes without one.
 /// Resumes the child, and the command if its id is known: if either was suspended, it would block the caller indefinitely.
 int cspawn_read_number(int descriptor, pid_t child, pid_t command);
-
-/// Opens a close-on-exec socket pair above the standard descriptors. Returns 0 or an errno.
-int cspawn_open_channel(int ends[2]);
 
 /// Turns this process, a single-threaded child of the supervisor with all signals blocked, into the guardian of a request.
 _Noreturn void cspawn_become_guardian(const struct cspawn_request *request, int channel, int report);

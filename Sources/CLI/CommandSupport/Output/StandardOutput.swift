@@ -35,7 +35,7 @@ package enum StandardOutput {
     /// Whether standard output is a pipe or socket whose reading end is closed.
     package static var hasNoReader: Bool {
         var request = pollfd(fd: STDOUT_FILENO, events: 0, revents: 0)
-        return poll(&request, 1, 0) > 0 && request.revents & Int16(POLLERR) != 0
+        return poll(&request, 1, 0) > 0 && request.revents & Int16(POLLERR | POLLHUP) != 0
     }
 
     /// Writes one line of streaming output.

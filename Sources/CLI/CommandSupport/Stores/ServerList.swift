@@ -33,6 +33,19 @@ package enum ServerList {
         return entries.firstIndex { $0.scheme.isEmpty && !($0.isBareAddress && arePlain) }
     }
 
+    /// Returns whether two lists name the same servers and databases, however they spell and order them.
+    package static func areSame(_ first: [String], _ second: [String]) -> Bool {
+        func identities(_ urls: [String]) -> Set<[AnyHashable]> {
+            Set(
+                urls.map { url in
+                    guard let server = try? RedisEndpoint(url: url, defaultPassword: "") else { return [url] }
+                    return [Set([server.address] + server.additionalAddresses), server.database, server.topology]
+                }
+            )
+        }
+        return identities(first) == identities(second)
+    }
+
     /// Returns the list with the user name and password removed from each URL.
     ///
     /// Returns nil if any entry is not a valid URL: a comma inside a password may have split a URL, and the remaining

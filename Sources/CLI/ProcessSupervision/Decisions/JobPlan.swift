@@ -8,6 +8,8 @@ package struct JobPlan: Sendable {
     /// The names of the locks.
     package var names: [String]
     var arguments: [[UInt8]]
+    /// The running process that takes the place of a command, if any.
+    package var supervisedProcess: WatchedProcess?
     package var deadlines: LossDeadlines
     package var signal: SignalName
     package var maximumHold: Duration?

@@ -22,6 +22,10 @@ extension Supervision {
         case signal(Int32)
         /// The lease is lost, or must be given up.
         case stopRequested
+        /// The supervised process no longer needs the lock.
+        case workEnded
+        /// The result of a search for a process of the job that may not be signalled.
+        case permissionsChecked(unkillable: String?)
         case commandEnded(CommandEnd)
         case guardianDied(ownsOrphans: Bool)
         /// The result of a `stop` action, with the names of the targeted processes.
@@ -52,6 +56,8 @@ extension Supervision {
         case announceStopFailure(String, keepsLock: Bool, lockEndsAfter: Duration)
         case announceOverrun
         case warn(String)
+        /// Tells the lease whether the job can be stopped for a forced release.
+        case setCanStop(Bool)
         case release
         /// Releases the lock without waiting for any remaining cleanup.
         case expediteRelease

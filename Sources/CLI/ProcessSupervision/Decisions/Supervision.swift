@@ -25,6 +25,7 @@ struct Supervision {
     private(set) var record: JobRecord = JobRecord()
     /// The latest termination signal sent to the command; SIGHUP, which may mean a reload, never replaces another.
     private var groupSignal: GroupSignal?
+    private var hasReportedUnkillableProcess: Bool = false
 
     init(_ plan: JobPlan) { self.plan = plan }
 
@@ -33,7 +34,7 @@ struct Supervision {
         case (.acquired, .waiting):
             phase = .running
             record.start = snapshot.now
-            return [.start]
+            return [.start] + (plan.continuesAfterLoss ? [.setCanStop(false)] : [])
         case (.acquired, _):
             return [.release]
         case (.startFailed(let failure), _):
@@ -44,6 +45,13 @@ struct Supervision {
             return receive(signal: number, at: snapshot)
         case (.stopRequested, _):
             return stop(because: .lost, at: snapshot)
+        case (.workEnded, .running):
+            phase = .finished
+            return [.release]
+        case (.workEnded, _):
+            return []
+        case (.permissionsChecked(let process), _):
+            return permissionsChecked(unkillable: process)
         case (.commandEnded(let end), _):
             return commandEnded(end, at: snapshot)
         case (.guardianDied(let ownsOrphans), _):
@@ -126,6 +134,16 @@ struct Supervision {
     }
 
     // MARK: Signals
+
+    private mutating func permissionsChecked(unkillable process: String?) -> [Action] {
+        guard !plan.continuesAfterLoss else { return [] }
+        let update: Action = .setCanStop(process == nil)
+        guard let process, !exchange(&hasReportedUnkillableProcess, with: true) else { return [update] }
+        let remedy: String = "run redlock as that user, as in `sudo redlock …`"
+        return [
+            update, .warn("\(process) runs as another user, so it cannot be stopped if the lock is lost; \(remedy)"),
+        ]
+    }
 
     private mutating func receive(signal number: Int32, at snapshot: LeaseSnapshot) -> [Action] {
         let isEnding: Bool =

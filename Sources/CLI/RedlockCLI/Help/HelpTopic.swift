@@ -83,6 +83,7 @@ enum HelpTopic: String, CaseIterable {
               REDLOCK_TLS_KEY_PASSPHRASE  the passphrase of --tls-key
               REDLOCK_NEW_SERVERS         1 makes `redlock init` imply --new, for tests
               REDLOCK_TOKEN               the owner token, for extend and release
+              REDLOCK_JOB_CONNECTION      set for a job; unset it to use other defaults
               REDLOCK_LEDGER              the schedule ledger
               REDLOCK_SCHEDULER           the scheduler name
               REDLOCK_SESSIONS            the session store

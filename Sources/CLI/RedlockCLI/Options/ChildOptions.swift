@@ -33,8 +33,8 @@ struct StopOptions: ParsableArguments {
 
 /// The options for a command that runs under a lock or a leadership term.
 struct ChildOptions: ParsableArguments {
-    @OptionGroup var stop: StopOptions
-    @OptionGroup var background: BackgroundOption
+    @OptionGroup(visibility: .detail) var stop: StopOptions
+    @OptionGroup(visibility: .detail) var background: BackgroundOption
 
     @Option(
         name: [.customShort("c"), .customLong("command")],

@@ -222,7 +222,7 @@ struct OutputOptions: ParsableArguments {
     @Flag(name: .shortAndLong, help: "Log only errors.")
     var quiet = false
 
-    @Flag(name: .long, help: "Write JSON, one object per line.")
+    @Flag(name: .long, help: ArgumentHelp("Write JSON, one object per line.", visibility: .detail))
     var json = false
 
     func validate() throws {
@@ -264,7 +264,7 @@ struct WaitingOptions: ParsableArguments {
     @Option(
         name: .long,
         parsing: .unconditional,
-        help: ArgumentHelp("The name of this holder. (default: user@host:pid)", valueName: "text")
+        help: ArgumentHelp("The name of this holder. (default: user@host:pid)", valueName: "text", visibility: .detail)
     )
     var label: String?
 
@@ -273,7 +273,8 @@ struct WaitingOptions: ParsableArguments {
         parsing: .unconditional,
         help: ArgumentHelp(
             "A note for `redlock status` and `list`; at most 256 bytes.",
-            valueName: "text"
+            valueName: "text",
+            visibility: .detail
         )
     )
     var note: String?

@@ -8,7 +8,7 @@ import Redlock
 struct GrantOptions: ParsableArguments {
     @OptionGroup var mode: ModeOptions
 
-    @Flag(name: .long, help: "Acquire in FIFO order among clients that use --fair.")
+    @Flag(name: .long, help: ArgumentHelp("Acquire in FIFO order among clients that use --fair.", visibility: .detail))
     var fair: Bool = false
 
     @Option(
@@ -16,7 +16,8 @@ struct GrantOptions: ParsableArguments {
         parsing: .unconditional,
         help: ArgumentHelp(
             "With --fair: the waiting client with the highest priority gets the lock first; -100 to 100. (default: 0)",
-            valueName: "number"
+            valueName: "number",
+            visibility: .detail
         )
     )
     var priority: Int?
@@ -24,12 +25,22 @@ struct GrantOptions: ParsableArguments {
     @Option(
         name: .long,
         parsing: .unconditional,
-        help: ArgumentHelp("Record this many holders for `redlock history`; 1 to 32.", valueName: "count"),
+        help: ArgumentHelp(
+            "Record this many holders for `redlock history`; 1 to 32.",
+            valueName: "count",
+            visibility: .detail
+        ),
         transform: recordOption
     )
     var record: Int?
 
-    @Flag(name: .long, help: "Wait until restarted servers have left their quarantine; --wait counts from then.")
+    @Flag(
+        name: .long,
+        help: ArgumentHelp(
+            "Wait until restarted servers have left their quarantine; --wait counts from then.",
+            visibility: .detail
+        )
+    )
     var waitQuarantine: Bool = false
 
     var partialSettings: PartialSettings { PartialSettings(recordedGrants: record) }

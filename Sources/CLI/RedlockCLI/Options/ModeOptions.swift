@@ -11,7 +11,7 @@ struct ModeOptions: ParsableArguments {
 
     @Flag(
         name: [.customShort("x"), .customShort("e"), .long],
-        help: "Take an exclusive (write) lock; the default."
+        help: ArgumentHelp("Take an exclusive (write) lock; the default.", visibility: .detail)
     )
     var exclusive = false
 

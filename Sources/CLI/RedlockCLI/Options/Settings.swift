@@ -6,7 +6,8 @@ import Redlock
 
 /// The resolved settings of a command.
 ///
-/// The order of precedence is options, the `--config` file, the environment, the `REDLOCK_CONFIG` file, and defaults.
+/// The order of precedence is options, the `--config` file, the enclosing job's connection, the environment, the
+/// `REDLOCK_CONFIG` file, and defaults.
 struct Settings: Sendable {
     /// The merged values of all sources.
     let values: PartialSettings
@@ -15,6 +16,8 @@ struct Settings: Sendable {
     let warnings: [String]
     /// The configuration file to name if the client rejects its configuration; nil if the options could be the cause.
     var invalidSettingLocation: String?
+    /// The configuration file from which a job's own calls can read the secrets.
+    var credentialsFile: String?
 
     /// Loads the configuration file, if any, and merges it with the options and the environment.
     ///
@@ -24,15 +27,26 @@ struct Settings: Sendable {
         configurationPath: String?,
         environment: [String: String]
     ) async throws -> Settings {
-        let isFileNamed: Bool = configurationPath != nil
+        var isFileNamed: Bool = configurationPath != nil
         let configurationPath: String? =
             configurationPath ?? environment["REDLOCK_CONFIG"].flatMap { $0.isEmpty ? nil : $0 }
         // Reading a file takes longer than the rest of startup, so it is skipped unless one is configured.
         let file: ConfigurationFile? =
             if let configurationPath { try await ConfigurationFile.load(path: configurationPath) } else { nil }
+        var variables: PartialSettings = PartialSettings(environment: environment)
+        var credentialsFile: String? = configurationPath
+        if let job = try JobConnection.read(from: environment) {
+            isFileNamed = isFileNamed || !job.isInherited(file: configurationPath)
+            let namedFile: PartialSettings = (isFileNamed ? file?.settings : nil) ?? PartialSettings()
+            // A file that names servers describes their set completely.
+            if namedFile.redis == nil, let inherited = await job.inheritance(for: options.or(namedFile).or(variables)) {
+                variables = inherited.settings.or(variables)
+                credentialsFile = inherited.file ?? credentialsFile
+            }
+        }
         var settings: Settings = try resolve(
             options: options,
-            environment: PartialSettings(environment: environment),
+            environment: variables,
             file: file?.settings ?? PartialSettings(),
             isFileNamed: isFileNamed,
             warnings: file?.warnings ?? [],
@@ -40,6 +54,9 @@ struct Settings: Sendable {
         )
         if file != nil, (try? options.configuration.validate(settings.endpoints)) != nil {
             settings.invalidSettingLocation = configurationPath
+        }
+        settings.credentialsFile = credentialsFile.flatMap {
+            SettingsFile.isRegular($0) && !$0.hasPrefix("/dev/") && !$0.hasPrefix("/proc/") ? $0 : nil
         }
         try await settings.checkPasswordFiles()
         if let configurationPath, let password = file?.settings.password,
@@ -73,11 +90,7 @@ struct Settings: Sendable {
         let origin: String = usesFile ? serversInFile.map { "\($0): " } ?? "" : ""
         if options.redis == nil, let urls = values.redis {
             try checkList(urls, origin: usesFile ? "\(origin)\"redis\" in the configuration file" : "REDLOCK_REDIS")
-            // Credentials are ignored in the comparison, because a job inherits `REDLOCK_REDIS` without them.
-            let lists: [Set<String?>] = [urls, file.redis ?? urls].map {
-                Set($0.map { RedisURLText($0).withoutUserInformation })
-            }
-            guard lists[0] == lists[1] else {
+            guard ServerList.areSame(urls, file.redis ?? urls) else {
                 throw UsageError(
                     "REDLOCK_REDIS and the file of REDLOCK_CONFIG name different servers; unset one of them, or choose "
                         + "with --config or --redis"

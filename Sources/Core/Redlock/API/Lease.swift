@@ -200,6 +200,9 @@ public final class Lease<Fencing: LeaseFencing>: LeaseProtocol {
         held.state.withLock { $0.stopRequest?.isImmediate == false } && held.context.now < held.validUntil
     }
 
+    /// Sets whether the holder can stop its work; while it cannot, only an immediate forced release ends the lease.
+    package func setCanStop(_ canStop: Bool) { held.state.withLock { $0.canStop = canStop } }
+
     /// Cancels the minimum hold, so that a release frees the lock immediately if the work never began.
     ///
     /// See ``LockOptions/minimumHold``. Does nothing without a minimum hold, and after the release.

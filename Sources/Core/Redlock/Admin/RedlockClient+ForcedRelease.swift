@@ -19,7 +19,7 @@ extension RedlockClient {
     ///     and only a store that compares fencing tokens is safe from its writes.
     /// - Returns: whether a quorum of nodes still held the lock for one of these holders, or had foreign data.
     /// - Throws: ``RedlockError`` with `quorumUnavailable` if too few nodes respond or can vote, or with `timedOut` if
-    ///   the holder keeps renewing; `CancellationError`, which does not withdraw the request.
+    ///   the holder cannot stop and keeps the lock; `CancellationError`, which does not withdraw the request.
     public func releaseByForce(_ status: LockStatus, by requester: String? = nil, immediately: Bool = false)
         async throws -> Bool
     {
@@ -52,7 +52,15 @@ extension RedlockClient {
             let before: LockStatus = try await inspect(status.lock)
             try await storeStopRequest(request, to: holders, of: status)
             if !request.isImmediate {
-                try await waitForEnd(of: holders, since: before)
+                guard try await waitForEnd(of: holders, since: inspect(status.lock)) else {
+                    try await withdrawStopRequest(to: holders, of: status)
+                    throw RedlockError(
+                        .timedOut,
+                        resource: status.resource,
+                        "the holder of \"\(status.title)\" cannot stop its work, and keeps the lock; end its process, or "
+                            + "release the lock immediately"
+                    )
+                }
                 wasHeld = before.isHeld && before.containsOwner(anyOf: holders)
             }
         }
@@ -80,29 +88,38 @@ extension RedlockClient {
         throw RedlockError.noQuorum(status.resource, "stop the holder of", engine.context.report(problems))
     }
 
+    private func withdrawStopRequest(to owners: [OwnerToken], of status: LockStatus) async throws {
+        let engine: LockEngine = try await core.engine(for: status.lock)
+        let commands: [NodeCommand] = owners.map { .plain(["DEL", engine.context.profile.stopKey(for: $0)]) }
+        // A request that a node keeps expires by itself.
+        for node in await engine.onLoop(\.nodes.lockCapableNodes) { _ = await engine.ask(node, commands) }
+    }
+
     private func longestWait(for status: LockStatus) -> Duration {
         let ttls: [Duration] = ([status.holder] + status.sharers).compactMap { $0?.remaining }
         return ttls.reduce(core.engine.context.configuration.maximumTTL, max) + .seconds(1)
     }
 
     /// Waits until no node has a key of the owners, or until only keys without an expiry can be left.
-    private func waitForEnd(of owners: [OwnerToken], since before: LockStatus) async throws {
-        let end: ContinuousClock.Instant = core.runtime.now() + longestWait(for: before)
+    ///
+    /// - Parameter before: a status that was read after the stop request was stored.
+    /// - Returns: false if an owner keeps renewing.
+    private func waitForEnd(of owners: [OwnerToken], since before: LockStatus) async throws -> Bool {
+        let start: ContinuousClock.Instant = core.runtime.now()
         var status: LockStatus = before
-        while !status.isQuorumReachable || status.containsOwner(anyOf: owners), core.runtime.now() < end {
+        while !status.isQuorumReachable || status.containsOwner(anyOf: owners),
+            core.runtime.now() - start < longestWait(for: before)
+        {
             try await core.runtime.sleep(for: .milliseconds(50))
+            let elapsed: Duration = core.runtime.now() - start
             status = try await inspect(before.lock)
+            if status.showsRenewal(since: before, elapsed: elapsed), status.containsOwner(anyOf: owners) {
+                return false
+            }
         }
         guard status.isQuorumReachable else { throw RedlockError.noQuorum(status.resource, "release", status.reports) }
-        guard status.containsOwner(anyOf: owners),
-            ([status.holder] + status.sharers).contains(where: { $0?.remaining != nil })
-        else { return }
-        throw RedlockError(
-            .timedOut,
-            resource: status.resource,
-            "the holder of \"\(status.title)\" ignores the request to stop, and keeps renewing; end its process, or release "
-                + "the lock immediately"
-        )
+        return !status.containsOwner(anyOf: owners)
+            || !([status.holder] + status.sharers).contains { $0?.remaining != nil }
     }
 
     /// Deletes foreign data on the nodes where the status shows it; returns whether those nodes form a quorum.
@@ -134,6 +151,14 @@ extension LockStatus {
 
     fileprivate func containsOwner(anyOf owners: [OwnerToken]) -> Bool {
         (ownerTokens + sharerTokens).contains(where: owners.contains)
+    }
+
+    /// Returns whether the same holder has extended its lock, with an allowance for the differences between nodes.
+    fileprivate func showsRenewal(since earlier: LockStatus, elapsed: Duration) -> Bool {
+        guard let holder, let previous = earlier.holder, holder.label == previous.label, holder.since == previous.since,
+            let remaining = holder.remaining, let remainingBefore = previous.remaining
+        else { return false }
+        return remaining + elapsed > remainingBefore + .seconds(2)
     }
 
     /// Returns a copy of the status with which a forced release affects only the holders with the given label.

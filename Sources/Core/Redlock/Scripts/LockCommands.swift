@@ -56,6 +56,8 @@ package struct Extend: OwnerCommand {
     package var keys: LockKeys
     package var ownerToken: OwnerToken
     package var ttlMilliseconds: Int64
+    /// Whether a stop request for the owner refuses the extension.
+    package var obeysStopRequest: Bool = true
 }
 
 /// A command that restores a lock on a node that lacks it, and raises its bucket to the end of the token block.

@@ -39,13 +39,13 @@ extension LockProfile {
 }
 
 extension ScriptParameter<Extend> {
-    static let stop: Self = text("stop") { $0.stopKey ?? $0.keys[.lock] }
+    static let stop: Self = text("stop") { ($0.obeysStopRequest ? $0.stopKey : nil) ?? $0.keys[.lock] }
 }
 
 extension Lua {
     /// Lua code that exits with the text of the stop request in the key `stop`, if there is one.
     ///
-    /// The compatible profile passes the lock's key as `stop`.
+    /// The compatible profile, and a holder that cannot stop, pass the lock's key as `stop`.
     static let obeyStopRequest: String = """
         local request = redis.pcall('GET', stop)
         if type(request) == 'string' and (string.find(request, '^now ') or string.find(request, '^wait ')) then

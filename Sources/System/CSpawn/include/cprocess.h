@@ -17,6 +17,8 @@ struct cprocess {
     bool is_zombie;
     /// Whether KILL is pending, or a signal is already ending it.
     bool is_dying;
+    /// Whether it has executed no program since it was forked, as a subshell has not.
+    bool is_fork;
     /// The first 15 bytes of the program's name.
     char name[16];
 };
@@ -29,6 +31,9 @@ pid_t cprocess_parent(pid_t process);
 
 /// Whether the program that `process` runs has this name; the system keeps 15 characters of it.
 bool cprocess_is_named(pid_t process, const char *name);
+
+/// Returns 0 if this many more threads, up to 8, can run at the same time; otherwise the errno.
+int cprocess_probe_threads(int count);
 
 /// Stops glibc's allocator from creating more arenas; does nothing with another C library.
 void cprocess_limit_arenas(void);

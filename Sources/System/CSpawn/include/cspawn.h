@@ -102,4 +102,7 @@ static inline int cspawn_stop_signal(int status) { return WSTOPSIG(status); }
 /// Whether the child was continued (waitpid with WCONTINUED).
 static inline bool cspawn_continued(int status) { return WIFCONTINUED(status); }
 
+/// Opens a close-on-exec socket pair above the standard descriptors. Returns 0 or an errno.
+int cspawn_open_channel(int ends[2]);
+
 #endif

@@ -23,6 +23,9 @@ pid_t ctree_next(pid_t root, size_t *cursor, struct cprocess *descendant);
 /// Whether a descendant of `root` is, or descends from, another guardian below `root`.
 bool ctree_is_in_nested_job(pid_t root, const struct cprocess *process);
 
+/// Returns `root` or one of its descendants if the caller may not signal that process; otherwise 0. It needs no scan.
+pid_t ctree_find_unkillable(pid_t root);
+
 /// Signals a process, unless its id has been reused. Returns 0 or an errno.
 int ctree_signal(const struct cprocess *process, int signal);
 

@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import CommandSupport
+import Dashboard
 import Foundation
 import LeaderElection
 import ProcessSupervision
@@ -15,6 +16,7 @@ struct ElectCommand: ResourceCommand {
         usage: """
             redlock elect [<options>] <name> -- <command> ...
             redlock elect [<options>] <name> -c <line>
+            redlock elect [<options>] <name> --listen <address>
             redlock elect --observe <name>
             redlock elect --history <name>
             redlock elect --handover <identity> <name>
@@ -29,6 +31,13 @@ struct ElectCommand: ResourceCommand {
             stopped after two thirds of --ttl without a renewal; give all candidates the same --ttl. A higher \
             --priority does not preempt the leader.
 
+            --listen answers every HTTP request with 200 while this candidate leads, and otherwise with 503. With it, the \
+            command is optional, so redlock can run beside a service.
+
+            --check runs before each campaign, and every 2 s (2/15 of --ttl) on standbys and on the leader. If it fails or \
+            takes longer than that, the candidate does not lead, or resigns. On the leader, it gets REDLOCK_LEADING_SECONDS, \
+            so it can wait for a command that is still starting.
+
             --handover exits with 0 once the named candidate leads, and with 1 if it is not a candidate or does not \
             lead within --wait.
 
@@ -41,6 +50,7 @@ struct ElectCommand: ResourceCommand {
             EXAMPLES
               redlock elect scheduler -- ./scheduler
               redlock elect --identity web-1 --priority 10 mailer -- ./send-mail
+              redlock elect api --listen :8081 --check 'curl -fsm 1 localhost:8080/health'
               redlock elect --observe scheduler
               redlock elect --handover web-2 mailer      # before web-1 is taken down
               redlock elect --history mailer             # who led last night?
@@ -87,6 +97,19 @@ struct ElectCommand: ResourceCommand {
     )
     var priority = 0
 
+    @Option(
+        parsing: .unconditional,
+        help: ArgumentHelp("Tell probes who leads, on PORT of localhost, or on HOST:PORT.", valueName: "address"),
+        transform: ListenerConfiguration.option
+    )
+    var listen: ListenerConfiguration?
+
+    @Option(
+        parsing: .unconditional,
+        help: ArgumentHelp("A line for /bin/sh; this candidate may lead only while it succeeds.", valueName: "line")
+    )
+    var check: String?
+
     @Flag(name: .long, help: "Print each change of leader, until interrupted.")
     var observe = false
 
@@ -128,7 +151,11 @@ struct ElectCommand: ResourceCommand {
         guard wait == nil || handover != nil else { throw UsageError("--wait requires --handover") }
         let modeCount = [observe, history, handover != nil].count { $0 }
         let commandCount = [!CommandArguments.command.isEmpty, child.shellLine != nil].count { $0 }
+        guard modeCount == 0 || listen == nil && check == nil else {
+            throw UsageError("--listen and --check belong to a candidate, not to --observe, --history or --handover")
+        }
         switch (modeCount, commandCount) {
+        case (0, 0) where listen != nil: break
         case (1, 0), (0, 1): break
         case (0, 0): throw UsageError("no command; write redlock elect NAME -- COMMAND, or -c 'LINE'")
         case (0, 2): throw UsageError("-c and a command after -- are mutually exclusive")
@@ -142,21 +169,76 @@ struct ElectCommand: ResourceCommand {
         if let handover { return try handOver(to: handover) }
         if observe { return try printLeaderChanges() }
         if history { return try printHistory() }
-        try campaign()
+        let reporter: Reporter = output.reporter(resource: name)
+        let probe: LeaderProbe = LeaderProbe(check: check, reporter)
+        if CommandArguments.command.isEmpty, child.shellLine == nil { try campaignWithoutCommand(probe, reporter) }
+        try campaign(probe, reporter)
     }
 
     // MARK: Leading
 
-    private func campaign() throws {
+    private func startListening(for probe: LeaderProbe, _ reporter: Reporter) async throws {
+        guard let address = try await listen?.serveProbes(problems: { probe.problems }) else { return }
+        if reporter.verbosity == .verbose || listen?.hasAnyPort == true {
+            reporter.report(.warning("listening on \(address)"))
+        }
+    }
+
+    /// Leads for a service that runs elsewhere, and only tells the probes.
+    private func campaignWithoutCommand(_ probe: LeaderProbe, _ reporter: Reporter) throws -> Never {
+        try InterruptibleOperation.run {
+            let settings: Settings = try await Settings.resolve(
+                options: partialSettings,
+                configurationPath: connection.config
+            )
+            try await JobConnection.export(settings, environment: ProcessInfo.processInfo.environment)
+            let client: RedlockClient = try settings.makeStandardClient(for: "elect", reporter)
+            let elector: LeaderElector = try elector(client, settings, probe)
+            try await settings.runAndShutDown(client) {
+                try await startListening(for: probe, reporter)
+                async let _ = Self.reportEvents(elector.events.subscribe(), reporter)
+                do {
+                    try await elector.run { term in
+                        await probe.lead(term) { while (try? await Task.sleep(for: .seconds(3_600))) != nil {} }
+                    }
+                } catch is CancellationError {}
+            }
+            return ExitStatus.success
+        }
+    }
+
+    private static func reportEvents(_ events: AsyncStream<ElectionEvent>, _ reporter: Reporter) async {
+        for await event in events {
+            switch event {
+            case .leading(let term):
+                let lease: Lease<Fenced> = term.lease
+                reporter.report(
+                    .acquired(
+                        owner: lease.ownerLabel,
+                        fencingToken: term.number,
+                        slot: nil,
+                        waited: .zero,
+                        validity: lease.remaining
+                    )
+                )
+            case .ended(_, let reason): reporter.report(.warning("the term ended: \(reason)"))
+            case .outOfTouch(let reason): reporter.report(.warning("\(reason); retrying"))
+            default: break
+            }
+        }
+    }
+
+    private func campaign(_ probe: LeaderProbe, _ reporter: Reporter) throws {
         // Signal handling must be set up before any thread starts.
         let mailbox = try Supervisor.startWatchingSignals()
-        let reporter = output.reporter(resource: name)
         let settings = try settings()
         let client = try settings.makeStandardClient(for: "elect", reporter)
-        let elector = try elector(client, settings)
+        let elector = try elector(client, settings, probe)
+        if listen != nil { try waitForResult { try await startListening(for: probe, reporter) } }
         let session = ElectionSession(
             client: client,
             elector: elector,
+            probe: probe,
             notice: WaitingNotice(reporter),
             mailbox: mailbox
         )
@@ -183,13 +265,19 @@ struct ElectCommand: ResourceCommand {
         }
     }
 
-    private func settings() throws -> Settings {
+    private var partialSettings: PartialSettings {
         var options = connection.partialSettings.or(profile.partialSettings).or(child.partialSettings)
         options.ttl = ttl
-        return try Settings.resolveSynchronously(options: options, configurationPath: connection.config)
+        return options
     }
 
-    private func elector(_ client: RedlockClient, _ settings: Settings) throws -> LeaderElector {
+    private func settings() throws -> Settings {
+        try Settings.resolveSynchronously(options: partialSettings, configurationPath: connection.config)
+    }
+
+    private func elector(_ client: RedlockClient, _ settings: Settings, _ probe: LeaderProbe? = nil) throws
+        -> LeaderElector
+    {
         do {
             return try LeaderElector(
                 client,
@@ -197,7 +285,8 @@ struct ElectCommand: ResourceCommand {
                 identity: identity ?? LockOptions.defaultLabel,
                 metadata: metadata,
                 priority: priority,
-                configuration: ElectionConfiguration(leaseDuration: settings.values.ttl(usually: .seconds(15)))
+                configuration: ElectionConfiguration(leaseDuration: settings.values.ttl(usually: .seconds(15))),
+                isEligible: probe?.eligibility
             )
         } catch {
             throw CommandFailure(error)

@@ -13,9 +13,17 @@ final class ElectionSession: Sendable {
     /// The notice to show while waiting, or nil to wait silently.
     let notice: WaitingNotice?
     let mailbox: Mailbox<RunEvent>
+    private let probe: LeaderProbe
     private let finishedFlag = Mutex(false)
 
-    init(client: RedlockClient, elector: LeaderElector, notice: WaitingNotice?, mailbox: Mailbox<RunEvent>) {
+    init(
+        client: RedlockClient,
+        elector: LeaderElector,
+        probe: LeaderProbe,
+        notice: WaitingNotice?,
+        mailbox: Mailbox<RunEvent>
+    ) {
+        self.probe = probe
         self.client = client
         self.elector = elector
         self.notice = notice
@@ -65,13 +73,14 @@ final class ElectionSession: Sendable {
         defer { noticeTask?.cancel() }
         do {
             try await OuterLocks().withDeadlockCheck(LockRequest(names: [elector.name]), client) {
-                [elector, mailbox] acquired in
+                [elector, probe, mailbox] acquired in
                 try await elector.withLeadership { term in
                     acquired()
                     noticeTask?.cancel()
-                    let grant: Grant = Grant(term.lease, waitDuration: ContinuousClock.now - start)
+                    var grant: Grant = Grant(term.lease, waitDuration: ContinuousClock.now - start)
+                    grant.onTermination = probe.withdraw
                     hasLed.withLock { $0 = true }
-                    await grant.hold(mailbox)
+                    await probe.lead(term) { await grant.hold(mailbox) }
                 }
             }
             return (true, nil)

@@ -6,9 +6,27 @@ import PlatformLibc
 import ProcessSupervision
 
 extension JobPlan {
-    /// Creates the plan for the command on the command line.
+    /// Creates a plan with the given settings for stopping the job.
     ///
-    /// Warns if a lost lock would leave the command less time to stop than `--kill-after` requests.
+    /// Warns if a lost lock would leave the job less time to stop than `--kill-after` requests.
+    init(
+        names: [String],
+        arguments: [[UInt8]] = [],
+        _ settings: PartialSettings,
+        _ deadlines: LossDeadlines,
+        _ reporter: Reporter
+    ) {
+        self.init(
+            names: names,
+            arguments: arguments,
+            deadlines: deadlines,
+            signal: settings.signal ?? SignalName(number: SIGTERM)
+        )
+        conflictExitCode = settings.conflictExitCode ?? ExitStatus.conflict
+        if let warning = deadlines.warning(killAfter: settings.killAfter) { reporter.report(.warning(warning)) }
+    }
+
+    /// Creates the plan for the command on the command line.
     init(
         names: [String],
         _ child: ChildOptions,
@@ -21,17 +39,10 @@ extension JobPlan {
         // The trap lets the shell survive HUP if its program does. The signal is trapped instead of ignored, because
         // the program would inherit an ignored signal.
         let line: String? = child.shellLine.map { reloadsOnHangUp ? "trap '[ $? != 129 ] || exit 129' HUP; \($0)" : $0 }
-        self.init(
-            names: names,
-            arguments: CommandArguments.command(shellLine: line),
-            deadlines: deadlines,
-            signal: settings.signal ?? SignalName(number: SIGTERM),
-            maximumHold: maximumHold
-        )
+        self.init(names: names, arguments: CommandArguments.command(shellLine: line), settings, deadlines, reporter)
+        self.maximumHold = maximumHold
         self.reloadsOnHangUp = reloadsOnHangUp
-        conflictExitCode = settings.conflictExitCode ?? ExitStatus.conflict
         killsBackground = child.background.killBackground
-        if let warning = deadlines.warning(killAfter: settings.killAfter) { reporter.report(.warning(warning)) }
     }
 }
 

@@ -12,12 +12,14 @@ struct LockSession: Sendable {
     /// The notice to show while waiting, or nil to wait silently.
     let notice: WaitingNotice?
     let mailbox: Mailbox<RunEvent>
+    /// Replaces the plain ``Grant/hold(_:)``.
+    var hold: (@Sendable (any HeldLock, Grant) async -> Void)?
 
     /// Waits for the lock and holds it until the command has ended.
     ///
     /// Cancelling the task ends the wait.
     func run() async {
-        let error = await hold(client)
+        let error = await acquireAndHold(client)
         // The process exits on `finished`, so first let the release reach the slower nodes.
         await client.shutdown()
         mailbox.post(.finished(error))
@@ -32,7 +34,7 @@ struct LockSession: Sendable {
     }
 
     /// Acquires and holds the lock, and returns the error if it was not acquired or was lost.
-    private func hold(_ client: some LockClient) async -> (any Error)? {
+    private func acquireAndHold(_ client: some LockClient) async -> (any Error)? {
         let start = ContinuousClock.now
         let noticeTask = notice.map { notice in
             // The task is unstructured because it is cancelled when the wait ends, before this function returns.
@@ -49,7 +51,8 @@ struct LockSession: Sendable {
                 try await request.hold(client, options) { lease in
                     acquired()
                     noticeTask?.cancel()
-                    await Grant(lease, waitDuration: ContinuousClock.now - start).hold(mailbox)
+                    let grant: Grant = Grant(lease, waitDuration: ContinuousClock.now - start)
+                    if let hold { await hold(lease, grant) } else { await grant.hold(mailbox) }
                 }
             }
             return nil

@@ -3,6 +3,7 @@
 import ArgumentParser
 import CommandSupport
 import Foundation
+import ProcessSupervision
 import Redlock
 
 /// `redlock release`: releases a lock from `redlock acquire`, or any lock by force.
@@ -15,7 +16,8 @@ struct ReleaseCommand: ResourceCommand {
             the lock. After exit code 69, repeat it: the lock may still be held. With --json prints {"name", "released"}.
 
             --force needs no token, and asks for confirmation on a terminal. It asks the holder to stop, and waits \
-            until the holder has released the lock or its lease has expired, which takes up to one TTL. With --now, \
+            until the holder has released the lock or its lease has expired, which takes up to one TTL. It refuses if the \
+            holder cannot stop its work: `run --on-loss continue`, a job under sudo, or `acquire` without --supervise. With --now, \
             the lock is deleted at once, and the holder may overlap the next one until its next renewal. Readers, \
             minority keys and foreign data are removed too. Prints the holders that it removed; with --json as \
             "holders", a list of labels. Exits with 1 if no quorum had the lock. Not with --compatible.
@@ -87,6 +89,7 @@ struct ReleaseCommand: ResourceCommand {
     {
         let client: any LockClient = try request.makeClient(settings, reporter)
         let wasHeld: Bool = try await settings.runAndShutDown(client) {
+            guard ReleaseChannel(for: token, of: name).requestRelease() else { return false }
             guard try await client.releaseThroughOutage(request.lock, ownerToken: token) else { return false }
             await OwnerTokenInput.warnOfLostWrites(name, client, reporter)
             return true
@@ -126,8 +129,12 @@ struct ReleaseCommand: ResourceCommand {
                     .warning("asking \(labels.joined(separator: ", ")) to stop; an interruption does not withdraw that")
                 )
             }
-            if try await client.releaseByForce(status, by: requester, immediately: now) {
-                return try finish(removing: labels, failure: nil)
+            do {
+                if try await client.releaseByForce(status, by: requester, immediately: now) {
+                    return try finish(removing: labels, failure: nil)
+                }
+            } catch let error as RedlockError where error.code == .timedOut {
+                return try finish(removing: nil, failure: "\(error.message) with --now, and accept an overlap")
             }
             let hasSlots: Bool = if slot == nil { try await !client.inspectSlots(of: name).isEmpty } else { false }
             try finish(

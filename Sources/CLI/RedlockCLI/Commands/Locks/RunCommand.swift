@@ -12,52 +12,68 @@ struct RunCommand: ResourceCommand {
         commandName: "run",
         abstract: "Run a command under a lock or semaphore.",
         usage: "redlock run [<options>] <name> ... -- <command> ...\nredlock run [<options>] <name> -c <line>",
-        discussion: """
-            Waits for the lock, runs the command, renews the lock, releases it, and exits with the command's code. \
-            Several names are acquired atomically.
-
-            If renewal fails, all processes of the job get --signal and then KILL before the lease expires. `redlock \
-            release --force` stops the job in the same way. Data loss on the servers is detected at the next \
-            renewal or the release, so the command may overlap the next holder for up to one TTL. All exit with 75. \
-            If redlock is suspended (Ctrl-Z), the command is killed before the lease expires.
-
-            The command inherits the terminal, descriptors, limits and ignored signals. HUP, INT, QUIT, TERM, USR1 \
-            and USR2 are forwarded to its process group. Its background processes keep the lock until they end; \
-            daemons (setsid) do not. redlock cannot stop a command of another user: put sudo before redlock.
-
-            --min-hold keeps a short job from running twice on hosts with clock skew: redlock exits with the \
-            command, and the servers keep the lock. It is at most --max-ttl.
-
-            ENVIRONMENT
-              REDLOCK_NAME           the lock names, one per line
-              REDLOCK_OWNER          the label
-              REDLOCK_FENCING_TOKEN  increases with each grant; have your store reject
-                                     lower ones. Unset with --compatible and --shared
-              REDLOCK_SLOT           with --slots: the slot, from 0
-              REDLOCK_DEADLINE_MS    with --max-hold: its end, in Unix milliseconds
-              REDLOCK_HELD           all enclosing locks; requesting one again would
-                                     deadlock, and exits with 64
-
-            The passwords and tokens of redlock are removed from the environment.
-
-            EXAMPLES
-              redlock run nightly-report -- ./report.sh --all
-              redlock run -n deploy -- make deploy             # fail at once if held
-              redlock run -w 30s -E 99 deploy -- make deploy  # wait 30 s, else exit 99
-              redlock run --max-hold 1h --ttl 30s -k 9s backup -- ./backup   # 1 h at most
-              redlock run deploy -c 'git pull && make'         # a line for /bin/sh
-              # started by cron on several hosts: once
-              redlock run -w 5s --min-hold 30s hourly -- ./job
-              # with other readers; writers use -x
-              redlock run -s data -- ./report.sh
-              redlock run stock orders -- ./book.sh            # both or none
-              redlock run --slots 4 gpu -c 'CUDA_VISIBLE_DEVICES=$REDLOCK_SLOT ./train'
-              redlock run export -c './export --fence "$REDLOCK_FENCING_TOKEN"'
-            """
+        discussion: BriefHelp.isRequested ? briefDiscussion : discussion
     )
 
+    private static let briefDiscussion: String = """
+        Waits for the lock, runs the command, renews the lock, releases it, and exits with the command's code. If the \
+        lock is lost, all processes of the command are stopped before it expires, and redlock exits with 75.
+
+        `redlock help run` has all options, and the variables that the command gets.
+
+        EXAMPLES
+          redlock run nightly-report -- ./report.sh --all
+          redlock run -n deploy -- make deploy             # fail at once if held
+          redlock run -w 30s deploy -c 'git pull && make'  # wait 30 s at most
+        """
+
+    private static let discussion: String = """
+        Waits for the lock, runs the command, renews the lock, releases it, and exits with the command's code. \
+        Several names are acquired atomically.
+
+        If renewal fails, all processes of the job get --signal and then KILL before the lease expires. `redlock \
+        release --force` stops the job in the same way. Data loss on the servers is detected at the next \
+        renewal or the release, so the command may overlap the next holder for up to one TTL. All exit with 75. \
+        If redlock is suspended (Ctrl-Z), the command is killed before the lease expires.
+
+        The command inherits the terminal, descriptors, limits and ignored signals. HUP, INT, QUIT, TERM, USR1 \
+        and USR2 are forwarded to its process group. Its background processes keep the lock until they end; \
+        daemons (setsid) do not. redlock cannot stop a process of another user, and warns of it: put sudo \
+        before redlock.
+
+        --min-hold keeps a short job from running twice on hosts with clock skew: redlock exits with the \
+        command, and the servers keep the lock. It is at most --max-ttl.
+
+        ENVIRONMENT
+          REDLOCK_NAME           the lock names, one per line
+          REDLOCK_OWNER          the label
+          REDLOCK_FENCING_TOKEN  increases with each grant; have your store reject
+                                 lower ones. Unset with --compatible and --shared
+          REDLOCK_SLOT           with --slots: the slot, from 0
+          REDLOCK_DEADLINE_MS    with --max-hold: its end, in Unix milliseconds
+          REDLOCK_HELD           all enclosing locks; requesting one again would
+                                 deadlock, and exits with 64
+
+        The command's own redlock calls use the same servers and prefix, unless they name others. The passwords and \
+        tokens of redlock are removed from the environment; those calls read them from the same --config file.
+
+        EXAMPLES
+          redlock run nightly-report -- ./report.sh --all
+          redlock run -n deploy -- make deploy             # fail at once if held
+          redlock run -w 30s -E 99 deploy -- make deploy  # wait 30 s, else exit 99
+          redlock run --max-hold 1h --ttl 30s -k 9s backup -- ./backup   # 1 h at most
+          redlock run deploy -c 'git pull && make'         # a line for /bin/sh
+          # started by cron on several hosts: once
+          redlock run -w 5s --min-hold 30s hourly -- ./job
+          # with other readers; writers use -x
+          redlock run -s data -- ./report.sh
+          redlock run stock orders -- ./book.sh            # both or none
+          redlock run --slots 4 gpu -c 'CUDA_VISIBLE_DEVICES=$REDLOCK_SLOT ./train'
+          redlock run export -c './export --fence "$REDLOCK_FENCING_TOKEN"'
+        """
+
     @OptionGroup(title: ConnectionOptions.title) var connection: ConnectionOptions
-    @OptionGroup var profile: ProfileOptions
+    @OptionGroup(visibility: .detail) var profile: ProfileOptions
     @OptionGroup var grant: GrantOptions
     @OptionGroup var waiting: WaitingOptions
     @OptionGroup var child: ChildOptions
@@ -87,7 +103,8 @@ struct RunCommand: ResourceCommand {
         parsing: .unconditional,
         help: ArgumentHelp(
             "Keep the lock at least this long after acquiring it.",
-            valueName: "duration"
+            valueName: "duration",
+            visibility: .detail
         ),
         transform: DurationArgument.option
     )
@@ -101,7 +118,8 @@ struct RunCommand: ResourceCommand {
     @Option(
         help: ArgumentHelp(
             "What to do if the lock is lost; continue warns, lets the command finish without the lock, and exits with 75.",
-            valueName: "action"
+            valueName: "action",
+            visibility: .detail
         )
     )
     var onLoss: LossPolicy = .stop

@@ -155,7 +155,7 @@ struct ScheduleRunCommand: ParsableCommand {
         name: .long,
         parsing: .unconditional,
         help: ArgumentHelp("Serve /health and /metrics on PORT of localhost, or on HOST:PORT.", valueName: "address"),
-        transform: site
+        transform: ListenerConfiguration.option
     )
     var listen: ListenerConfiguration?
 
@@ -165,21 +165,6 @@ struct ScheduleRunCommand: ParsableCommand {
     @OptionGroup var output: OutputOptions
 
     @OptionGroup var files: CrontabFiles
-
-    private static func site(_ text: String) throws -> ListenerConfiguration {
-        let colon: String.Index? = text.lastIndex(of: ":")
-        guard let port = UInt16(text[(colon.map(text.index(after:)) ?? text.startIndex)...]) else {
-            throw ValidationError("write PORT or HOST:PORT")
-        }
-        let host: String = colon.map { text[..<$0].filter { !"[]".contains($0) } } ?? "127.0.0.1"
-        return ListenerConfiguration(
-            bind: host.isEmpty ? "0.0.0.0" : host,
-            port: Int(port),
-            hostNames: [],
-            certificateFile: nil,
-            keyFile: nil
-        )
-    }
 
     func validate() throws {
         guard (1...100_000).contains(maxConcurrent ?? 1) else {

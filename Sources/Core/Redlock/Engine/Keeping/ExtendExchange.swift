@@ -86,6 +86,7 @@ final class ExtendExchange: RoundReceiver {
 
     private func command(under ownerToken: OwnerToken) -> NodeCommand {
         var command = command
+        command.obeysStopRequest = lease?.state.withLock(\.canStop) ?? true
         command.ownerToken = ownerToken
         return .extend(command)
     }

@@ -52,6 +52,8 @@ final class HeldLease: @unchecked Sendable {
         /// The outcome of the release; nil until it is known.
         var releaseOutcome: ReleaseOutcome?
         var wasIntactAfterLoss: Bool = false
+        /// Whether the holder can stop its work; if not, it keeps renewing despite a request to stop.
+        var canStop: Bool = true
         /// The request for a forced release, if an extension has found one.
         var stopRequest: StopRequest?
         /// The nodes' results in the last failed extension.
