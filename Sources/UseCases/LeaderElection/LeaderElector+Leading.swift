@@ -55,12 +55,13 @@ extension LeaderElector {
     func campaign<Result: Sendable>(
         _ body: @escaping @Sendable (Term) async throws -> Result
     ) async throws -> Result {
+        let ownership: LeaseOwnership = LeaseOwnership()
         while true {
             try await waitUntilEligible()
             set(.following)
             eventHub.emit(.campaigning)
             if case .led(let result) = try await withAdvertisedCandidacy({ [self] in
-                try await campaignWhileEligible(body)
+                try await campaignWhileEligible { term in try await ownership.lend { try await body(term) } }
             }) {
                 return result
             }

@@ -22,13 +22,17 @@ enum TaskLeases {
     struct Entry: Sendable {
         let lease: any LeaseProtocol
         /// Whether this call came from the enclosing body's own task, rather than from a task that the body spawned.
-        let isInline: Bool
+        var isInline: Bool
+        /// The task that stands in for the body's own, if a module runs the user's code in another.
+        var delegate: BodyCanceller?
     }
 
     @TaskLocal static var all: [Entry] = []
 
     /// Whether the current task runs the innermost body itself, rather than being spawned by it.
-    static var isInInnermostBody: Bool { all.last?.lease.held.canceller?.isBodyCurrentTask == true }
+    static var isInInnermostBody: Bool {
+        all.last.flatMap { $0.delegate ?? $0.lease.held.canceller }?.isBodyCurrentTask == true
+    }
 
     /// Returns the enclosing leases of a client that are still held, with the innermost first.
     ///

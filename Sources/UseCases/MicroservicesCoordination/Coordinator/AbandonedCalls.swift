@@ -67,10 +67,13 @@ final class AbandonedCalls: Sendable {
         }
         let attempt: Attempt = Attempt(call)
         defer { if !attempt.hasEnded.isSet, !Task.isCancelled { attempts.withLock { $0.append(attempt) } } }
+        let ownership: LeaseOwnership = LeaseOwnership()
         return try await runtime.withTimeLimit(timeout) { [runtime] in
             defer { attempt.hasEnded.set() }
-            guard !callsOfStep.isEmpty, runtime.executor == nil else { return try await call.perform(under: grant) }
-            return try await withTaskExecutorPreference(DedicatedThread()) { try await call.perform(under: grant) }
+            let thread: DedicatedThread? = callsOfStep.isEmpty || runtime.executor != nil ? nil : DedicatedThread()
+            return try await withTaskExecutorPreference(thread) {
+                try await ownership.lend { try await call.perform(under: grant) }
+            }
         }
     }
 }

@@ -68,6 +68,8 @@ public final class SagaCoordinator: Service {
     private let dispatchers: [SagaDispatcher]
     let abandonedCalls: AbandonedCalls
     let isDraining = AtomicFlag()
+    /// Whether ``drain()`` was called, as opposed to a drain by a shutdown.
+    private let isDismissed: AtomicFlag = AtomicFlag()
     /// Whether a shutdown has told the calls in flight to stop.
     let isStopping: AtomicFlag = AtomicFlag()
     private let drainRequest = AsyncStream.makeStream(of: Never.self)
@@ -139,11 +141,11 @@ public final class SagaCoordinator: Service {
     ///
     /// - Throws: `RedlockError` if the client is shut down; ``SagaError`` if the coordinator has run before.
     public func run() async throws {
-        try await redlock.runService {
+        try await redlock.runService(isDismissed: isDismissed) {
             try await coordinate()
         } onShutdown: {
             self.isStopping.set()
-            self.drain()
+            self.beginDraining()
         }
     }
 
@@ -151,6 +153,11 @@ public final class SagaCoordinator: Service {
     ///
     /// The shards go to other coordinators immediately, and ``run()`` returns when the calls in flight are logged.
     public func drain() {
+        isDismissed.set()
+        beginDraining()
+    }
+
+    private func beginDraining() {
         isDraining.set()
         drainRequest.continuation.finish()
     }

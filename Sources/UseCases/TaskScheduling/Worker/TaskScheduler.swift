@@ -68,6 +68,8 @@ public final class TaskScheduler: Service {
     }
 
     private let state = Mutex(State())
+    /// Whether ``drain()`` was called, as opposed to a drain by a shutdown.
+    private let isDismissed: AtomicFlag = AtomicFlag()
 
     /// Creates a worker without tasks; call ``run()`` to start it.
     ///
@@ -133,13 +135,13 @@ public final class TaskScheduler: Service {
             throw ScheduleError(.runsAlready, "the scheduler \"\(name)\" runs already on \"\(worker)\"")
         }
         defer { state.withLock { $0.isRunning = false } }
-        try await redlock.runService {
+        try await redlock.runService(isDismissed: isDismissed) {
             let outcome: Result<Void, any Error> = await Result(awaiting: runLoops)
             if isDraining { await sendFinalHeartbeat() }
             try outcome.get()
         } onShutdown: { [self] in
             state.withLock { $0.isStopping = true }
-            drain()
+            beginDraining()
         }
     }
 
@@ -161,6 +163,11 @@ public final class TaskScheduler: Service {
 
     /// Stops starting runs, and makes ``run()`` return once those in progress finish; draining is permanent.
     public func drain() {
+        isDismissed.set()
+        beginDraining()
+    }
+
+    private func beginDraining() {
         let waiting: [Task<Void, any Error>] = state.withLock { state in
             state.isDraining = true
             return state.lockWaits.sorted { $0.key < $1.key }.map(\.value)
