@@ -26,6 +26,7 @@
 
         @Test(arguments: [
             "token=$(ACQUIRE)", "token=$(ACQUIRE 2>&1 | cat)", "(umask 077; ACQUIRE; true)", "timeout 60 ACQUIRE",
+            "sh -c 'ACQUIRE 2>&1'", "token=$(ACQUIRE; sleep 3)",
         ])
         func theLockLastsAsLongAsItsCaller(call: String) async throws {
             try await withLocalRedis(nodes: 1) { redis in
@@ -37,6 +38,22 @@
                 #expect(try await exitCode(["run", "-w", "6s", "a"] + limit + ["--", "true"], redis) == 1)
                 caller.send(SIGKILL)
                 #expect(try await exitCode(["run", "-w", "60s", "a"] + limit + ["--", "true"], redis) == 0)
+            }
+        }
+
+        @Test
+        func aSubshellThatReadsTheTokenIsTheHolder() async throws {
+            try await withLocalRedis(nodes: 1) { redis in
+                let limit = ["--max-ttl", "2s"]
+                #expect(try await exitCode(["init"] + limit, redis) == 0)
+                let line = """
+                    (token=$($REDLOCK acquire --max-ttl 2s a); $REDLOCK status a | grep -qw $BASHPID && echo named; false)
+                    echo ended; exec sleep 600
+                    """
+                let parent = try script(line, redis)
+                try await parent.waitFor("named\nended")
+                #expect(try await exitCode(["run", "-w", "30s", "a"] + limit + ["--", "true"], redis) == 0)
+                withExtendedLifetime(parent) {}
             }
         }
 

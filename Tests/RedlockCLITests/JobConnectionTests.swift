@@ -16,6 +16,7 @@ struct JobConnectionTests {
         ("--config live.json", "REDLOCK_REDIS=$LIVE/0 $REDLOCK status a", true),
         ("--config live.json", "REDLOCK_REDIS=$TEST $REDLOCK status a", false),
         ("--config live.json", "$REDLOCK status --config test.json a", false),
+        ("--config live.json", "$REDLOCK status --config $REDLOCK_CONFIG a", false),
         ("--config live.json --prefix other:", "$REDLOCK status a", true),
         ("--config live.json --prefix other:", "$REDLOCK status --prefix live: a", false),
     ])

@@ -37,7 +37,7 @@ LANGUAGES: dict[str, tuple[str, str, str, dict[str, str]]] = {
         "print(token, flush=True)",
         {
             "subprocess": "subprocess.run(['./work'])",
-            "fork": "import time; os.fork() or time.sleep(600); open('held', 'w')",
+            "fork": "import time; os.fork() or exit(); os.wait(); os.fork() or time.sleep(600); open('held', 'w')",
             "blocked": "import fcntl, signal, time; signal.signal(15, signal.SIG_IGN); judge = open('judge', 'w');"
             " fcntl.flock(judge, fcntl.LOCK_SH); open('held', 'w'); time.sleep(600)",
         },

@@ -29,26 +29,6 @@ package struct WatchedProcess: Sendable {
         return fstat(STDERR_FILENO, &own) == 0 && stat("/proc/\(id)/fd/2", &theirs) == 0
             && (own.st_dev, own.st_ino) == (theirs.st_dev, theirs.st_ino)
     }
-
-    /// Returns the processes on whose behalf this one may run, the innermost first.
-    ///
-    /// They are the subshells between this process and the program that called it, and that program. A wrapper such as
-    /// `timeout`, whose command line ends with this one, does not count.
-    ///
-    /// - Parameter arguments: the arguments of this process, without the program's name.
-    package static func callers(arguments: [[UInt8]]) -> [WatchedProcess] {
-        let tail: [UInt8] = arguments.flatMap { [0] + $0 } + [0]
-        var callers: [WatchedProcess] = []
-        var next: WatchedProcess? = WatchedProcess(id: getppid())
-        while let process = next {
-            next = WatchedProcess(id: process.entry.parent)
-            let commandLine: [UInt8] = (try? SettingsFile.contents(path: "/proc/\(process.id)/cmdline")) ?? []
-            if commandLine.suffix(tail.count).elementsEqual(tail) { continue }
-            callers.append(process)
-            if !process.entry.is_fork { break }
-        }
-        return callers
-    }
 }
 
 extension cprocess {

@@ -42,21 +42,13 @@ struct JobConnection: Codable {
 
     // MARK: The outer call
 
-    /// Sets the variables of all jobs, and replaces inherited values that name other servers.
+    /// Sets the variables of all jobs, and replaces an inherited list of other servers.
     static func export(_ settings: Settings, environment: [String: String]) async throws {
         guard !settings.endpoints.isEmpty else { return }
         var values: PartialSettings = settings.values
         values.keyPrefix = values.isCompatible == true ? nil : settings.configuration.keyPrefix
         let servers: [String] = (values.redis ?? []).compactMap { url in
             RedisURLText(url).hasPassword ? RedisURLText(url).withoutUserInformation : url
-        }
-        var inheritedFile: String? = environment["REDLOCK_CONFIG"]
-        if let path = inheritedFile, SettingsFile.isRegular(path),
-            let named = try? await ConfigurationFile.load(path: path).settings.redis,
-            !ServerList.areSame(named, servers)
-        {
-            inheritedFile = nil
-            ChildEnvironment.override("REDLOCK_CONFIG", with: nil)
         }
         if let list = environment["REDLOCK_REDIS"], !ServerList.areSame(ServerList.urls(in: list), servers) {
             ChildEnvironment.override("REDLOCK_REDIS", with: servers.joined(separator: ","))
@@ -69,7 +61,7 @@ struct JobConnection: Codable {
             flags: flagFields.compactMapValues { values[keyPath: $0] },
             quorum: values.quorum,
             file: settings.credentialsFile.map(absolute),
-            inheritedFile: inheritedFile
+            inheritedFile: environment["REDLOCK_CONFIG"]
         )
         ChildEnvironment.override(variable, with: String(decoding: try JSONEncoder().encode(connection), as: UTF8.self))
     }
@@ -91,6 +83,9 @@ struct JobConnection: Codable {
 
     /// Whether a value of `REDLOCK_CONFIG` comes from outside the job.
     func isInherited(file path: String?) -> Bool { path == inheritedFile }
+
+    /// Whether a file describes servers other than the job's.
+    func isOtherSet(in settings: PartialSettings) -> Bool { settings.redis.map { !ServerList.areSame($0, servers) } == true }
 
     /// Returns the job's settings and the file that has their secrets, or nil if the call names other servers.
     ///

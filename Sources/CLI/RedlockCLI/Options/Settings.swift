@@ -31,7 +31,7 @@ struct Settings: Sendable {
         let configurationPath: String? =
             configurationPath ?? environment["REDLOCK_CONFIG"].flatMap { $0.isEmpty ? nil : $0 }
         // Reading a file takes longer than the rest of startup, so it is skipped unless one is configured.
-        let file: ConfigurationFile? =
+        var file: ConfigurationFile? =
             if let configurationPath { try await ConfigurationFile.load(path: configurationPath) } else { nil }
         var variables: PartialSettings = PartialSettings(environment: environment)
         var credentialsFile: String? = configurationPath
@@ -41,7 +41,9 @@ struct Settings: Sendable {
             // A file that names servers describes their set completely.
             if namedFile.redis == nil, let inherited = await job.inheritance(for: options.or(namedFile).or(variables)) {
                 variables = inherited.settings.or(variables)
-                credentialsFile = inherited.file ?? credentialsFile
+                // The passwords and limits of other servers must not fill the gaps.
+                if let settings = file?.settings, job.isOtherSet(in: settings) { file = nil }
+                credentialsFile = inherited.file ?? (file == nil ? nil : credentialsFile)
             }
         }
         var settings: Settings = try resolve(

@@ -95,6 +95,10 @@ struct AcquireCommand: ResourceCommand {
             let client: any LockClient = try request.makeClient(settings, reporter)
             var options: LockOptions = request.options(settings.values, ttl: Self.ttl(settings.values))
             options.maximumHold = renewer?.maximumHold
+            // An operator who ends the holder must end the work, and not just its renewal.
+            if let caller = hold.caller.last, settings.values.label == nil {
+                options.label = LockOptions.defaultLabel.dropLast("\(getpid())".count) + "\(caller)"
+            }
             try await settings.runAndShutDown(client) { try await acquire(request, options, client, renewer, reporter) }
             return ExitStatus.success
         }

@@ -17,8 +17,8 @@ struct ReleaseCommand: ResourceCommand {
 
             --force needs no token, and asks for confirmation on a terminal. It asks the holder to stop, and waits \
             until the holder has released the lock or its lease has expired, which takes up to one TTL. It refuses if the \
-            holder cannot stop its work: `run --on-loss continue`, a job under sudo, or `acquire` without --supervise. With --now, \
-            the lock is deleted at once, and the holder may overlap the next one until its next renewal. Readers, \
+            holder cannot stop its work: `run --on-loss continue`, a job under sudo, or an `acquire` that renews \
+            without --supervise. With --now, the lock is deleted at once, and the holder may overlap the next one until its next renewal. Readers, \
             minority keys and foreign data are removed too. Prints the holders that it removed; with --json as \
             "holders", a list of labels. Exits with 1 if no quorum had the lock. Not with --compatible.
 
