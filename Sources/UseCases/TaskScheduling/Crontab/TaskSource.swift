@@ -15,7 +15,7 @@ package struct TaskSource: Hashable, Sendable, Codable {
     /// The host of an `@reboot` line.
     var host: String?
     /// A hash of the user, the command and its input, with the same length as the hash in a derived name.
-    var commandHash: Int?
+    package var commandHash: Int?
     var variablesHash: Int?
     /// Whether the line takes its time zone from the host.
     var hasLocalZone: Bool

@@ -12,7 +12,9 @@ final class CrontabFleet: @unchecked Sendable {
         let job: String
         /// The command and the variable `V`.
         let version: String
+        let commandHash: String
         let occurrence: Occurrence
+        let attempt: Int
         let previousSuccess: Date?
         let client: SimulatedClient
         var isRunning = true
@@ -34,11 +36,14 @@ final class CrontabFleet: @unchecked Sendable {
     /// The workers whose heartbeats wait before they are written.
     var stalled: Set<Int> = []
     var runSeconds: ClosedRange<Int64> = 1...25
+    /// The share of runs that outlast their period, and the share that fails.
+    var longRunsPerMille = 0
+    var failuresPerMille = 0
     private(set) var starts: [Start] = []
     private(set) var incidents: [ScheduleIncident] = []
     /// How each reported run ended.
     private(set) var endings: [RunRecord.State] = []
-    /// The names of the tasks for which a worker has reported a difference.
+    /// The differences that workers have reported.
     var differences: Set<String> = []
     var violations: [String] = []
     var overlaps: [String] = []
@@ -145,7 +150,7 @@ final class CrontabFleet: @unchecked Sendable {
         let recorder = client.run {
             for await event in events {
                 if case .ended(_, let run) = event { self.endings.append(run.state) }
-                if case .definitionDiffers(let task, _, _) = event { self.differences.insert(task) }
+                if case .definitionDiffers = event { self.differences.insert(event.description) }
             }
         }
         let task = client.run {
@@ -163,7 +168,9 @@ final class CrontabFleet: @unchecked Sendable {
         guard !client.process.isDead else { return }
         let job = String(entry.command.line.split(separator: " ")[1])
         for other in starts where other.job == job {
-            if other.occurrence.scheduledFor == run.occurrence.scheduledFor {
+            if other.occurrence.scheduledFor == run.occurrence.scheduledFor, other.attempt == run.attempt,
+                other.occurrence.origin == .schedule, run.occurrence.origin == .schedule
+            {
                 violations.append("\(job) ran twice for \(run.occurrence)")
             }
             if other.isRunning, !other.client.process.isDead {
@@ -175,13 +182,17 @@ final class CrontabFleet: @unchecked Sendable {
             Start(
                 job: job,
                 version: entry.command.line + (entry.value(of: "V") ?? ""),
+                commandHash: "\(TaskSource(entry, in: "").commandHash ?? 0)",
                 occurrence: run.occurrence,
+                attempt: run.attempt,
                 previousSuccess: run.previousSuccess,
                 client: client
             )
         )
         defer { starts[index].isRunning = false }
-        try await client.process.sleep(nanoseconds: world.number(in: runSeconds) * .second)
+        let isLong = longRunsPerMille > 0 && world.happens(perMille: longRunsPerMille)
+        try await client.process.sleep(nanoseconds: world.number(in: isLong ? 70...200 : runSeconds) * .second)
+        if failuresPerMille > 0, world.happens(perMille: failuresPerMille) { throw RunFailure("exit code 1") }
     }
 }
 

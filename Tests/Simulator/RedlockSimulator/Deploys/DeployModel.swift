@@ -12,7 +12,10 @@ final class DeployModel: @unchecked Sendable {
         case once = "no occurrence starts twice"
         case accounted = "every occurrence ran or is recorded, and an unplanned miss is an incident"
         case paused = "only an operator lifts a pause"
+        case resumed = "a job is paused only for a pause that still stands"
         case oneVersion = "one version runs, and a difference is reported"
+        case deleted = "a deleted line stops"
+        case ownWork = "a trigger or a backfill runs only the command that it was meant for"
     }
 
     /// A line of the crontab.
@@ -24,23 +27,27 @@ final class DeployModel: @unchecked Sendable {
         var isRespelled = false
         var isNamed = false
         var isEnabled = true
+        var retries = false
         /// A second line with the same command changes the derived name.
         var hasTwin = false
 
-        var command: String { "\(name) \(name) --version \(argument)" }
+        var command: String { command(with: argument) }
         var version: String { "\(command)\(variable)" }
+        var schedule: String { "\(isRespelled ? "0-59" : "*")/\(minutes)" }
 
         var summary: String {
-            "\(isEnabled ? "" : "#")\(name) \(argument) V\(variable) \(isRespelled ? "0-59" : "*")/\(minutes)"
+            "\(isEnabled ? "" : "#")\(name) \(argument) V\(variable) \(schedule)"
                 + (isNamed ? " named" : "") + (hasTwin ? " twin" : "")
         }
 
         var text: String {
             let comment = isEnabled ? "" : "#"
             return "V=\(variable)\n" + (isNamed ? "#: name=\(name)\n" : "")
-                + "\(comment)\(isRespelled ? "0-59" : "*")/\(minutes) * * * * \(command)\n"
+                + (retries ? "#: at-least-once=2,20s\n" : "") + "\(comment)\(schedule) * * * * \(command)\n"
                 + (hasTwin ? "\(comment)0 0 1 7 * \(command)\n" : "")
         }
+
+        func command(with argument: Int) -> String { "\(name) \(name) --version \(argument)" }
 
         func seconds(in range: Range<Int64>) -> [Int64] {
             isEnabled ? range.filter { $0.isMultiple(of: minutes * 60) } : []
@@ -51,6 +58,19 @@ final class DeployModel: @unchecked Sendable {
     /// The jobs that the operator has paused, and how many runs had started by then.
     private(set) var pauses: [String: Int] = [:]
     private var everPaused: Set<String> = []
+    /// The jobs that an incident has reported as paused because they may be a paused job.
+    private(set) var inheritedPauses: Set<String> = []
+    /// The names of the tasks that left the ledger while they were paused.
+    private var retiredPauses: Set<String> = []
+    private var judgedIncidents: Set<ScheduleIncident> = []
+    /// The pairs of jobs that no rule can tell apart, because the second is alone in taking the schedule of the first.
+    private var lookalikes: Set<[String]> = []
+    /// The jobs of which a lookalike has taken the task, or that have taken another's.
+    private var mistaken: Set<String> = []
+    /// The command in effect when the operator asked for a run, by the key of the request.
+    private var requests: [String: String] = [:]
+    /// The jobs whose lines must not run.
+    var deleted: Set<String> = []
     /// Of each list of seconds, at least one must be accounted for.
     private var expected: [(job: String, seconds: [Int64])] = []
     private var recorded: [String: [(seconds: ClosedRange<Int64>, reason: Omission.Reason?)]] = [:]
@@ -59,6 +79,7 @@ final class DeployModel: @unchecked Sendable {
     private var versions: [String: String] = [:]
     private var takenBack: [Range<Int64>] = []
     private var offered: Set<String> = []
+    private var known: Set<String> = []
     private var checkedStarts = 0
     private let fleet: CrontabFleet
 
@@ -68,9 +89,13 @@ final class DeployModel: @unchecked Sendable {
 
     func observe(_ record: TaskRecord, _ before: TaskRecord?) {
         for job in Set([record.name, before?.name].compactMap { $0.map(Self.job) }) { take(record, as: job) }
-        // A line that takes the schedule of an unnamed one looks like its edit, and continues its history.
         if let former = before.map({ Self.job(of: $0.name) }), former != Self.job(of: record.name) {
-            recorded[Self.job(of: record.name), default: []] += recorded[former, default: []]
+            let jobs = [former, Self.job(of: record.name)]
+            if lookalikes.contains(jobs) || !mistaken.isDisjoint(with: jobs) {
+                mistaken.formUnion(jobs)
+            } else {
+                violated(.once, "\(jobs[1]) has taken the task of \(former)")
+            }
         }
         // The occurrences of a pause are written at its end, into the history that the former names share.
         let paused = record.news.filter {
@@ -81,7 +106,49 @@ final class DeployModel: @unchecked Sendable {
 
     static func job(of task: String) -> String { String(task.prefix { $0.isLetter }) }
 
-    func violated(_ invariant: Invariant, _ text: String) { violations.append((invariant, text)) }
+    /// Records a violation; its text begins with the job.
+    func violated(_ invariant: Invariant, _ text: String) {
+        if !mistaken.contains(Self.job(of: text)) { violations.append((invariant, text)) }
+    }
+
+    /// Notes the lookalikes of a change between two files, in both directions.
+    func beginDeploy(_ old: [Job], _ new: [Job]) {
+        lookalikes = []
+        for (from, to) in [(old, new), (new, old)] {
+            let arrivals = Dictionary(grouping: Self.lines(of: to, unmatchedIn: from), by: \.schedule)
+            for (schedule, leavers) in Dictionary(grouping: Self.lines(of: from, unmatchedIn: to), by: \.schedule) {
+                for leaver in leavers {
+                    for arrival in arrivals[schedule] ?? [] where !leaver.isNamed || !arrival.isNamed {
+                        // A line whose command the ledger has had before returns to its former task instead.
+                        let areRivalsNew =
+                            leavers.count > 1
+                            || arrivals[schedule, default: []].contains { $0 != arrival && !known.contains($0.command) }
+                        if !areRivalsNew { lookalikes.insert([leaver.name, arrival.name]) }
+                    }
+                }
+            }
+        }
+        known.formUnion((old + new).filter(\.isEnabled).flatMap { job in (0...2).map { job.command(with: $0) } })
+    }
+
+    /// Returns the lines of a file whose name and command are not in another.
+    static func lines(of file: [Job], unmatchedIn other: [Job]) -> [Job] {
+        file.filter { job in
+            job.isEnabled
+                && !other.contains {
+                    $0.isEnabled && $0.name == job.name && ($0.command == job.command || $0.isNamed && job.isNamed)
+                }
+        }
+    }
+
+    func request(_ key: String, of task: TaskStatus) { requests[key] = task.source.map { "\($0.commandHash ?? 0)" } }
+
+    func checkPauses(of tasks: [TaskStatus]) {
+        for task in tasks where task.pausedSince != nil && !task.isRetired {
+            let job = Self.job(of: task.name)
+            if pauses[job] == nil, !inheritedPauses.contains(job) { violated(.resumed, "\(job) is paused") }
+        }
+    }
 
     func expect(_ job: String, atAnyOf seconds: [Int64]) {
         if !seconds.isEmpty { expected.append((job, seconds)) }
@@ -92,13 +159,13 @@ final class DeployModel: @unchecked Sendable {
 
     func setPaused(_ isPaused: Bool, _ job: String) {
         pauses[job] = isPaused ? pauses[job] ?? fleet.starts.count : nil
-        if isPaused { everPaused.insert(job) }
+        if isPaused { everPaused.insert(job) } else { inheritedPauses.remove(job) }
     }
 
     /// Takes the entries of the history, or those that an operator has seen and deleted.
     func take(_ entries: [AccountEntry], as job: String, isDeleted: Bool = false) {
         for entry in entries {
-            if case .run(let run) = entry, run.started != nil || isDeleted {
+            if case .run(let run) = entry, run.occurrence.origin == .schedule, run.started != nil || isDeleted {
                 recorded[job, default: []].append((run.occurrence.second...run.occurrence.second, nil))
             } else if case .omission(let omission) = entry {
                 recorded[job, default: []].append(
@@ -110,11 +177,20 @@ final class DeployModel: @unchecked Sendable {
 
     private func take(_ record: TaskRecord, as job: String) {
         take(record.news + record.open.map { .run($0) }, as: job)
+        if record.isRetired, pauses[job] != nil || inheritedPauses.contains(job) { retiredPauses.insert(record.name) }
         for incident in record.incidents {
-            if incident.kind == .blocked { everPaused.insert(job) }
+            if incident.kind == .blocked, judgedIncidents.insert(incident).inserted, namesAPause(incident) {
+                inheritedPauses.insert(job)
+                everPaused.insert(job)
+            }
             guard let first = incident.occurrence?.second, let last = incident.end?.second else { continue }
             misses[job, default: []].append(first...max(first, last))
         }
+    }
+
+    private func namesAPause(_ incident: ScheduleIncident) -> Bool {
+        let cause = incident.reason.prefix { $0 != "`" }
+        return (Array(pauses.keys) + inheritedPauses + retiredPauses + mistaken).contains { cause.contains($0) }
     }
 
     /// Judges the runs since the last call.
@@ -123,7 +199,12 @@ final class DeployModel: @unchecked Sendable {
     func checkStarts(offered: Set<String>?) {
         versions = versions.filter { offered?.contains($1) != false }
         for (index, start) in fleet.starts.enumerated().dropFirst(checkedStarts) {
-            if let count = pauses[start.job], index >= count {
+            if deleted.contains(start.job) { violated(.deleted, "\(start.job) ran for \(start.occurrence)") }
+            let key = start.occurrence.identifier.split(separator: "/").dropFirst().first.map(String.init)
+            if let command = key.flatMap({ requests[$0] }), command != start.commandHash, start.attempt == 1 {
+                violated(.ownWork, "\(start.version) ran for \(start.occurrence)")
+            }
+            if let count = pauses[start.job], index >= count, start.occurrence.origin != .trigger {
                 violated(.paused, "\(start.job) ran for \(start.occurrence)")
             }
             if let former = versions[start.job], former != start.version {

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Foundation
 import Redlock
 import RedlockSimulation
 import TaskScheduling
 
-/// A seeded series of deploys on three workers, with rollbacks, kills, outages, pauses, forgets and clock steps.
+/// A seeded series of deploys on three workers, with rollbacks, stale hosts, kills, outages, operators and clock steps.
 final class DeploySequence: @unchecked Sendable {
     private typealias Job = DeployModel.Job
 
@@ -48,15 +49,19 @@ final class DeploySequence: @unchecked Sendable {
                 name: $0,
                 minutes: world.pick([1, 2, 2, 3]),
                 isNamed: world.happens(perMille: 300),
-                isEnabled: $0 != "delta"
+                isEnabled: $0 != "delta",
+                retries: world.happens(perMille: 300)
             )
         }
+        fleet.failuresPerMille = 100
+        model.beginDeploy(jobs, jobs)
         for number in 0..<3 { try load(jobs, on: number) }
         wait(10)
         for _ in 0..<5 { jobs = try deploy(after: jobs) }
         for job in jobs { operate(on: job.name) { try await $0.resume($1, in: "s") } }
         for job in jobs { model.setPaused(false, job.name) }
-        wait(40)
+        fleet.failuresPerMille = 0
+        wait(90)
         model.checkAccounts()
         // Forgetting a task deletes the record of its run, too.
         for text in fleet.overlaps where !hasForgotten { model.violated(.once, text) }
@@ -103,14 +108,18 @@ final class DeploySequence: @unchecked Sendable {
     /// Rolls a new file out, or partly out and back, and returns the file that all workers have in the end.
     private func deploy(after old: [Job]) throws -> [Job] {
         let new = old.map(edited).shuffled(using: &world.random)
-        let (start, order) = (highWater + 1, (0..<3).shuffled(using: &world.random))
+        let order = (0..<3).shuffled(using: &world.random)
         let reach = world.pick([1, 2, 3, 3, 3, 3])
         let final = reach == 3 ? new : old
         let steps = order.prefix(reach).map { ($0, new) } + (reach == 3 ? [] : order.prefix(reach).map { ($0, old) })
         var firstOffer: Int64?
-        // After a backward step, this is before `start`.
-        let startByClock = fleet.second + 1
         forgotten = []
+        model.deleted = []
+        model.beginDeploy(old, new)
+        fleet.longRunsPerMille = 150
+        wait(world.pick([0, 60]))
+        // After a backward step, the clocks show a time before `start`.
+        let (start, startByClock) = (highWater + 1, fleet.second + 1)
         for (index, (number, jobs)) in steps.enumerated() {
             if world.happens(perMille: 300) { stop(number) }
             try load(jobs, on: number)
@@ -124,11 +133,16 @@ final class DeploySequence: @unchecked Sendable {
             wait(world.pick([0, 2, 10, 70]))
         }
         for number in 0..<3 where files[number] == nil { try load(final, on: number) }
+        fleet.longRunsPerMille = 0
+        // A new line waits for the runs of the lines that it may replace.
+        for index in fleet.starts.indices {
+            while fleet.starts[index].isRunning, !fleet.starts[index].client.process.isDead { wait(1) }
+        }
         wait(50)
         let settled = highWater + 1
-        for job in final where model.pauses[job.name] == nil {
-            operate(on: job.name) { try await $0.resume($1, in: "s") }
-        }
+        model.deleted = Set(final.filter { !$0.isEnabled }.map(\.name))
+        resumeInheritedPauses()
+        if reach == 3, world.happens(perMille: 300) { try returnStaleHost(order[0], old, new) }
         wait(world.number(in: 20...120))
 
         for (before, after) in zip(old.sorted { $0.name < $1.name }, new.sorted { $0.name < $1.name }) {
@@ -138,6 +152,9 @@ final class DeploySequence: @unchecked Sendable {
             guard reach == 3, let firstOffer else { continue }
             let due = after.seconds(in: firstOffer..<max(firstOffer, settled))
             if !before.isEnabled {
+                // A line continues from where a line with its schedule has left off.
+                guard !DeployModel.lines(of: old, unmatchedIn: new).contains(where: { $0.schedule == after.schedule })
+                else { continue }
                 for second in due { model.expect(after.name, atAnyOf: [second]) }
             } else if !due.isEmpty, !forgotten.contains(after.name) {
                 // Either schedule may apply during the rollout, but only a forget drops the job between them.
@@ -147,13 +164,30 @@ final class DeploySequence: @unchecked Sendable {
         return final
     }
 
+    /// Lifts the pauses that incidents have reported, and no others.
+    private func resumeInheritedPauses() {
+        fleet.operate { [fleet, model] in model.checkPauses(of: try await fleet.ledger.status(of: "s")) }
+        for job in model.inheritedPauses.sorted() where model.pauses[job] == nil {
+            if operate(on: job, { try await $0.resume($1, in: "s") }) { model.setPaused(false, job) }
+        }
+    }
+
+    /// Restarts a worker with the file that a finished deploy has replaced.
+    private func returnStaleHost(_ number: Int, _ old: [Job], _ new: [Job]) throws {
+        stop(number)
+        fleet.differences = []
+        try load(old, on: number)
+        wait(world.pick([20, 130]))
+        checkReports(new, old)
+        try load(new, on: number)
+    }
+
     private func checkReports(_ old: [Job], _ new: [Job]) {
         guard files.count == 3 else { return }
-        for job in new
-        where job.isEnabled && old.contains(where: { $0.name == job.name && $0.isEnabled && $0.version != job.version })
-        {
-            if !fleet.differences.map(DeployModel.job).contains(job.name) {
-                model.violated(.oneVersion, "no worker reports that \(job.name) differs")
+        for (before, after) in zip(old.sorted { $0.name < $1.name }, new.sorted { $0.name < $1.name })
+        where before.isEnabled != after.isEnabled || after.isEnabled && before.version != after.version {
+            if !fleet.differences.contains(where: { $0.contains(after.name) }) {
+                model.violated(.oneVersion, "\(after.name) differs, and no worker reports it")
             }
         }
     }
@@ -168,7 +202,7 @@ final class DeploySequence: @unchecked Sendable {
 
     private func disturb(_ jobs: [Job]) throws {
         let (job, number) = (world.pick(jobs).name, world.pick([0, 1, 2]))
-        switch world.number(in: 0...17) {
+        switch world.number(in: 0...20) {
         case 0, 1:
             let file = files[number]?.jobs
             stop(number)
@@ -213,6 +247,19 @@ final class DeploySequence: @unchecked Sendable {
             tell("the network loses requests and responses")
             fleet.host.failuresPerMille = 300
             outage { fleet.host.failuresPerMille = 0 }
+        case 12, 13, 14:
+            let (key, isBackfill) = ("k\(story.count)", world.happens(perMille: 400))
+            tell("\(isBackfill ? "backfill" : "trigger") \(job) as \(key)")
+            let now = UnixTime(milliseconds: fleet.second * 1_000).date
+            operate(on: job) { [model] ledger, task in
+                guard let status = try await ledger.status(of: task, in: "s") else { return }
+                model.request(key, of: status)
+                if isBackfill {
+                    try await ledger.backfill(task, in: "s", key: key, from: now - 300, through: now, pace: .seconds(40))
+                } else {
+                    try await ledger.trigger(task, in: "s", key: key)
+                }
+            }
         default: break
         }
     }
