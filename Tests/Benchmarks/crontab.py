@@ -34,7 +34,7 @@ def lines(path):
 
 def write_crontab(tasks):
     named = (f"#: name=t{number}\n{task}\n" for number, task in enumerate(tasks))
-    Path("tab").write_text("CRON_TZ=Europe/Berlin\n" + "".join(named))
+    Path("tab").write_text("REDLOCK_ON=any\nCRON_TZ=Europe/Berlin\n" + "".join(named))
 
 
 @contextlib.contextmanager

@@ -193,7 +193,10 @@ class PageTests(unittest.TestCase):
         self.browser.evaluate("document.querySelector('[name=token]').focus()")
         self.browser.type(self.token)
         self.browser.press("Enter")
-        self.browser.wait_for_text("#output", HOSTILE)
+        self.browser.wait_for_text("#runs", HOSTILE)
+        self.browser.open(address)
+        self.browser.wait_for_text("#runs", HOSTILE)
+        self.addCleanup(self.browser.evaluate, "sessionStorage.clear()")
         self.assertEqual(self.browser.evaluate("[document.images.length, window.isHacked ?? 0]"), [0, 0])
         self.screenshots("task")
 

@@ -26,7 +26,11 @@
                     throw SagaFailure.abort(reason: "\(error)")
                 }
             }
-            let saga = try SagaDefinition<Int>("pay", version: 1, stages: [.pivot("pay", pay).locking { _ in ["account"] }])
+            let saga = try SagaDefinition<Int>(
+                "pay",
+                version: 1,
+                stages: [.pivot("pay", pay).locking { _ in ["account"] }]
+            )
             let coordinator = try await SagaCoordinator(log, redlock: redlock, definitions: [saga])
             async let running: Void = coordinator.run()
             #expect(try await log.result(of: log.start(saga, key: "a", 1)).abort == nil)
@@ -51,7 +55,11 @@
             let locks = try await InMemoryLocks()
             let redlock = locks.makeClient()
             let log = try await SagaLog(locks.makeDatabase())
-            let saga = try SagaDefinition<Int>("pay", version: 1, stages: [.pivot("pay", .call("bank") { _ -> Void in })])
+            let saga = try SagaDefinition<Int>(
+                "pay",
+                version: 1,
+                stages: [.pivot("pay", .call("bank") { _ -> Void in })]
+            )
             let coordinator = try await SagaCoordinator(log, redlock: redlock, definitions: [saga])
             let group = ServiceGroup(services: [redlock], logger: Logger(label: "test"))
             async let serving: Void = group.run()

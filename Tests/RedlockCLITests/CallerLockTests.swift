@@ -47,7 +47,7 @@
                 let limit = ["--max-ttl", "2s"]
                 #expect(try await exitCode(["init"] + limit, redis) == 0)
                 let line = """
-                    (token=$($REDLOCK acquire --max-ttl 2s a); $REDLOCK status a | grep -qw $BASHPID && echo named; false)
+                    (token=$($REDLOCK acquire --max-ttl 2s a); me=$BASHPID; $REDLOCK status a | grep -qw $me && echo named; false)
                     echo ended; exec sleep 600
                     """
                 let parent = try script(line, redis)

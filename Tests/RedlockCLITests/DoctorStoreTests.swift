@@ -74,7 +74,7 @@
                 // A ledger has no keys that expire.
                 _ = try await ScheduleLedger.redis(url)
                 #expect(try await problems(of: url) == ["durability fail"])
-                _ = try await server.send("SET", "schedule-ledger/layout", "3")
+                _ = try await server.send("SET", "schedule-ledger/layout", "4")
                 #expect(try await problems(of: url) == ["durability fail", "schemas fail"])
 
                 _ = try await redis[1].send("CONFIG", "SET", "min-replicas-to-write", "1")

@@ -55,12 +55,14 @@ struct ScheduleNamingTests {
     }
 
     @Test
-    func commandsAcceptAUniquePrefix() async throws {
+    func onlyCommandsThatReadAcceptAUniquePrefix() async throws {
         try await withScheduleSite { site in
             let worker = try await site.worker(
                 ["back", "backup", "report"].map { scheduledTask($0, "echo ran \($0)") }.joined()
             )
-            let run = try await site.schedule("trigger", "rep", "--wait")
+            let refusal = try await site.schedule("trigger", "rep")
+            #expect(refusal.exitCode == 1 && refusal.errors.contains("\"report\", give its whole name"), "\(refusal)")
+            let run = try await site.schedule("trigger", "report", "--wait")
             #expect(run.exitCode == 0 && run.output.contains("\nran report\nreport "), "\(run)")
             #expect(try await site.schedule("logs", "r").output.contains("ran report"))
             #expect(try await site.schedule("runs", "r").output.contains("succeeded"))
@@ -81,8 +83,8 @@ struct ScheduleNamingTests {
             #expect(try await site.schedule("pause", "--all", "--note", "migration").output == "two is paused\n")
             let list = try await site.schedule("list").output
             #expect(list.contains("\"broken\"") && list.contains("\"migration\""), "\(list)")
-            #expect(try await site.schedule("resume", "--all").output == "one is resumed\ntwo is resumed\n")
-            #expect(try await !site.schedule("list").output.contains("paused"))
+            #expect(try await site.schedule("resume", "--all").output == "two is resumed\none keeps its own pause\n")
+            #expect(try await site.schedule("list").output.ranges(of: "paused since").count == 1)
             #expect(try await site.schedule("pause", "--all", "one").exitCode == 64)
             #expect(try await site.schedule("resume").exitCode == 64)
             #expect(try await site.schedule("pause", "--all", "--name", "other").exitCode == 1)

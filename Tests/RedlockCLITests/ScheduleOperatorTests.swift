@@ -131,7 +131,7 @@ struct ScheduleOperatorTests {
             try await database.write { transaction in
                 let count = try transaction.run(
                     """
-                    UPDATE schedule_tasks SET record = replace(record, '"version":2', '"version":9') WHERE task = 'newer'
+                    UPDATE schedule_tasks SET record = replace(record, '"version":3', '"version":9') WHERE task = 'newer'
                     """
                 )
                 try #require(count == 1)

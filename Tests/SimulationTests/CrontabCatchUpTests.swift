@@ -101,6 +101,8 @@ struct CrontabCatchUpTests {
     }
 
     /// The line is due at second 180, in a rollout that reschedules or restores it; both workers have had its removal.
+    ///
+    /// Only a maintenance window can pause a line that is removed.
     @Test(arguments: [(100, 120, 1), (170, 190, 0), (190, 200, 0)], [nil, "2", "3"])
     func aNewScheduleAppliesFromTheEndOfAPause(pause: (Int64, Int64, Int), removed: String?) throws {
         let fleet = CrontabFleet(seed: 1)
@@ -115,10 +117,14 @@ struct CrontabCatchUpTests {
         try fleet.load(new, on: 0)
         func wait(until second: Int64) { fleet.wait(second - fleet.second % 3_600) }
         wait(until: pause.0)
-        try fleet.ask { try await $0.pause(name, in: "s") }
+        try fleet.ask {
+            if removed == nil { try await $0.pause(name, in: "s") } else { try await $0.pauseAll(in: "s") }
+        }
         if removed == nil { try fleet.ask { try await $0.trigger(name, in: "s", key: "k") } }
         wait(until: pause.1)
-        try fleet.ask { try await $0.resume(name, in: "s") }
+        try fleet.ask {
+            if removed == nil { try await $0.resume(name, in: "s") } else { try await $0.resumeAll(in: "s") }
+        }
         wait(until: 240)
         try fleet.load(new, on: 1)
         fleet.wait(60)

@@ -33,6 +33,7 @@ struct CrontabEditTests {
         ("#: name=a\n@hourly tool x", "#: name=b\n@daily tool x", []),
         ("@hourly tool x\n@daily tool y", "@hourly tool x\n@daily tool z", [2]),
         ("@hourly tool x", "@weekly other z", []),
+        ("@daily tool x\n@hourly other y", "@hourly tool x\n@weekly tool x", []),
         ("@hourly $A --keep 7", "@hourly $A --keep 14", []),
         ("@hourly /v1/backup x", "\n@hourly /v2/backup y", []),
     ])
@@ -87,16 +88,55 @@ struct CrontabEditTests {
     }
 
     @Test
-    func aPausedLineThatAnotherJobReplacedReturnsPaused() throws {
+    func aRollbackDoesNotPauseAResumedJob() throws {
         let fleet = CrontabFleet(seed: 1)
         defer { fleet.end() }
-        let name = try fleet.deploy(["* * * * * tool x"])[0]
+        let name = try fleet.deploy(["2 * * * * tool x"])[0]
         try fleet.ask { try await $0.pause(name, in: "s") }
-        let other = try fleet.deploy(["* * * * * other y"])[0]
-        try fleet.ask { try await $0.resume(other, in: "s") }
-        _ = try fleet.deploy(["* * * * * other y\n* * * * * tool x"])
+        let edited = try fleet.deploy(["2 * * * * tool x -a"])[0]
+        try fleet.ask { try await $0.resume(edited, in: "s") }
+        _ = try fleet.deploy(["2 * * * * tool x"])
         fleet.wait(70)
-        #expect(Set(fleet.starts.map(\.job)) == ["y"] && fleet.incidents.map(\.kind) == [.blocked, .blocked])
+        #expect(fleet.starts.count == 1 && fleet.incidents.map(\.subject) == [edited])
+    }
+
+    /// The worker is down at minute 1, and returns with a new release folder in both lines.
+    @Test
+    func linesWithoutAUniqueMatchStartFromTheFormerCursorAndSeed() throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        func file(_ release: Int) -> String { ["x", "y"].map { "1 * * * * /v\(release)/tool \($0)\n" }.joined() }
+        _ = try fleet.deploy([file(1)])
+        let former = try fleet.ask { try await $0.status(of: "s").map(\.identifier) }
+        fleet.stop(0)
+        fleet.wait(60)
+        _ = try fleet.deploy([file(2)])
+        let seeds = try fleet.ask { try await $0.tasks(of: "s").records.values.filter { !$0.isRetired }.map(\.seed) }
+        #expect(fleet.starts.map(\.job).sorted() == ["x", "y"] && seeds.allSatisfy { $0.map(former.contains) == true })
+    }
+
+    @Test(arguments: [true, false])
+    func aStaleHostRunsADeletedLineOnlyUntilItsRemovalIsInEffect(isRemovalInEffect: Bool) throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        let (new, old) = ("@daily tool y\n", "@daily tool y\n#: name=charge\n* * * * * tool x\n")
+        for number in isRemovalInEffect ? [0, 1] : [1, 0] {
+            try fleet.load(number == 0 ? new : old, on: number)
+            fleet.wait(10)
+        }
+        fleet.wait(920)
+        #expect(fleet.starts.isEmpty == isRemovalInEffect && fleet.incidents.map(\.kind) == [.blocked])
+        #expect(fleet.differences.contains { $0.contains(isRemovalInEffect ? "adds charge" : "removes charge") })
+    }
+
+    @Test
+    func aRemovedLineAcceptsNoTrigger() throws {
+        let fleet = CrontabFleet(seed: 1)
+        defer { fleet.end() }
+        let name = try fleet.deploy(["@yearly tool x", ""])[0]
+        #expect(throws: ScheduleError.self) { try fleet.ask { try await $0.trigger(name, in: "s", key: "k") } }
+        _ = try fleet.deploy(["@yearly tool x"])
+        #expect(fleet.starts.isEmpty)
     }
 
     @Test

@@ -61,15 +61,16 @@ struct ScheduleIncidentTests {
     }
 
     @Test
-    func theNamedTaskOfAHostThatIsDownIsNotRetired() throws {
+    func theTaggedTaskOfAHostThatIsDownIsNotRetired() throws {
         defer { fleet.end() }
-        try run("#: name=a\n@daily tool a\n", for: 1, on: 0..<1)
-        try run("#: name=b\n" + line, for: 10, on: 1..<2)
+        fleet.tags = [1: ["b"]]
+        let file = "#: name=a\n@daily tool a\n#: name=b on=b\n" + line
+        try run(file, for: 11, on: 0..<2)
         fleet.stop(1)
         fleet.wait(130)
-        #expect(kinds == [.missed])
-        try run("#: name=b\n" + line, for: 10, on: 1..<2)
-        #expect(kinds == [.missed] && fleet.starts.count == 1)
+        #expect(kinds == [.blocked, .missed])
+        try run(file, for: 10, on: 1..<2)
+        #expect(kinds == [.blocked, .missed] && fleet.starts.count == 1)
     }
 
     @Test
@@ -102,12 +103,13 @@ struct ScheduleIncidentTests {
         #expect(fleet.starts.count == 1)
     }
 
-    @Test
-    func aLineCommentedOutDuringALedgerOutageAndRestoredAfterItIsNotCaughtUp() throws {
+    @Test(arguments: [false, true])
+    func aLineCommentedOutDuringALedgerOutageIsNotCaughtUp(isRestoredDuringOutage: Bool) throws {
         defer { fleet.end() }
         try run(line, for: 30)
         fleet.host.process.pause(.process)
         try run("#" + line, for: 50)
+        if isRestoredDuringOutage { try run(line, for: 1) }
         fleet.host.process.resume()
         fleet.wait(5)
         try run(line, for: 60)

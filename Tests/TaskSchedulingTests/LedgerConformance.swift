@@ -184,7 +184,7 @@ struct LedgerConformance: Sendable {
         for (number, name) in names.enumerated() {
             records[name] = try await change(TaskKey(scheduler: scheduler, task: name), in: ledger) { record, reading in
                 record.open = [Self.run("read", minute: number, state: .running)]
-                record.pause = TaskRecord.Pause(since: reading.now, note: "it's\n\"paused\" 🔒")
+                record.ownPause = TaskRecord.Pause(since: reading.now, note: "it's\n\"paused\" 🔒")
                 record.tokens = [0: FencingToken(rawValue: 1 << 53), 7: FencingToken(rawValue: Int64(number))]
                 return record
             }

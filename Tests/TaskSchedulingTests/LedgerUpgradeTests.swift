@@ -38,7 +38,7 @@
         }
 
         private func upgrade(_ texts: [String: String]) throws -> [String: TaskRecord] {
-            try LedgerUpgrade(LedgerTasks(now: .second(100), version1Records: texts), [], TimetableCache()).records
+            try LedgerUpgrade(LedgerTasks(now: .second(100), outdatedRecords: texts), [], TimetableCache()).records
         }
 
         @Test func aRenameChainCollapsesIntoItsLastTask() throws {
@@ -61,6 +61,24 @@
             #expect(
                 active.map(\.name) == ["b"] && active.map(\.formerNames) == [["a"]] && active[0].pause?.note == "audit"
             )
+        }
+
+        @Test(arguments: [false, true]) func aReplacedLineStaysPausedOnlyWithItsTask(isPaused: Bool) throws {
+            var record = TaskRecord(
+                TaskDefinition(.manual),
+                revision: nil,
+                at: .second(0),
+                by: try Timetable(.manual, task: "a")
+            )
+            (record.version, record.name) = (2, "b")
+            if isPaused { record.pause(note: "audit", at: .second(1)) }
+            let departure = #"{"name":"a","cursor":0,"pause":{"note":"audit","since":1},"version":1}"#
+            let records = try upgrade(["a": #"{"departures":[\#(departure)],"# + record.ledgerText.dropFirst()])
+            #expect(records.mapValues(\.name) == (isPaused ? ["a": "b", "a#2": "a"] : ["a": "b"]))
+            #expect(
+                records.values.allSatisfy { $0.version == TaskRecord.currentVersion && ($0.pause != nil) == isPaused }
+            )
+            #expect(records["a#2"]?.isRetired != false)
         }
 
         @Test func anEndedPauseIsApplied() throws {
@@ -90,13 +108,13 @@
         private func checkHistory(in storage: any LedgerStorage, write: (String, String) async throws -> Void)
             async throws
         {
-            let timetable = try Timetable(.never, task: "")
+            let timetable = try Timetable(.manual, task: "")
             for (name, text) in try Self.chain {
                 try await storage.decide(about: TaskKey(scheduler: "s", task: name), lookingUp: nil) { record, _ in
                     var run = RunRecord(Occurrence("trigger/\(name)", .trigger, .second(1)), due: .second(1))
                     (run.state, run.endTime) = (.failed, .second(1))
                     let time = Occurrence("time of \(name)", .schedule, .second(1))
-                    record = TaskRecord(TaskDefinition(.never), revision: nil, at: .second(0), by: timetable)
+                    record = TaskRecord(TaskDefinition(.manual), revision: nil, at: .second(0), by: timetable)
                     record?.news = [.run(run), .omission(Omission(first: time, last: time, count: 1, reason: .missed))]
                 }
                 try await write(name, text)

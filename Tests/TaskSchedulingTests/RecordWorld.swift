@@ -443,7 +443,7 @@ extension Occurrence {
     fileprivate var number: Int {
         switch origin {
         case .schedule: Int(time.second)
-        case .trigger: 1_000
+        case .trigger, .predecessor: 1_000
         case .backfill: 2_000 + Int(time.second)
         }
     }

@@ -229,7 +229,7 @@ struct RedisLedgerTests {
             try await server.start()
             for isToBePaused in [true, false, true] {
                 _ = try await Self.untilAnswered(by: ledger) { record in
-                    record?.pause = isToBePaused ? TaskRecord.Pause(since: Self.start) : nil
+                    record?.ownPause = isToBePaused ? TaskRecord.Pause(since: Self.start) : nil
                 }
                 try await eventually("the listener hears of it") { isPaused.value == isToBePaused }
             }
@@ -280,7 +280,7 @@ struct RedisLedgerTests {
     func aNewerLayoutIsRefused() async throws {
         try await Self.withServer { server in
             _ = try await RedisLedger(server.url)
-            try await server.send("SET", RedisLedgerKeys.layout, "3")
+            try await server.send("SET", RedisLedgerKeys.layout, "4")
             let error = await #expect(throws: StorageError.self) { try await RedisLedger(server.url) }
             #expect(error?.code == .newerSchema)
         }

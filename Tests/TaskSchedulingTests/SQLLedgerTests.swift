@@ -201,9 +201,9 @@
                     try #require(count == 1, "no record has \(text)")
                 }
                 // What newer code adds and older code need not know.
-                try await replace(#""version":2"#, by: #""version":2,"weather":{"isNice":true}"#)
+                try await replace(#""version":3"#, by: #""version":3,"weather":{"isNice":true}"#)
                 #expect(try await ledger.tasks(of: "s", .all).records["t"]?.open.count == 1)
-                try await replace(#""version":2"#, by: #""version":3"#)
+                try await replace(#""version":3"#, by: #""version":4"#)
                 let error = await #expect(throws: ScheduleError.self) {
                     try await Self.claim("b", token: 2, in: ledger)
                 }

@@ -48,6 +48,7 @@
             }
             router.get("page.css") { _, _ in Response(Page.style, type: "text/css") }
             router.get("page.js") { _, _ in Response(Page.script, type: "text/javascript") }
+            router.get("task.js") { _, _ in Response(TaskPage.script, type: "text/javascript") }
             router.get("events") { request, _ in
                 events(for: viewer(of: request), isSingle: request.uri.queryParameters.has("once"))
             }

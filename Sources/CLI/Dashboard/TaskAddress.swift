@@ -5,7 +5,7 @@ import Foundation
 import TaskScheduling
 
 /// Identifies a scheduled task in links and forms.
-struct TaskAddress: Sendable {
+struct TaskAddress: Hashable, Sendable {
     let name: String
     let scheduler: String
     let store: String

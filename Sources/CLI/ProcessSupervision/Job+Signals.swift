@@ -114,6 +114,18 @@ extension Job {
         return confirmedProcesses(in: scope)?.isEmpty == false
     }
 
+    /// Whether every process that is left in the session ignores SIGHUP, or descends from such a process.
+    var hasOnlyNohupProcesses: Bool {
+        func check() -> Bool {
+            let members: [cprocess] = processes(in: .session) ?? []
+            let identifiers: Set<pid_t> = Set(members.map(\.id))
+            return !members.isEmpty
+                && members.allSatisfy { $0.ignored_signals & 1 << (SIGHUP - 1) != 0 || identifiers.contains($0.parent) }
+        }
+        // The cached scan misses new processes.
+        return check() && ctree_scan(CTREE_ALL_SESSIONS) && check()
+    }
+
     /// Whether the command's group contains a zombie whose parent has left the group, and may never reap it.
     private var hasLingeringZombie: Bool {
         descendants()?.contains { member, branch in

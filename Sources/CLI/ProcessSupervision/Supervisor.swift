@@ -170,6 +170,10 @@ package final class Supervisor {
         if job.consumeGuardianDeath() { send(.guardianDied(ownsOrphans: job.ownsOrphans)) }
         if let scope = supervision.awaitedScope, !job.hasProcesses(in: scope) {
             send(.jobEnded(lastKill: job.lastKill))
+        } else if case .awaitingBackgroundProcesses = supervision.phase, supervision.plan.sparesNohup,
+            job.hasOnlyNohupProcesses
+        {
+            send(.jobEnded(lastKill: job.lastKill))
         }
     }
 

@@ -33,7 +33,8 @@ extension WatchedProcess {
             var file: stat = stat()
             var link: stat = stat()
             // The mode of the link is that in which the descriptor was opened.
-            return stat("\(folder)/\(descriptor)", &file) == 0 && (file.st_dev, file.st_ino) == (output.st_dev, output.st_ino)
+            return stat("\(folder)/\(descriptor)", &file) == 0
+                && (file.st_dev, file.st_ino) == (output.st_dev, output.st_ino)
                 && lstat("\(folder)/\(descriptor)", &link) == 0 && link.st_mode & S_IWUSR == 0
         }
     }
@@ -41,11 +42,14 @@ extension WatchedProcess {
     /// Returns whether it ends with this call, as `timeout` does, or the `sh -c` of make and of `system()`.
     private func isWrapper(of arguments: [[UInt8]]) -> Bool {
         let commandLine: [UInt8] = (try? SettingsFile.contents(path: "/proc/\(id)/cmdline")) ?? []
-        let words: [[UInt8]] = commandLine.split(separator: 0, omittingEmptySubsequences: false).dropLast().map(Array.init)
+        let words: [[UInt8]] = commandLine.split(separator: 0, omittingEmptySubsequences: false).dropLast().map(
+            Array.init
+        )
         if words.suffix(arguments.count).elementsEqual(arguments) { return true }
         let texts: [String] = words.map { String(decoding: $0, as: UTF8.self) }
         guard texts.count >= 3, texts[0].hasSuffix("sh"), texts[texts.count - 2].hasSuffix("c"),
-            let subcommand = arguments.first, let call = texts[texts.count - 1].firstRange(of: String(decoding: subcommand, as: UTF8.self))
+            let subcommand = arguments.first,
+            let call = texts[texts.count - 1].firstRange(of: String(decoding: subcommand, as: UTF8.self))
         else { return false }
         let rest: Substring = texts[texts.count - 1][call.upperBound...].replacing(">&", with: ">")
         return !rest.contains { ";&|\n".contains($0) }

@@ -61,8 +61,13 @@ public struct Run: FencedGrant {
     /// The zero-based concurrency slot of this run, or `nil` if the task runs one occurrence at a time.
     public let slot: Int?
 
+    /// The number of unsuccessful attempts between the last success and this attempt.
+    package let earlierFailureCount: Int
+
     let cancellation: RunCancellation
     let lease: Lease<Fenced>
+    /// The lease of the task's ordinary lock, if it has one.
+    var ordinaryLease: Lease<Fenced>?
     let completion: RunCompletion
 
     /// The fencing token of this attempt.
@@ -77,7 +82,12 @@ public struct Run: FencedGrant {
     public var cancellationReason: CancellationReason? { cancellation.reason }
 
     /// The instant until which no other worker can run the task; each lock renewal extends it.
-    public var endOfValidity: ContinuousClock.Instant? { lease.validUntil }
+    public var endOfValidity: ContinuousClock.Instant? {
+        min(lease.validUntil, ordinaryLease?.validUntil ?? lease.validUntil)
+    }
+
+    /// The name of the ordinary lock that the run holds.
+    package var ordinaryLock: String? { ordinaryLease?.resource }
 
     /// Checks that the lock remains valid for at least the given duration.
     ///
@@ -87,6 +97,7 @@ public struct Run: FencedGrant {
     /// - Throws: `RedlockError` with `leaseEnds`.
     public func requireValid(for duration: Duration = .zero) throws(RedlockError) {
         try lease.requireValid(for: duration)
+        try ordinaryLease?.requireValid(for: duration)
     }
 
     /// Records the run's success in a transaction of the ledger's database, atomically with the run's effects.

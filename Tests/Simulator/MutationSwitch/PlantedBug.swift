@@ -185,6 +185,14 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case pauseNotPassedOn
     /// A worker starts a task whose command is not the one in effect.
     case otherCommandStarts
+    /// Lines that share a schedule are paired although the match is not unique.
+    case linesPairedByPosition
+    /// A worker adds a line that the other workers lack.
+    case staleHostDeploys
+    /// Triggers and backfills wait for another command, or for the return of their line.
+    case requestsOutliveCommand
+    /// A line that returns to a former command is paused, although no pause stands.
+    case formerPauseReturns
 
     // MARK: Sessions
 

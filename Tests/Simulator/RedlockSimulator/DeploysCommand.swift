@@ -12,7 +12,8 @@ struct DeploysCommand: ParsableCommand {
 
     static let mutants: [(bug: PlantedBug, invariant: DeployModel.Invariant)] = [
         (.replacedLinesIgnored, .once), (.firstOfferNotStored, .accounted), (.deployMissUnreported, .accounted),
-        (.pauseNotPassedOn, .paused), (.otherCommandStarts, .oneVersion),
+        (.pauseNotPassedOn, .paused), (.otherCommandStarts, .oneVersion), (.linesPairedByPosition, .once),
+        (.staleHostDeploys, .deleted), (.requestsOutliveCommand, .ownWork), (.formerPauseReturns, .resumed),
     ]
 
     @Option(help: "The first seed.")

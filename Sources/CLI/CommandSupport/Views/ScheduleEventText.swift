@@ -75,13 +75,26 @@ package struct ScheduleEventText {
 
     /// Returns the event for a worker that is ready to start tasks for the first time.
     ///
-    /// - Parameter next: the next task that is due and its time, or nil if unknown.
-    package static func firstReady(worker: String, taskCount: Int, next: (task: String, time: Date)?)
+    /// - Parameters:
+    ///   - waitingCount: the number of its tasks that are not in effect yet.
+    ///   - next: the next task that is due and its time, or nil if unknown.
+    package static func firstReady(
+        worker: String,
+        taskCount: Int,
+        waitingCount: Int = 0,
+        next: (task: String, time: Date)?
+    )
         -> ScheduleEventText
     {
         let time = next.map { "; next is \($0.task), \(ClockText.brief(of: $0.time, seenAt: Date()))" } ?? ""
         let count = taskCount == 1 ? "1 task" : "\(taskCount) tasks"
-        return ScheduleEventText(.normal, "ready", "\(worker) is ready for \(count)\(time)")
+        let state: String =
+            switch waitingCount {
+            case 0: "is ready for \(count)"
+            case taskCount: "has \(count), and starts none until its files are in effect"
+            default: "is ready for \(taskCount - waitingCount) of its \(count), and the others are not in effect yet"
+            }
+        return ScheduleEventText(.normal, "ready", "\(worker) \(state)\(time)")
     }
 
     /// Returns the event for the first shutdown signal that arrives while commands are running.

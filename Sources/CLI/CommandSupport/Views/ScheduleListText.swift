@@ -45,17 +45,30 @@ package struct ScheduleListText: View {
         return [rows[0]]
             + zip(tasks, rows.dropFirst()).flatMap { task, row in
                 [coloured(row, task)] + remarks(on: task).map { Reporter.sanitized(indentation + $0) }
-            } + [""] + ScheduleWorkersText(workers: workers, style: style, time: time).lines + unadmittedTaskLines
+            } + [""] + ScheduleWorkersText(workers: workers, style: style, time: time).lines + homeLines
+            + differenceLines
     }
 
-    /// Lines that list the tasks that workers define but the ledger has not admitted yet.
-    private var unadmittedTaskLines: [String] {
+    /// The home of each crontab, if there is a choice of workers.
+    private var homeLines: [String] {
+        guard workers.count(where: \.isAlive) > 1 else { return [] }
+        let homes: [String] = tasks.compactMap { task in
+            guard let home = task.home, let file = task.source?.file else { return nil }
+            return Reporter.sanitized("\(file) runs on \(home)")
+        }
+        return Set(homes).sorted()
+    }
+
+    /// The lines that each worker adds or removes, while that is not in effect.
+    private var differenceLines: [String] {
         let admitted: Set<String> = Set(tasks.filter { !$0.isRetired }.map(\.name))
-        return workers.filter { $0.isAlive && !$0.isDraining }.compactMap { worker in
-            let names: [String] = worker.tasks.filter { !admitted.contains($0) }
-            guard !names.isEmpty else { return nil }
-            let shown: String = names.prefix(4).joined(separator: ", ") + (names.count > 4 ? ", …" : "")
-            return Reporter.sanitized("not in effect yet, on \(worker.name): \(shown)")
+        return workers.filter { $0.isAlive && !$0.isDraining }.flatMap { worker in
+            let added: [String] = worker.tasks.filter { !admitted.contains($0) }
+            let removed: [String] = tasks.filter { $0.isRemoved(on: worker) }.map(\.name)
+            return [("", added), ("the removal of ", removed)].filter { !$1.isEmpty }.map { change, names in
+                let shown: String = names.prefix(4).joined(separator: ", ") + (names.count > 4 ? ", …" : "")
+                return Reporter.sanitized("not in effect yet, on \(worker.name): \(change)\(shown)")
+            }
         }
     }
 
@@ -83,7 +96,10 @@ package struct ScheduleListText: View {
             remarks.append(source.text)
         }
         if showsSchedules {
-            remarks.append("\(task.schedule)" + (task.revision.map { ", revision \($0)" } ?? ""))
+            remarks.append(
+                (task.predecessor.map { "after \($0)" } ?? "\(task.schedule)")
+                    + (task.revision.map { ", revision \($0)" } ?? "")
+            )
         }
         for run in task.running {
             let age = run.started.map { " for \(Duration(from: $0, to: time).readable)" } ?? ""
@@ -111,7 +127,8 @@ package struct ScheduleListText: View {
         if task.isRetired { remarks.append("no longer in the crontab") }
         if let since = task.pausedSince {
             let note = task.pauseNote.map { ": \"\($0)\"" } ?? ""
-            remarks.append("paused since \(ClockText.brief(of: since, seenAt: time))\(note)")
+            let scope: String = task.hasOwnPause ? "" : " with the whole scheduler"
+            remarks.append("paused\(scope) since \(ClockText.brief(of: since, seenAt: time))\(note)")
         }
         if task.failuresInARow > 1 {
             let success = task.previousSuccess.map {
@@ -183,8 +200,9 @@ package struct ScheduleListText: View {
 }
 
 extension TaskStatus {
-    /// A warning to append to a confirmation if the task is no longer in any crontab; otherwise empty.
-    package var retiredTaskWarning: String {
-        isRetired ? "; it is not in any crontab, and will not run until its line is restored" : ""
+    /// The reason why a task that was resumed still does not run, to append to the confirmation; otherwise empty.
+    package var resumptionWarning: String {
+        if isRetired { return "; it is not in any crontab, and will not run until its line is restored" }
+        return isSchedulerPaused ? "; the whole scheduler is paused until `redlock schedule resume --all`" : ""
     }
 }

@@ -109,8 +109,8 @@ package struct CrontabSet: Sendable {
     /// Returns the command whose `MAILTO` receives an incident that concerns none of this worker's tasks.
     ///
     /// If the incident's file has no such command, this falls back to a command that runs as the worker's user.
-    func mailCommand(of incident: ScheduleIncident) -> ScheduledCommand? {
-        mailCommandsByFile[incident.subject]
+    func mailCommand(about subject: String) -> ScheduledCommand? {
+        mailCommandsByFile[subject]
             ?? commands.first { $0.hasRecipients && [nil, UserAccount.current?.name].contains($0.entry.user) }
     }
 

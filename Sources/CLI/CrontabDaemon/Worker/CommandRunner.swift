@@ -5,6 +5,7 @@ import FencedStorage
 import Foundation
 import ProcessSupervision
 import Redlock
+import Synchronization
 import TaskScheduling
 
 /// The body of every crontab task: runs the command, stores its output, and reports its end.
@@ -13,6 +14,7 @@ final class CommandRunner: Sendable {
     private let ledger: OpenLedger
     private let notifier: RunNotifier
     private let hasWarned: AtomicFlag = AtomicFlag()
+    private let started: Mutex<Set<[String]>> = Mutex([])
 
     init(_ options: WorkerOptions, _ ledger: OpenLedger, _ notifier: RunNotifier) {
         self.options = options
@@ -31,7 +33,13 @@ final class CommandRunner: Sendable {
         }
     }
 
+    /// Returns whether the command of an attempt that has ended was started here, and has therefore been reported.
+    func consumeStart(of run: RunRecord, task: String) -> Bool {
+        started.withLock { $0.remove([task, run.occurrence.identifier, "\(run.attempt)"]) != nil }
+    }
+
     private func perform(_ command: ScheduledCommand, _ run: Run, nameWidth: Int) async throws {
+        started.withLock { _ = $0.insert([run.task, run.occurrence.identifier, "\(run.attempt)"]) }
         let output: CommandOutput = CommandOutput(
             prefix: options.prefixesLines ? command.name.padded(to: nameWidth) + " | " : nil,
             keeping: command.hasRecipients ? RunNotification.maximumOutputBytes : RunOutput.maximumByteCount,
@@ -45,6 +53,11 @@ final class CommandRunner: Sendable {
         // The separate task shields the final save from cancellation.
         await Task { await save(output, of: run, hasSucceeded: (try? result.get()) != nil) }.value
         let (text, isTruncated): (String, Bool) = output.tail()
+        let hasRecovered: Bool =
+            (try? result.get()) != nil && run.earlierFailureCount >= command.entry.options.alertThreshold ?? .max
+        let recovery: (String, String)? =
+            hasRecovered
+            ? (RunNotification.recovery, "it succeeded after \(run.earlierFailureCount) failures in a row") : nil
         notifier.send(
             RunNotification(
                 task: command.name,
@@ -52,9 +65,10 @@ final class CommandRunner: Sendable {
                 occurrence: run.occurrence,
                 attempt: run.attempt,
                 worker: options.worker,
-                failure: Self.failure(of: run, result).map { ($0.rawValue, $1) },
+                failure: Self.failure(of: run, result).map { ($0.rawValue, $1) } ?? recovery,
                 output: (isTruncated ? "[earlier output omitted]\n" : "") + text
-            )
+            ),
+            afterFailures: run.earlierFailureCount
         )
         try result.get()
     }

@@ -9,20 +9,23 @@ import TaskScheduling
 struct RunNotification: Sendable {
     static let maximumOutputBytes: Int = 262_144
 
+    /// The outcome that ends an earlier alert.
+    static let recovery: String = "recovered"
+
     static var sendmailPath: String? {
         let folders: [Substring] =
             (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":") + ["/usr/sbin"]
         return folders.map { "\($0)/sendmail" }.first { access($0, X_OK) == 0 }
     }
 
-    /// The task name; for an incident, it can also be a file or a time zone.
+    /// The task name; for an incident, it can also be a file, a time zone or a worker.
     let task: String
     /// The command whose `MAILTO` applies.
     let command: ScheduledCommand?
     let occurrence: Occurrence?
     let attempt: Int?
     let worker: String
-    /// The failure, or `nil` after a success or a requested cancellation.
+    /// The failure or the recovery from one, or `nil` after any other success or a requested cancellation.
     let failure: (outcome: String, reason: String)?
     let output: String
 

@@ -16,11 +16,13 @@ package struct RunNotifier: Sendable {
     private static let concurrency: Int = 4
 
     let hook: String?
+    private let heartbeat: String?
     let mailbox: Mailbox<CommandFleet.Event>
     let reporter: Reporter
 
-    package init(hook: String?, mailbox: Mailbox<CommandFleet.Event>, reporter: Reporter) {
+    package init(hook: String?, heartbeat: String?, mailbox: Mailbox<CommandFleet.Event>, reporter: Reporter) {
         self.hook = hook
+        self.heartbeat = heartbeat
         self.mailbox = mailbox
         self.reporter = reporter
     }
@@ -52,6 +54,23 @@ package struct RunNotifier: Sendable {
                     try await execute(["/bin/sh", "-c", hook], environment, as: nil, input: notification.output)
                 }
             )
+        }
+    }
+
+    func sendHeartbeat() {
+        guard let heartbeat else { return }
+        enqueue(
+            Delivery(name: "--heartbeat") {
+                try await execute(["/bin/sh", "-c", heartbeat], ChildEnvironment.inherited, as: nil, input: "")
+            }
+        )
+    }
+
+    /// Sends the report of an attempt, unless its task's `alert-after` option withholds it.
+    func send(_ notification: RunNotification, afterFailures count: Int) {
+        guard let threshold = notification.command?.entry.options.alertThreshold else { return send(notification) }
+        if [nil, RunNotification.recovery].contains(notification.failure?.outcome) || count + 1 == threshold {
+            send(notification)
         }
     }
 

@@ -15,6 +15,7 @@ package final class ScheduleSession: Sendable {
         var scheduler: TaskScheduler?
         var isDraining = false
         var crontabs: CrontabSet?
+        var readiness: ReadinessWatch = ReadinessWatch()
         /// The commands by task name, including those that a reload has removed, whose runs can still hang or be lost.
         var commands: [String: ScheduledCommand] = [:]
     }
@@ -106,11 +107,12 @@ package final class ScheduleSession: Sendable {
             async let _: Void = report(incidents)
             async let _: Void = reportPauses(paused)
             async let _: Void = reportLosses(lockEvents)
-            await report(events, ledger)
+            await report(events, ledger, runner)
         }
         async let _: Void = followReloads(scheduler, runner)
         async let _: Void = watchFiles(from: fingerprint)
-        async let _: Void = triggerRebootTasks(ledger)
+        async let _: Void = BootTasks(scheduler: scheduler).trigger(for: loads.stream)
+        async let _: Void = watchReadiness()
         async let _: Void = options.site == nil ? () : monitor.watchQuorum(of: client)
         let result: Result<Void, any Error> = await Result(awaiting: {
             try await ledger.url.withErrorContext { try await scheduler.run() }
@@ -181,7 +183,7 @@ package final class ScheduleSession: Sendable {
             notifier.send(
                 RunNotification(
                     task: incident.subject,
-                    command: state.commands[incident.subject] ?? state.crontabs?.mailCommand(of: incident),
+                    command: state.commands[incident.subject] ?? state.crontabs?.mailCommand(about: incident.subject),
                     occurrence: incident.occurrence,
                     attempt: nil,
                     worker: options.worker,
@@ -213,66 +215,92 @@ package final class ScheduleSession: Sendable {
         }
     }
 
-    /// Triggers the `@reboot` tasks at startup or, for a file that was rejected then, when it first loads.
-    private func triggerRebootTasks(_ ledger: OpenLedger) async throws {
-        var pending: Set<String>?
-        for await crontabs in loads.stream {
-            let due: [ScheduledCommand] = crontabs.commands.filter {
-                $0.entry.timing.kind == .reboot && pending?.contains($0.source.file) != false
+    private func watchReadiness() async throws {
+        while true {
+            try await Task.sleep(for: .milliseconds(500))
+            for report in state.withLock({ $0.isDraining ? [] : $0.readiness.reports(at: .now) }) {
+                switch report {
+                case .heartbeat: notifier.sendHeartbeat()
+                case .standingAside(let reason): notifyOfWorker("standingAside", "no task starts here: \(reason)")
+                case .recovered(let time):
+                    notifyOfWorker(RunNotification.recovery, "tasks start here again, after \(time.readable)")
+                }
             }
-            let rejected: Set<String> = Set(crontabs.rejected.map { CrontabPath.absolute($0.path) })
-            pending = rejected.intersection(pending ?? rejected)
-            try await triggerOnce(due.map(\.name), ledger)
         }
     }
 
-    private func triggerOnce(_ names: [String], _ ledger: OpenLedger) async throws {
-        var retry: Retry = Retry(.system)
-        for name in names {
-            // The trigger fails until the scheduler has registered the task. Outages are reported by the scheduler.
-            while (try? await ledger.withLedger {
-                try await $0.triggerOnce(name, in: $1, key: "boot-\(HostIdentity.bootID)")
-            })
-                == nil
-            { try await retry.backOff() }
-        }
+    private func notifyOfWorker(_ outcome: String, _ reason: String) {
+        notifier.send(
+            RunNotification(
+                task: options.worker,
+                command: state.withLock { $0.crontabs }?.mailCommand(about: options.worker),
+                occurrence: nil,
+                attempt: nil,
+                worker: options.worker,
+                failure: (outcome, reason),
+                output: ""
+            )
+        )
     }
 
-    private func report(_ events: AsyncStream<ScheduleEvent>, _ ledger: OpenLedger) async {
-        var hasBegun = false
+    private func report(_ events: AsyncStream<ScheduleEvent>, _ ledger: OpenLedger, _ runner: CommandRunner) async {
+        var hasBegun: Bool = false
         for await event in events {
             monitor.record(event)
-            if case .ended(let task, let run) = event, run.state == .lost {
-                let output: RunOutput? = try? await ledger.withLedger { try await $0.outputs(of: task, in: $1) }.last {
-                    $0.occurrence == run.occurrence.identifier && $0.attempt == run.attempt
+            state.withLock { $0.readiness.record(event, at: .now) }
+            if case .ended(let task, let run) = event {
+                // A run can also fail before its command starts, while it waits for its lock.
+                let isReported: Bool = runner.consumeStart(of: run, task: task)
+                if run.state == .lost || run.state == .failed && !isReported {
+                    await notify(of: run, task: task, ledger)
                 }
-                notifier.send(
-                    RunNotification(
-                        task: task,
-                        command: state.withLock { $0.commands[task] },
-                        occurrence: run.occurrence,
-                        attempt: run.attempt,
-                        worker: run.worker ?? "",
-                        failure: (run.state.rawValue, run.detail ?? ""),
-                        output: output?.text ?? ""
-                    )
-                )
             }
-            if case .ready = event, !hasBegun {
-                hasBegun = true
-                // If the ledger does not respond, the start is reported without the next run time.
-                let known = (try? await ledger.tasks()) ?? []
-                let times = known.compactMap { task in task.next.map { (task: task.name, time: $0) } }
-                reporter.report(
-                    .firstReady(
-                        worker: options.worker,
-                        taskCount: state.withLock { $0.crontabs?.commands.count ?? 0 },
-                        next: times.min { $0.time < $1.time }
-                    )
-                )
+            if case .ready = event, !exchange(&hasBegun, with: true) {
+                await reportStart(ledger)
             } else {
                 reporter.report(ScheduleEventText(event))
             }
         }
+    }
+
+    private func notify(of run: RunRecord, task: String, _ ledger: OpenLedger) async {
+        let command: ScheduledCommand? = state.withLock { $0.commands[task] }
+        let output: RunOutput? = try? await ledger.withLedger { try await $0.outputs(of: task, in: $1) }.last {
+            $0.occurrence == run.occurrence.identifier && $0.attempt == run.attempt
+        }
+        let notification: RunNotification = RunNotification(
+            task: task,
+            command: command,
+            occurrence: run.occurrence,
+            attempt: run.attempt,
+            worker: run.worker ?? "",
+            failure: (run.state.rawValue, run.detail ?? ""),
+            output: output?.text ?? ""
+        )
+        guard command?.entry.options.alertThreshold != nil, let status = try? await ledger.status(of: task) else {
+            return notifier.send(notification)
+        }
+        notifier.send(notification, afterFailures: status.failuresInARow - 1)
+    }
+
+    private func reportStart(_ ledger: OpenLedger) async {
+        let commands: [ScheduledCommand] = state.withLock { $0.crontabs?.commands ?? [] }
+        // If the ledger does not respond, the start is reported without the next run time.
+        let known: [TaskStatus]? = try? await ledger.tasks().filter { !$0.isRetired }
+        let versions: Set<[String?]> = Set((known ?? []).map { [$0.name, $0.source?.digest] })
+        let own: Set<String> = Set(
+            commands.filter { known == nil || versions.contains([$0.name, $0.source.digest]) }.map(\.name)
+        )
+        let times: [(task: String, time: Date)] = (known ?? []).filter { own.contains($0.name) }.compactMap { task in
+            task.next.map { (task.name, $0) }
+        }
+        reporter.report(
+            .firstReady(
+                worker: options.worker,
+                taskCount: commands.count,
+                waitingCount: commands.count - own.count,
+                next: times.min { $0.time < $1.time }
+            )
+        )
     }
 }

@@ -110,7 +110,11 @@ package final class ScheduledCommand: Sendable {
             signal: signal,
             maximumHold: entry.options.timeLimit
         )
-        plan.environment = Self.environment(environment, with: Self.variables(of: run))
+        var variables: [String: String] = Self.variables(of: run)
+        // A nested `redlock run` would otherwise wait for the job's own lock.
+        variables[ChildEnvironment.heldVariable] = run.ordinaryLock
+        plan.environment = Self.environment(environment, with: variables)
+        plan.sparesNohup = true
         plan.childConfiguration = .cronJob(of: user, in: workingDirectory)
         return plan
     }

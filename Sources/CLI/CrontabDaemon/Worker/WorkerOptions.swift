@@ -15,6 +15,7 @@ package struct WorkerOptions: Sendable {
     package let killAfter: Duration
     let files: CrontabFiles
     let worker: String
+    let tags: [String]
     let runHistoryRetention: Duration?
     let maximumConcurrentRuns: Int
     let prefixesLines: Bool
@@ -31,6 +32,7 @@ package struct WorkerOptions: Sendable {
         killAfter: Duration,
         files: CrontabFiles,
         worker: String,
+        tags: [String],
         runHistoryRetention: Duration?,
         maximumConcurrentRuns: Int,
         prefixesLines: Bool,
@@ -46,6 +48,7 @@ package struct WorkerOptions: Sendable {
         self.killAfter = killAfter
         self.files = files
         self.worker = worker
+        self.tags = tags
         self.runHistoryRetention = runHistoryRetention
         self.maximumConcurrentRuns = maximumConcurrentRuns
         self.prefixesLines = prefixesLines
@@ -64,6 +67,7 @@ package struct WorkerOptions: Sendable {
         configuration.lockTTL = lockTTL
         configuration.cancellationMargin = deadlines().signalMargin
         configuration.hasFlexibleMargin = true
+        configuration.tags = Set(tags)
         configuration.maximumConcurrentRuns = maximumConcurrentRuns
         if let retention = runHistoryRetention { configuration.accountLife = retention }
         return configuration

@@ -50,8 +50,8 @@ extension Action {
             try await kind == .pause
                 ? ledger.pause(name, in: task.scheduler, note: note) : ledger.resume(name, in: task.scheduler)
             let status: TaskStatus = try await task.find(in: sources).status
-            return "\(status.name) is \(status.pausedSince == nil ? "not paused" : "paused")"
-                + status.retiredTaskWarning
+            return "\(status.name) is \(status.hasOwnPause ? "paused" : "not paused")"
+                + (kind == .resume ? status.resumptionWarning : "")
         case .trigger:
             let (ledger, status): (ScheduleLedger, TaskStatus) = try await task.find(in: sources)
             let answer: TriggerAnswer = try await ledger.trigger(
@@ -66,7 +66,7 @@ extension Action {
                 answer: answer
             )
             guard text.occurrence != nil else { throw Self.conflict(text.line) }
-            return text.line + status.retiredTaskWarning
+            return text.line
         case .cancel:
             let (ledger, status): (ScheduleLedger, TaskStatus) = try await task.find(in: sources)
             guard !consent.expectedState.isEmpty,

@@ -103,7 +103,8 @@ struct Page {
         let severities = Set(reading?.alerts.map(\.severity) ?? [])
         let worst = isStalled(part) ? .failure : [Alert.Severity.failure, .warning].first(where: severities.contains)
         let headline: String = isStalled(part) ? "stalled: no quorum" : reading?.headline ?? "loading"
-        let tone = worst.map(Tone.init) ?? (reading?.items.isEmpty == false ? .good : .neutral)
+        let isReduced: Bool = reading?.items.contains(where: \.panel.isReduced) == true
+        let tone = worst.map(Tone.init) ?? (isReduced ? .doubtful : reading?.items.isEmpty == false ? .good : .neutral)
         return .html(
             """
             <li><a class="\(tone.rawValue)" href="#\(part.rawValue)"><b class="state \(tone.rawValue)">\(part.title)</b> \
@@ -114,10 +115,13 @@ struct Page {
 
     private var alerts: Markup {
         let lines = snapshot.alerts.map { part, trouble in
-            Markup.html(
+            let link: Markup =
+                trouble.task.map { .html("<a href=\"task?\($0.fields.query)\">Runs</a>") }
+                ?? .html("<a href=\"#\(part.rawValue)\">\(part.title)</a>")
+            return Markup.html(
                 """
                 <li>\(Markup.state(trouble.severity.rawValue, Tone(trouble.severity)))<span>\(Markup.prose(trouble.text)) \
-                <a href="#\(part.rawValue)">\(part.title)</a></span></li>
+                \(link)</span></li>
                 """
             )
         }

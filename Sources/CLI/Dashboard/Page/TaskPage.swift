@@ -45,14 +45,17 @@ struct TaskPage {
         let body: Markup = .html(
             """
             <header><h1>\(task.name)</h1><p><small>\(address.scheduler), \(address.store)</small></p>
-            <a href="task?\(address.fields.query)">Reload</a><a href="./#schedules">Dashboard</a></header>
+            <a id="reload" href="task?\(address.fields.query)">Reload</a><a href="./#schedules">Dashboard</a></header>
             <main><section id="task" aria-label="State">\(state)</section>
-            <section id="output" aria-labelledby="output-title"><h2 id="output-title">Output</h2>\(output)</section>
-            <section id="runs" aria-labelledby="runs-title"><h2 id="runs-title">Runs</h2>\(runs)</section></main>
+            <section id="runs" aria-labelledby="runs-title"><h2 id="runs-title">Runs</h2>\(outputAccess)\(runs)</section></main>
             <footer>Read at \(clock(list.time)) · times are \(ClockText.zone(at: list.time))</footer>
             """
         )
-        return Page.document(title: "\(task.name) · redlock", body)
+        return Page.document(
+            title: "\(task.name) · redlock",
+            head: .html("<script src=\"task.js\" defer></script>"),
+            body
+        )
     }
 
     private func clock(_ time: Date) -> String { ClockText.text(of: time, seenAt: list.time) }
@@ -76,7 +79,8 @@ struct TaskPage {
             case .run(let run):
                 let text: ScheduleRunText = ScheduleRunText(run)
                 return [
-                    .noWrap(clock(run.occurrence.scheduledFor)), .state(text.outcome, Tone(text.colour)),
+                    .noWrap(clock(run.occurrence.scheduledFor)),
+                    .html("\(Markup.state(text.outcome, Tone(text.colour)))\(output(of: run))"),
                     .noWrap(text.lateness), .noWrap(text.duration), Markup(run.worker ?? ""),
                 ]
             case .omission(let omission):
@@ -87,30 +91,56 @@ struct TaskPage {
         }
     }
 
-    private var output: Markup {
+    /// Returns the stored output of a run, which is expanded for the newest.
+    private func output(of run: RunRecord) -> Markup? {
+        guard
+            let index = outputs.firstIndex(where: {
+                $0.occurrence == run.occurrence.identifier && $0.attempt == run.attempt
+            })
+        else { return nil }
+        let title: String = outputs[index].isTruncated ? "Output (truncated)" : "Output"
+        return .html(
+            """
+            <details\(index == 0 ? " open" : "")><summary>\(title)</summary>\
+            <pre>\(outputs[index].textLines.joined(separator: "\n"))</pre></details>
+            """
+        )
+    }
+
+    private var outputAccess: Markup? {
         switch access {
         case .readOnly:
-            return .note(
-                "Output can hold secrets, so it needs `--allow-actions`. `redlock schedule logs` shows it too."
-            )
+            .note("Output can hold secrets, so it needs `--allow-actions`. `redlock schedule logs` shows it too.")
         case .actions:
-            return .html(
+            .html(
                 """
                 <form class="unlock" method="post" action="task">\(Markup.hiddenInputs(address.fields))\
                 \(Markup.tokenInput)<button>Show output</button></form>
                 """
             )
-        case .output:
-            guard !outputs.isEmpty else { return .note("No output is stored.") }
-            let blocks: [Markup] = outputs.enumerated().map { index, output in
-                .html(
-                    """
-                    <details\(index == 0 ? " open" : "")><summary>\(output.title)</summary>\
-                    <pre>\(output.textLines.joined(separator: "\n"))</pre></details>
-                    """
-                )
-            }
-            return .html("\(blocks)")
+        case .output: outputs.isEmpty ? .note("No output is stored.") : nil
         }
     }
+
+    /// The script that keeps an accepted token for the browser tab, so that a reload still shows the output.
+    ///
+    /// Unlike a cookie, session storage is not sent to other ports of the same host.
+    static let script: String = """
+        "use strict";
+        const form = document.querySelector(".unlock");
+        if (form) {
+          form.onsubmit = () => sessionStorage.setItem("offered", form.elements.token.value);
+          // The token is stored again once the server has accepted it, so a wrong one is tried only once.
+          const token = sessionStorage.getItem("token");
+          sessionStorage.removeItem("token");
+          if (token) {
+            form.elements.token.value = token;
+            form.requestSubmit();
+          }
+        } else if (!location.search) {
+          sessionStorage.setItem("token", sessionStorage.getItem("offered") ?? "");
+          history.replaceState(null, "", document.getElementById("reload").href);
+        }
+
+        """
 }

@@ -10,6 +10,8 @@ protocol Panel: Sendable {
     /// A status summary of a few words.
     var headline: String { get }
     var alerts: [Alert] { get }
+    /// Whether some of its subject is out of use for now, which needs no alert.
+    var isReduced: Bool { get }
     /// Whether all of the panel's data could be read.
     var isComplete: Bool { get }
     /// One sentence for each role that a process has, such as leader; the journal records when roles begin and end.
@@ -22,6 +24,7 @@ protocol Panel: Sendable {
 extension Panel {
     var name: String? { nil }
     var alerts: [Alert] { [] }
+    var isReduced: Bool { false }
     var isComplete: Bool { true }
     var roles: Set<String> { [] }
 }
@@ -48,6 +51,8 @@ struct Alert: Hashable, Sendable {
     var outage: Service?
     /// The service whose outage would explain this alert; during such an outage, this alert is suppressed.
     var cause: Service?
+    /// The task whose page explains the alert.
+    var task: TaskAddress?
 
     func isExplained(by outages: Set<Service>) -> Bool { cause.map(outages.contains) ?? false }
 }

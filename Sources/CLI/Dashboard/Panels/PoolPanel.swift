@@ -21,9 +21,14 @@ struct PoolPanel: Panel {
     var name: String? { pool.pool }
 
     var headline: String {
+        let unclean: String = isReduced ? ", \(uncleanCount) unclean" : ""
         let waiting = pool.waiting.isEmpty ? "" : ", \(pool.waiting.count) waiting"
-        return "\(pool.units.count { $0.unit.state == .free }) of \(pool.units.count) free\(waiting)"
+        return "\(pool.units.count { $0.unit.state == .free }) of \(pool.units.count) free\(unclean)\(waiting)"
     }
+
+    var isReduced: Bool { uncleanCount > 0 }
+
+    private var uncleanCount: Int { pool.units.count { $0.unit.state.name == "unclean" } }
 
     private var blockedClaims: [PoolClaim] { pool.waiting.filter(\.needsOperator) }
 

@@ -67,14 +67,21 @@ struct SchedulePanel: Panel {
 
     var alerts: [Alert] {
         var alerts: [Alert] = []
-        func add(_ severity: Alert.Severity, _ subject: String, _ text: String?, cause: Alert.Service? = nil) {
+        func add(
+            _ severity: Alert.Severity,
+            _ subject: String,
+            _ text: String?,
+            cause: Alert.Service? = nil,
+            task: String? = nil
+        ) {
             guard let text else { return }
             alerts.append(
                 Alert(
                     severity: severity,
                     subject: subject,
                     text: "Scheduler \"\(list.scheduler)\": \(text)",
-                    cause: cause
+                    cause: cause,
+                    task: task.map { TaskAddress(name: $0, scheduler: list.scheduler, store: store) }
                 )
             )
         }
@@ -85,23 +92,35 @@ struct SchedulePanel: Panel {
         for (task, problem) in problems.sorted(by: { $0.key < $1.key }) {
             add(.failure, "record \(task)", "\(problem)")
         }
+        let names: Set<String> = Set(list.tasks.map(\.name))
         var subjects: Set<String> = []
         for incident in openIncidents.reversed() {
             let subject: String = "\(incident.kind) \(incident.subject)"
             if subjects.insert(subject).inserted {
-                add(incident.kind == .timeZone ? .warning : .failure, subject, ScheduleIncidentText(incident).sentence)
+                add(
+                    incident.kind == .timeZone ? .warning : .failure,
+                    subject,
+                    ScheduleIncidentText(incident).sentence,
+                    task: names.contains(incident.subject) ? incident.subject : nil
+                )
             }
         }
         for task in list.tasks where !task.isRetired {
             if task.failuresInARow > 0 {
-                add(.warning, "failure \(task.name)", task.last.map(ScheduleRunText.init)?.sentence(about: task.name))
+                add(
+                    .warning,
+                    "failure \(task.name)",
+                    task.last.map(ScheduleRunText.init)?.sentence(about: task.name),
+                    task: task.name
+                )
             }
             if task.running.isEmpty {
                 add(
                     .warning,
                     "delay \(task.name)",
                     list.remarkOnDelay(of: task).map { "\(task.name): \($0)" },
-                    cause: .locks
+                    cause: .locks,
+                    task: task.name
                 )
             }
         }

@@ -10,6 +10,8 @@ package struct JobPlan: Sendable {
     var arguments: [[UInt8]]
     /// The running process that takes the place of a command, if any.
     package var supervisedProcess: WatchedProcess?
+    /// Whether background processes under `nohup` outlive the job, like daemons.
+    package var sparesNohup: Bool = false
     package var deadlines: LossDeadlines
     package var signal: SignalName
     package var maximumHold: Duration?

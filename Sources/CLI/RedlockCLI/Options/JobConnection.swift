@@ -85,7 +85,9 @@ struct JobConnection: Codable {
     func isInherited(file path: String?) -> Bool { path == inheritedFile }
 
     /// Whether a file describes servers other than the job's.
-    func isOtherSet(in settings: PartialSettings) -> Bool { settings.redis.map { !ServerList.areSame($0, servers) } == true }
+    func isOtherSet(in settings: PartialSettings) -> Bool {
+        settings.redis.map { !ServerList.areSame($0, servers) } == true
+    }
 
     /// Returns the job's settings and the file that has their secrets, or nil if the call names other servers.
     ///

@@ -21,6 +21,8 @@ package struct Crontab: Sendable {
         /// Whether the line has cronie's `-n` option.
         package let mailsOnlyFailures: Bool
         let environment: CrontabEnvironment
+        /// Whether another line has the same summary, so that this one's also shows its first arguments.
+        var hasAmbiguousSummary: Bool = false
 
         package var expression: String { timing.expression }
     }
@@ -112,8 +114,16 @@ extension Crontab.Entry {
             catchUp: options.catchUp,
             timeLimit: options.timeLimit,
             jitter: options.jitter,
+            lock: options.lock,
+            on: placement,
+            after: options.predecessor,
             body
         )
+    }
+
+    /// The line's `on` option, or else the file's; an `@reboot` line always runs on its own host.
+    var placement: String? {
+        timing.kind == .reboot ? nil : options.placement ?? value(of: "REDLOCK_ON").flatMap { $0.isEmpty ? nil : $0 }
     }
 
     /// Returns the value of a variable that the file sets for this task.
@@ -127,7 +137,7 @@ extension Crontab.Entry {
         switch timing.kind {
         case .cron: .cron(expression, dialect: dialect, timeZone: timeZone)
         case .every(let interval): .every(interval)
-        case .reboot, .never: .never
+        case .reboot, .manual, .never: .manual
         }
     }
 }

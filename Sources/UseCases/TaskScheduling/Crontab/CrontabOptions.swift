@@ -15,6 +15,11 @@ package struct CrontabOptions: Sendable {
     private(set) var catchUp = CatchUp.latest(within: .seconds(3_600))
     package private(set) var timeLimit: Duration?
     private(set) var jitter = Duration.zero
+    private(set) var lock: String?
+    private(set) var placement: String?
+    package private(set) var predecessor: String?
+    /// The number of failures in a row that causes the only alert, or nil for an alert after each failure.
+    package private(set) var alertThreshold: Int?
 
     /// The options that have been set, tracked to reject duplicates.
     private var keys: Set<Substring> = []
@@ -39,9 +44,18 @@ package struct CrontabOptions: Sendable {
         case "catch-up": catchUp = try Self.catchUp(text)
         case "time-limit": timeLimit = try DurationArgument.parse(text)
         case "jitter": jitter = try DurationArgument.parse(text)
+        case "lock": lock = text
+        case "on": placement = text
+        case "after": predecessor = text
+        case "alert-after":
+            alertThreshold = Int(text).flatMap { $0 > 0 ? $0 : nil }
+            guard alertThreshold != nil else {
+                throw UsageError("alert-after cannot be \(text): write a number of failures from 1 on, such as 3")
+            }
         default:
             throw UsageError(
-                "there is no option \(key): write name, tz, catch-up, at-least-once, while-running, time-limit, jitter or revision"
+                "there is no option \(key): write name, tz, catch-up, at-least-once, while-running, time-limit, jitter, "
+                    + "lock, on, after, alert-after or revision"
             )
         }
     }

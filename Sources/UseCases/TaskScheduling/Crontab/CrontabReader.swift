@@ -59,6 +59,26 @@ struct CrontabReader {
                 report(error.message, at: error.place, in: task.line)
             }
         }
+        if problems.isEmpty, earlier.isEmpty { checkPredecessors() }
+    }
+
+    /// Reports an `after` option that names no task of this file, or closes a cycle.
+    private mutating func checkPredecessors() {
+        let named: [String: Crontab.Entry] = Dictionary(entries.map { ($0.name, $0) }) { $1 }
+        func report(_ message: String, about entry: Crontab.Entry?) {
+            guard let entry, !hasReachedErrorLimit else { return }
+            problems.append(Crontab.Problem(line: entry.line, column: 1, message: message))
+        }
+        for entry in entries {
+            guard let name = entry.options.predecessor else { continue }
+            if named[name] == nil || named[name]?.timing.kind == .reboot || entry.timing.kind != .manual {
+                let remedy: String = "it needs @manual, and a line of this file with name=\(name), other than @reboot"
+                report("the task cannot run after \(name): \(remedy)", about: entry)
+            }
+        }
+        if let cycle = TaskCycle(predecessors: named.compactMapValues(\.options.predecessor)) {
+            report(cycle.message, about: named[cycle.names[0]])
+        }
     }
 
     private var hasReachedErrorLimit: Bool { problems.count >= Crontab.Problems.limit }
@@ -231,6 +251,9 @@ struct CrontabReader {
         let content: Substring = line.text.drop(while: \.isBlank)
         var rest: Substring = task.rest
         let user: String? = try takeUser(from: &rest, in: line)
+        guard task.timing.kind != .reboot || options.placement == nil else {
+            throw .init(place: content, message: "an @reboot line runs on every host: remove on=")
+        }
         let mailsOnlyFailures: Bool = rest.firstWord == "-n"
         if mailsOnlyFailures { rest = rest.dropFirst(2).drop(while: \.isBlank) }
         guard let first = rest.first else {

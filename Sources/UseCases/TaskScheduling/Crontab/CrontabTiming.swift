@@ -8,6 +8,7 @@ package struct CrontabTiming: Sendable {
         case cron
         case every(Duration)
         case reboot
+        case manual
         /// A date that does not exist, which people use to disable a line.
         case never
     }
@@ -23,6 +24,9 @@ package struct CrontabTiming: Sendable {
         case nil: throw .init(place: rest, message: "the schedule is missing")
         case "@reboot":
             kind = .reboot
+            count = 1
+        case "@manual":
+            kind = .manual
             count = 1
         case "@every":
             guard words.count > 1, let interval = Self.interval(words[1]) else {

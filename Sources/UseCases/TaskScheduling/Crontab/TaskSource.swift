@@ -24,7 +24,9 @@ package struct TaskSource: Hashable, Sendable, Codable {
     /// The file's name without its directory, which may change with each deploy.
     var fileName: Substring? { file.split(separator: "/").last }
     /// A digest of the line's command and variables.
-    var digest: String { [commandHash, variablesHash].map { String($0 ?? 0, radix: 36) }.joined(separator: " ") }
+    package var digest: String {
+        [commandHash, variablesHash].map { String($0 ?? 0, radix: 36) }.joined(separator: " ")
+    }
 }
 
 extension TaskSource {
@@ -33,7 +35,7 @@ extension TaskSource {
         self.init(
             file: file,
             line: entry.line,
-            command: entry.command.summary,
+            command: entry.command.summary(showingFirstArguments: entry.hasAmbiguousSummary),
             user: entry.user,
             host: entry.timing.kind == .reboot ? entry.name.split(separator: "@").last.map(String.init) : nil,
             commandHash: StableHash(entry.command.identity(as: entry.user), "").number(below: 1 << 32),

@@ -11,22 +11,33 @@ struct Deployer {
     /// The time after which a definition that has not taken effect is reported as an incident.
     private static let blockedIncidentDelay: Duration = .seconds(900)
 
+    /// The properties of a live worker on which a reconciliation depends.
+    private struct Peer: Equatable {
+        let offerID: String?
+        let hasCorrectClock: Bool
+    }
+
     private let scheduler: TaskScheduler
     private var load: LoadedTasks?
     /// The worker's loaded tasks, converted to the ledger's time zone.
     private var tasks: [ScheduledTask] = []
     private var offer: (value: Offer, identifier: String, isStored: Bool)?
-    /// The version of the scheduler's state when the loaded tasks were first reconciled.
-    private var stateVersionAtLoad: Int?
-    /// The offer IDs of the live workers at the last reconciliation.
-    private var peerOfferIDs: [String?] = []
+    /// Whether the loaded tasks have been reconciled.
+    private var isLoadReconciled: Bool = false
+    /// The state of the live workers at the last reconciliation, or nil if it must be repeated.
+    private var peers: [Peer]?
+    private var standing: WorkerStanding
+    private var unplaced: UnplacedTasks = UnplacedTasks()
     private var differences: [String: Reconciliation.Difference] = [:]
     private var problems: [WorkerProblem] = []
     private var ledgerProblem: WorkerProblem?
     /// The records that `sendHeartbeat()` has read, which the next reconciliation reuses.
     private var snapshot: LedgerTasks?
 
-    init(_ scheduler: TaskScheduler) { self.scheduler = scheduler }
+    init(_ scheduler: TaskScheduler) {
+        self.scheduler = scheduler
+        standing = WorkerStanding(timeout: scheduler.configuration.workerTimeout, at: scheduler.runtime.now())
+    }
 
     /// Sends a heartbeat, with the offer if the ledger lacks it.
     mutating func sendHeartbeat() async throws -> LedgerWorkers {
@@ -35,7 +46,7 @@ struct Deployer {
         if current.lastChange.number != load?.lastChange.number {
             let tasks: LedgerTasks = try await scheduler.read(.all)
             load = current
-            stateVersionAtLoad = nil
+            isLoadReconciled = false
             snapshot = tasks
             prepareOffer(for: tasks)
         }
@@ -65,10 +76,10 @@ struct Deployer {
         let loaded: [ScheduledTask] = load.tasks.keys.sorted().compactMap { load.tasks[$0] }
         let zone: SharedTimeZone = SharedTimeZone(loaded, snapshot.records, worker: scheduler.worker)
         let blocked: [(key: String, value: Reconciliation.Difference)] = differences.filter {
-            load.tasks[$0.key] != nil && snapshot.now - $0.value.since > Self.blockedIncidentDelay
+            (isLoadReconciled || load.tasks[$0.key] != nil) && snapshot.now - $0.value.since > Self.blockedIncidentDelay
         }.sorted { $0.key < $1.key }
         let wait: WorkerProblem? = blocked.first.map { name, difference in
-            let others: String = blocked.count > 1 ? " (and \(blocked.count - 1) more tasks)" : ""
+            let others: String = blocked.count > 1 ? " (and \(blocked.count - 1) more)" : ""
             return WorkerProblem(
                 kind: .blocked,
                 subject: name,
@@ -76,31 +87,45 @@ struct Deployer {
             )
         }
         tasks = zone.tasks
-        problems = (load.crontabState?.problems ?? []) + [zone.problem, wait, ledgerProblem].compactMap(\.self)
+        problems =
+            (load.crontabState?.problems ?? []) + [zone.problem, wait, ledgerProblem].compactMap(\.self)
+            + unplaced.problems(at: snapshot.now)
         let value: Offer = Offer(
             tasks: Dictionary(uniqueKeysWithValues: tasks.map { ($0.name, $0.offer) }),
             unreadFiles: load.crontabState?.unreadFiles ?? [],
-            problems: problems.map(\.key)
+            problems: problems.map(\.key),
+            hasCrontabs: load.crontabState != nil,
+            tags: scheduler.configuration.tags.sorted(),
+            lacksLocks: standing.lacksLocks
         )
         if value != offer?.value { offer = (value, String(scheduler.runtime.randomBits(), radix: 36), false) }
     }
 
     mutating func reconcile(after heartbeat: LedgerWorkers, problem: WorkerProblem?) async throws {
         let active: [WorkerHeartbeat] = heartbeat.reports.filter { isActive($0, at: heartbeat.now) }
-        let tolerance: Int64 = scheduler.configuration.clockTolerance.milliseconds
-        scheduler.view.update { $0.workers = active.filter { abs($0.clockOffset) <= tolerance }.map(\.worker) }
+        scheduler.view.update { $0.workers = active.filter(hasCorrectClock).map(\.worker) }
         scheduler.report(heartbeat.state.incidents)
+        standing.record(hasLocks: !scheduler.view.obstacles.contains(.locks), at: scheduler.runtime.now())
         let isCurrent: Bool =
-            stateVersionAtLoad != nil && differences.isEmpty && problem?.key == ledgerProblem?.key
-            && active.map(\.offerID) == peerOfferIDs && heartbeat.state.version == scheduler.view.dispatchState.version
+            isLoadReconciled && differences.isEmpty && unplaced.isEmpty && problem?.key == ledgerProblem?.key
+            && standing.lacksLocks == offer?.value.lacksLocks && active.map(peer) == peers
+            && heartbeat.state.version == scheduler.view.dispatchState.version
         guard !isCurrent else { return }
         ledgerProblem = problem
-        peerOfferIDs = []
+        peers = nil
         while try await !reconcileOnce() {}
     }
 
     private func isActive(_ report: WorkerHeartbeat, at now: UnixTime) -> Bool {
         scheduler.isAlive(report, at: now) && report.isDraining != true
+    }
+
+    private func hasCorrectClock(_ report: WorkerHeartbeat) -> Bool {
+        abs(report.clockOffset) <= scheduler.configuration.clockTolerance.milliseconds
+    }
+
+    private func peer(_ report: WorkerHeartbeat) -> Peer {
+        Peer(offerID: report.offerID, hasCorrectClock: hasCorrectClock(report))
     }
 
     /// Reconciles once, and returns false if a concurrent deploy requires another attempt.
@@ -120,35 +145,69 @@ struct Deployer {
 
         let now: ContinuousClock.Instant = scheduler.runtime.now()
         let reconciliation: Reconciliation = Reconciliation(
-            tasks.map { .init(task: $0, age: now - (load.loadTimes[$0.name] ?? now)) },
+            tasks.map { task in
+                let removal: ContinuousClock.Instant? = isLoadReconciled ? nil : load.removalTimes[task.name]
+                return .init(
+                    task: task,
+                    age: now - (load.loadTimes[task.name] ?? now),
+                    removalAge: removal.map { now - $0 }
+                )
+            },
             load: .init(
                 age: now - (load.lastChange.moment ?? now),
-                version: stateVersionAtLoad ?? snapshot.state.version,
-                isNew: stateVersionAtLoad == nil,
-                hasCrontabs: load.crontabState != nil
+                isNew: !isLoadReconciled,
+                hasCrontabs: load.crontabState != nil,
+                files: Set(tasks.map(\.source?.fileName))
             ),
             snapshot,
             workers: workers.reports.map { ($0, isActive($0, at: workers.now)) },
             scheduler.timetables
         )
-        guard let (deployment, outcome) = try await commit(reconciliation, at: workers.now) else { return false }
-        stateVersionAtLoad = stateVersionAtLoad ?? snapshot.state.version
-        peerOfferIDs = active.map(\.offerID)
-        snapshot.records.merge(deployment.records) { $1 }
-        let excluded: Set<String> = Set(snapshot.records.filter { !canStart($0, $1) }.keys).union(
-            snapshot.problems.keys
+        let placement: Placement = Placement(
+            worker: scheduler.worker,
+            // This worker's own clock has just been checked, whatever its last heartbeat says.
+            available: active.filter {
+                ($0.worker == scheduler.worker || hasCorrectClock($0)) && $0.offer?.lacksLocks != true
+            }
+            .compactMap { report in report.offer.map { (report.worker, $0) } },
+            draining: Set(workers.reports.filter { $0.isDraining == true }.map(\.worker)),
+            isSteady: standing.isSteady
         )
-        scheduler.view.update { state in
-            state.version = deployment.state.version
-            state.excludedTaskIDs = excluded
-            state.offers = load.crontabState == nil ? nil : reconciliation.liveOffers.map(\.offer)
+        guard let (deployment, outcome) = try await commit(reconciliation, placement, at: workers.now) else {
+            return false
         }
+        isLoadReconciled = true
+        scheduler.loadedTasks.withLock { $0.removalTimes = $0.removalTimes.filter { load.removalTimes[$0] != $1 } }
+        peers = outcome.isHomePending ? nil : active.map(peer)
+        snapshot.records.merge(deployment.records) { $1 }
+        snapshot.state = deployment.state
+        updateView(to: snapshot, placement, offers: reconciliation.liveOffers.map(\.offer))
         reportOutcome(outcome, deployment)
         return true
     }
 
+    private mutating func updateView(to snapshot: LedgerTasks, _ placement: Placement, offers: [Offer]) {
+        let active: [String: TaskRecord] = snapshot.records.filter { !$1.isRetired }
+        let identifiers: [String: String] = Dictionary(active.map { ($1.name, $0) }) { $1 }
+        var followers: [String: [String]] = [:]
+        for (id, record) in active {
+            if let predecessor = record.definition.predecessor.flatMap({ identifiers[$0] }) {
+                followers[predecessor, default: []].append(id)
+            }
+        }
+        let excluded: [String] =
+            snapshot.records.filter { !canStart($0, $1) || !placement.isAssigned($1, by: snapshot.state) }.map(\.key)
+        unplaced.update(identifiers.compactMapValues { active[$0] }, placement, at: snapshot.now)
+        scheduler.view.update { [load] state in
+            state.version = snapshot.state.version
+            state.excludedTaskIDs = Set(excluded).union(snapshot.problems.keys)
+            state.followerIDs = followers
+            state.offers = load?.crontabState == nil ? nil : offers
+        }
+    }
+
     /// Applies a reconciliation, in a transaction unless it changes nothing; returns nil if its snapshot is stale.
-    private func commit(_ reconciliation: Reconciliation, at now: UnixTime) async throws -> (
+    private func commit(_ reconciliation: Reconciliation, _ placement: Placement, at now: UnixTime) async throws -> (
         Deployment, Reconciliation.Outcome
     )? {
         let announced: Set<String> = Set(reconciliation.liveOffers.flatMap(\.offer.problems))
@@ -158,7 +217,11 @@ struct Deployer {
             [problems, reporter = scheduler.reporter] deployment in
             var reconciliation: Reconciliation = reconciliation
             reconciliation.elapsed = runtime.now() - prepared
-            let outcome: Reconciliation.Outcome = reconciliation.apply(to: &deployment)
+            var outcome: Reconciliation.Outcome = reconciliation.apply(to: &deployment)
+            let snapshot: LedgerTasks = reconciliation.snapshot
+            let records: [String: TaskRecord] = snapshot.records.merging(deployment.records) { $1 }
+            outcome.isHomePending = placement.claimHomes(of: records.values, in: &deployment.state)
+            if deployment.state.homes != snapshot.state.homes { deployment.state.version = snapshot.state.version + 1 }
             deployment.state.updateIncidents(problems, announced: announced, by: reporter, at: deployment.now)
             for id in deployment.records.keys { deployment.records[id]?.claimIncidents(for: reporter) }
             return outcome
@@ -176,10 +239,11 @@ struct Deployer {
     }
 
     private func canStart(_ id: String, _ record: TaskRecord) -> Bool {
-        guard let task = load?.tasks[record.name], record.accepts(revision: task.revision, line: task.source?.digest)
+        guard let task = load?.tasks[record.name], record.accepts(revision: task.revision, line: task.source?.digest),
+            record.definition.tag.map(scheduler.configuration.tags.contains) ?? true
         else { return false }
         return record.definition == task.definition
-            || (try? scheduler.timetables.timetable(of: id, by: record.definition)) != nil
+            || (try? scheduler.timetables.timetable(of: id, record)) != nil
     }
 
     private mutating func reportOutcome(_ outcome: Reconciliation.Outcome, _ deployment: Deployment) {

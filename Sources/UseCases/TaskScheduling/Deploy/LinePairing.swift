@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// A matching of added tasks to the removed tasks whose records they continue, by exact keys only.
+///
+/// A match is unique, or there is none; the position of a line never matters.
 struct LinePairing {
     struct Line {
         /// The ID of a stored task, or the name of an added one.
@@ -40,12 +42,10 @@ struct LinePairing {
 
     /// The ID of the stored task that each added task continues, by the added task's name.
     private(set) var continuedIDs: [String: String] = [:]
-    /// The added lines that match no active removed task by command.
+    /// The added lines that continue no active task.
     private(set) var unmatchedAddedLines: [Line] = []
-    /// The removed tasks whose command matches no added line.
+    /// The removed tasks that no added line continues.
     private(set) var unmatchedRemovedLines: [Line] = []
-    /// The names of the added lines that were not paired by their explicit name or their command.
-    private(set) var newCommands: Set<String> = []
     private var paired: Set<String> = []
 
     /// - Parameters:
@@ -54,24 +54,23 @@ struct LinePairing {
     ///   - retired: All retired tasks, most recently retired first.
     ///   - hidden: The IDs of removed tasks that may still be in a rejected file, and so are not paired by schedule.
     init(_ arrivals: [Line], leavers: [Line], retired: [Line], hidden: Set<String> = []) {
-        let (arrivals, leavers): ([Line], [Line]) = (Self.inFileOrder(arrivals), Self.inFileOrder(leavers))
-
         pairByName(arrivals.filter(\.isNamed), retired) { $0.names[0] == $1.key }
         pairExactly(arrivals, leavers)
-        let active: Set<String> = Set(leavers.map(\.key)).subtracting(retired.map(\.key))
-        unmatchedAddedLines = arrivals.filter { continuedIDs[$0.key].map(active.contains) != true }
-        unmatchedRemovedLines = leavers.filter { !paired.contains($0.key) }
         pairExactly(arrivals, retired)
-        newCommands = Set(arrivals.map(\.key)).subtracting(continuedIDs.keys)
         pairByName(arrivals, leavers + retired) { $0.commandKey == $1.commandKey }
+        // A command that both arrives and leaves belongs to those lines, even if they have no unique match.
+        let kept: Set<[String]?> = Set(arrivals.map(\.commandKey)).intersection(leavers.map(\.commandKey))
         pair(arrivals, leavers.filter { !hidden.contains($0.key) }) { line in
-            line.source.map { [String($0.fileName ?? ""), $0.user ?? "", $0.host ?? "", "\(line.schedule)"] }
+            guard !kept.contains(line.commandKey) else { return nil }
+            return line.source.map { [String($0.fileName ?? ""), $0.user ?? "", $0.host ?? "", "\(line.schedule)"] }
         }
+        let leaving: Set<String> = Set(leavers.map(\.key)).subtracting(retired.map(\.key))
+        unmatchedAddedLines = arrivals.filter { continuedIDs[$0.key].map(leaving.contains) != true }
+        unmatchedRemovedLines = leavers.filter { !paired.contains($0.key) }
     }
 
     private mutating func pairExactly(_ new: [Line], _ old: [Line]) {
         pair(new, old) { line in line.commandKey.map { $0 + ["\(line.schedule)", line.source?.digest ?? ""] } }
-
         pair(new, old) { line in line.commandKey.map { $0 + ["\(line.schedule)"] } }
         pair(new, old, by: \.commandKey)
     }
@@ -88,48 +87,15 @@ struct LinePairing {
         }
     }
 
-    /// Pairs the lines that share a key in order, if equally many were removed and added.
+    /// Pairs an added and a removed line if they alone have a key.
     private mutating func pair(_ new: [Line], _ old: [Line], by key: (Line) -> [String]?) {
         let candidates: [[String]?: [Line]] = Dictionary(grouping: old.filter { !paired.contains($0.key) }, by: key)
         for (key, group) in Dictionary(grouping: new.filter { continuedIDs[$0.key] == nil }, by: key) {
-            guard key != nil, let others = candidates[key], others.count == group.count else { continue }
-            for (new, old) in zip(group, others) where new.mayContinue(old) {
-                continuedIDs[new.key] = old.key
-                paired.insert(old.key)
-            }
+            guard key != nil, let others = candidates[key], others.count == 1, group.count == 1,
+                group[0].mayContinue(others[0])
+            else { continue }
+            continuedIDs[group[0].key] = others[0].key
+            paired.insert(others[0].key)
         }
-    }
-
-    private static func inFileOrder(_ lines: [Line]) -> [Line] {
-        lines.sorted {
-            ($0.source?.fileName ?? "", $0.source?.line ?? 0, $0.key) < (
-                $1.source?.fileName ?? "", $1.source?.line ?? 0, $1.key
-            )
-        }
-    }
-}
-
-/// An index that finds the lines of which a given line may be an edit, without comparing all pairs.
-struct LineIndex {
-    private var lines: [[String]: [LinePairing.Line]] = [:]
-
-    /// Indexes the first two lines under each key, because a lookup may exclude one of them.
-    init(_ all: [LinePairing.Line]) {
-        for line in all {
-            guard let source = line.source else { continue }
-            let host: String = source.host ?? ""
-            for key in [[host], line.isNamed ? line.commandKey : [host, "", "unnamed"]].compactMap(\.self)
-            where lines[key, default: []].count < 2 {
-                lines[key, default: []].append(line)
-            }
-        }
-    }
-
-    /// Returns the first line under each applicable key for which ``LinePairing/Line/mayContinue(_:)`` holds.
-    func possibleMatches(of line: LinePairing.Line, except id: String? = nil) -> [LinePairing.Line] {
-        guard let source = line.source else { return [] }
-        let host: String = source.host ?? ""
-        let keys: [[String]?] = line.isNamed ? [[host, "", "unnamed"], line.commandKey] : [[host]]
-        return keys.compactMap { key in key.flatMap { lines[$0] }?.first { $0.key != id } }
     }
 }

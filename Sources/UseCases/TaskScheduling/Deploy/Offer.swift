@@ -19,6 +19,12 @@ package struct Offer: Hashable, Sendable, Codable {
     var unreadFiles: [String] = []
     /// The keys of the worker's current ``WorkerProblem`` values.
     var problems: [String] = []
+    /// The worker's record format; nil before version 3, whose offers lack the fields below too.
+    var format: Int? = TaskRecord.currentVersion
+    var hasCrontabs: Bool?
+    var tags: [String]?
+    /// Whether the worker has been unable to use the lock servers for as long as a dead worker is waited for.
+    var lacksLocks: Bool?
 
     func mayHaveInUnreadFile(_ source: TaskSource) -> Bool {
         let names: [Substring] = source.file.split(separator: "/").suffix(2)
@@ -55,6 +61,8 @@ struct LoadedTasks: Sendable {
     var tasks: [String: ScheduledTask] = [:]
     /// The instant at which the current version of each task was loaded, by name.
     var loadTimes: [String: ContinuousClock.Instant] = [:]
+    /// The instant at which each task was removed, kept until the ledger has heard of the worker's tasks again.
+    var removalTimes: [String: ContinuousClock.Instant] = [:]
     /// The state of the crontab files, or nil if the tasks are defined in code.
     var crontabState: CrontabFileState?
     /// The sequence number and instant of the last change to the tasks.
@@ -62,6 +70,7 @@ struct LoadedTasks: Sendable {
 
     mutating func set(_ task: ScheduledTask?, named name: String, at now: ContinuousClock.Instant) {
         if tasks[name]?.offer != task?.offer { loadTimes[name] = task.map { _ in now } }
+        if task == nil, tasks[name]?.source != nil { removalTimes[name] = now }
         tasks[name] = task
     }
 }

@@ -6,139 +6,164 @@ import Redlock
 extension Reconciliation {
     private typealias Line = LinePairing.Line
 
+    /// A task that this deploy may add.
+    private struct Arrival {
+        let task: ScheduledTask
+        let offer: SchedulerState.FirstOffer
+    }
+
     /// Adds the new tasks to the ledger, and retires the crontab tasks that no live worker has.
     ///
     /// - Parameters:
     ///   - deployment: The pending ledger update, which already has the changes to existing tasks.
     ///   - records: The records before those changes.
-    ///   - changes: The existing tasks whose schedule changes; a new task may take over their old times.
+    ///   - rescheduled: The existing tasks that have a new schedule; a new task may take over their old times.
     ///   - outcome: The result so far, which has the differences of the existing tasks.
     func admitNewTasks(
         to deployment: inout Deployment,
         from records: [String: TaskRecord],
-        beside changes: [(id: String, candidate: Candidate)],
+        beside rescheduled: [(id: String, candidate: Candidate)],
         _ outcome: inout Outcome
     ) {
         let now: UnixTime = deployment.now
-        let rescheduled: [(id: String, candidate: Candidate)] = changes.filter {
-            outcome.differences[$0.candidate.task.name] == nil
-        }
-        var holders: [String: String] = tasksNotLoaded.reduce(into: [:]) { $0[$1.id] = $1.holder }
-        for (id, candidate) in changes where outcome.differences[candidate.task.name] != nil {
-            holders[id] = otherWorker(of: candidate.task.name, unlike: candidate.task.offer)
-        }
-        let held: LineIndex = LineIndex(lines(holders.keys.sorted(), snapshot.records))
-        var ready: [String: (task: ScheduledTask, offer: SchedulerState.FirstOffer)] = [:]
-        func wait(_ name: String, since time: UnixTime, because reason: String) {
-            outcome.differences[name] = Difference(
-                kind: .awaitingOthers,
-                reason: "it waits, because \(reason)",
-                since: time
-            )
-            ready[name] = nil
-        }
-        for candidate in newTasks {
-            let offer: SchedulerState.FirstOffer = firstOffer(of: candidate, in: deployment)
-            ready[candidate.task.name] = (candidate.task, offer)
-            guard let old = held.possibleMatches(of: Line(candidate.task)).first else { continue }
-            let remedy: String = "give all workers the same files, or different scheduler names"
-            let reason: String = "\(holders[old.key] ?? "") runs \(old.names[0]), of which it may be an edit; \(remedy)"
-            wait(candidate.task.name, since: offer.time, because: reason)
-        }
-
-        let absent: [String] = tasksNotLoaded.filter { $0.holder == nil }.map(\.id)
+        let arrivals: [Arrival] = arrivals(in: deployment, &outcome)
+        let absent: [Line] = lines(leavingIDs, records)
         let hidden: Set<String> = Set(
-            absent.filter { id in
-                liveOffers.contains { worker in records[id]?.source.map(worker.offer.mayHaveInUnreadFile) == true }
-            }
+            absent.filter { line in
+                liveOffers.contains { worker in line.source.map(worker.offer.mayHaveInUnreadFile) == true }
+            }.map(\.key)
         )
         let offers: [SchedulerState.FirstOffer] =
-            ready.values.map(\.offer) + rescheduled.map { firstOffer(of: $0.candidate, in: deployment) }
-        let pairing: LinePairing = pair(ready.values.map { Line($0.task) }, offers, absent, hidden, records)
-        var known: [String: TaskRecord] = offers.isEmpty ? [:] : snapshot.records.merging(records) { $1 }
-        // Occurrences that a schedule change queues will run too, so they count as handled.
-        var successors: [(id: String, record: TaskRecord?)] = rescheduled.map { ($0.id, deployment.records[$0.id]) }
-        for (name, id) in pairing.continuedIDs {
-            guard let (task, offer) = ready[name] else { continue }
-            successors.append((id, admit(task, as: id, records[id], offered: offer.time, at: now)))
-        }
-        for (id, record) in successors {
-            let queued: UnixTime? = record?.open.filter(\.canBeOmitted).map(\.occurrence.time).max()
-            if let queued, known[id]?.cursor.time ?? queued < queued {
-                known[id]?.cursor = SchedulePosition(time: queued)
-            }
-        }
-        // A new task that had to wait must also consider the changes that took effect during its wait.
-        let earliest: UnixTime = offers.map(\.time).min() ?? now
-        let changed: [String] = known.filter { !$1.isRetired && $1.settled > earliest }.keys.sorted()
-        let edits: AmbiguousEdits = AmbiguousEdits(pairing, lines(rescheduled.map(\.id) + changed, known), known)
+            arrivals.map(\.offer) + rescheduled.map { firstOffer(of: $0.candidate, in: deployment) }
+        let pairing: LinePairing = pair(arrivals.map { Line($0.task) }, offers, absent, hidden, records)
+        let unmatched: Set<String> = Set(pairing.unmatchedAddedLines.map(\.key))
+        let former: FormerLines = FormerLines(pairing.unmatchedRemovedLines, records, files: load.files)
+        let moved: FormerLines = movedLines(rescheduled.map(\.id), since: offers.map(\.time).min(), deployment, records)
+
         for (id, candidate) in rescheduled {
-            guard var record = deployment.records[id] else { continue }
-            let task: ScheduledTask = candidate.task
             let offered: UnixTime = firstOffer(of: candidate, in: deployment).time
-            edits.skip(for: Line(task), id, &record, offered: offered, at: now, by: timetable(of: id, task))
-            deployment.records[id] = record
-        }
-        for line in pairing.unmatchedAddedLines {
-            guard let running = edits.running(beside: line), let offer = ready[line.key]?.offer else { continue }
-            wait(
-                line.key,
-                since: offer.time,
-                because: "\(running.names[0]), of which it may be an edit, is still running"
+            deployment.records[id]?.skipWork(
+                of: former.summary(for: Line(candidate.task)),
+                keepsSchedule: false,
+                offered: offered,
+                at: now,
+                by: timetable(of: candidate.task, seed: records[id]?.seed ?? id)
             )
         }
-
-        // While any new task waits, the others must not take over a removed line that it may need.
-        if let waiting = newTasks.map(\.task.name).first(where: { ready[$0] == nil }) {
-            for line in pairing.unmatchedAddedLines where edits.continuesRemovedLine(line) {
-                wait(
-                    line.key,
-                    since: ready[line.key]?.offer.time ?? now,
-                    because: "\(waiting) waits, and may be the same job"
-                )
-            }
-        }
-
-        let admitted: [Line] = ready.values.map { Line($0.task) }.sorted { $0.key < $1.key }
-
         var continued: Set<String> = []
-        for line in admitted {
-            guard let (task, offer) = ready[line.key] else { continue }
-            let id: String = pairing.continuedIDs[task.name] ?? freeIdentifier(for: task.name, deployment)
-            var record: TaskRecord = admit(task, as: id, records[id], offered: offer.time, at: now)
+        var seeds: Set<String> = []
+        for arrival in arrivals {
+            let line: Line = Line(arrival.task)
+            let summary: FormerLines.Summary = former.summary(for: line)
+            let isUnmatched: Bool = unmatched.contains(line.key)
+            if isUnmatched, let running = summary.running {
+                let reason: String = "it waits, because \(running), of which it may be an edit, is still running"
+                outcome.differences[line.key] = Difference(
+                    kind: .awaitingOthers,
+                    reason: reason,
+                    since: arrival.offer.time
+                )
+                continue
+            }
+            let id: String =
+                pairing.continuedIDs[line.key]
+                ?? snapshot.freeIdentifier(for: line.key) { deployment.records[$0] != nil }
             let previous: TaskRecord? = records[id]
-            if edits.isUnmatched(line) || previous?.definition.schedule != task.definition.schedule {
-                edits.skip(for: line, id, &record, offered: offer.time, at: now, by: timetable(of: id, task))
+            var record: TaskRecord = admit(arrival, as: id, previous, after: summary, in: deployment)
+            let timetable: Timetable = timetable(of: arrival.task, seed: record.seed ?? id)
+            let keepsSchedule: Bool =
+                isUnmatched ? summary.sameSchedule != nil : previous?.definition.schedule == record.definition.schedule
+            if isUnmatched {
+                record.takePause(of: summary, at: now)
+            } else if let previous, let pause = previous.ownPause, previous.name != record.name,
+                previous.source?.commandHash != record.source?.commandHash
+            {
+                // Only its schedule links the line to the paused job, so it may be another.
+                record.reportPause(takenFrom: [(previous.name, pause.note)], at: now)
             }
-            if edits.isUnmatched(line) { edits.propagatePause(to: line, &record, at: now) }
-            record.departures.removeAll {
-                $0.name == task.name || $0.pause == nil && now - $0.cursor > .seconds(86_400)
-            }
-            if let previous, pairing.newCommands.contains(task.name) {
-                record.departures.append(
-                    .init(previous, in: previous.retirement?.version ?? snapshot.state.version + 1)
+            if !keepsSchedule || isUnmatched || previous?.source?.commandHash != record.source?.commandHash {
+                record.skipWork(
+                    of: summary,
+                    keepsSchedule: keepsSchedule,
+                    offered: arrival.offer.time,
+                    at: now,
+                    by: timetable
                 )
             }
-            if record.pause != nil { outcome.pausedTaskIDs.append(id) }
+            if isUnmatched {
+                // A line that stays is another job, so skipping its former times is a miss.
+                var staying: FormerLines.Summary = moved.summary(for: line)
+                staying.sameSchedule = nil
+                record.skipWork(
+                    of: staying,
+                    keepsSchedule: false,
+                    offered: arrival.offer.time,
+                    at: now,
+                    by: timetable
+                )
+            }
+            if previous == nil, let seed = record.seed { seeds.insert(seed) }
+            if record.ownPause != nil { outcome.pausedTaskIDs.append(id) }
             deployment.records[id] = record
             continued.insert(id)
         }
-
-        let replacements: LineIndex = LineIndex(newTasks.map { Line($0.task) })
-        for line in lines(absent, records) where !continued.contains(line.key) && !hidden.contains(line.key) {
-            // Crontabs that were loaded before a task was added do not retire it, because its workers may only be down.
-            let isReplaced: Bool = !replacements.possibleMatches(of: line).isEmpty
-            guard let record = records[line.key], record.arrival <= load.version || isReplaced else { continue }
-            // A worker that has stopped sending heartbeats may still have the line.
-            let isSilent: Bool = knownOffers.contains { !$0.isDraining && $0.offer.tasks[record.name] != nil }
+        for line in absent where !continued.contains(line.key) && !hidden.contains(line.key) {
+            guard let record = records[line.key] else { continue }
             deployment.records[line.key]?.retire(
                 in: snapshot.state.version + 1,
-                // One second is subtracted because a worker may have been about to start an occurrence at the reload.
-                removal: isSilent || isReplaced ? now : now - (load.age + elapsed + .seconds(1)),
+                // A new line that starts from this cursor catches up in its place.
+                removal: seeds.contains(record.seed ?? line.key)
+                    ? record.cursor.time : removalTime(of: record, at: now),
                 at: now,
                 by: timetable(of: line.key, record)
             )
         }
+    }
+
+    /// Returns the new tasks that wait for no other worker, sorted by name.
+    private func arrivals(in deployment: Deployment, _ outcome: inout Outcome) -> [Arrival] {
+        var holders: [String: String] = [:]
+        for (id, holder) in tasksNotLoaded { holders[snapshot.records[id]?.name ?? id] = holder }
+        return newTasks.filter { !rollout.waitingNames.contains($0.task.name) }.compactMap { candidate in
+            let arrival: Arrival = Arrival(task: candidate.task, offer: firstOffer(of: candidate, in: deployment))
+            guard let holder = holders[candidate.task.name] else { return arrival }
+            let reason: String = "it waits, because \(holder) has another line with this name"
+            outcome.differences[candidate.task.name] = Difference(
+                kind: .awaitingOthers,
+                reason: reason,
+                since: arrival.offer.time
+            )
+            return nil
+        }.sorted { $0.task.name < $1.task.name }
+    }
+
+    /// Returns the time until which a removed line should have run.
+    private func removalTime(of record: TaskRecord, at now: UnixTime) -> UnixTime {
+        // A worker that has stopped sending heartbeats may still have the line.
+        let isSilent: Bool = knownOffers.contains { !$0.isDraining && $0.offer.tasks[record.name] != nil }
+        // One second is subtracted because a worker may have been about to start an occurrence at the reload.
+        return isSilent || !newTasks.isEmpty ? now : now - (load.age + elapsed + .seconds(1))
+    }
+
+    /// Summarises the lines that stay with a new schedule, whose former times a new line may have taken.
+    private func movedLines(
+        _ rescheduled: [String],
+        since offered: UnixTime?,
+        _ deployment: Deployment,
+        _ records: [String: TaskRecord]
+    ) -> FormerLines {
+        guard let offered, !newTasks.isEmpty else { return FormerLines([], [:], files: []) }
+        // A new task that had to wait must also consider the changes that took effect during its wait.
+        var moved: [String: TaskRecord] = snapshot.records.filter { !$1.isRetired && $1.settled > offered }
+        for id in rescheduled {
+            moved[id] = records[id]
+            // Occurrences that a schedule change queues will run too, so they count as handled.
+            let queued: UnixTime? = deployment.records[id]?.open.filter(\.canBeOmitted).map(\.occurrence.time).max()
+            if let queued, moved[id]?.cursor.time ?? queued < queued {
+                moved[id]?.cursor = SchedulePosition(time: queued)
+            }
+        }
+        return FormerLines(lines(moved.keys.sorted(), moved), moved, files: load.files)
     }
 
     private func lines(_ identifiers: [String], _ records: [String: TaskRecord]) -> [Line] {
@@ -149,7 +174,7 @@ extension Reconciliation {
     private func pair(
         _ arrivals: [Line],
         _ offers: [SchedulerState.FirstOffer],
-        _ absent: [String],
+        _ absent: [Line],
         _ hidden: Set<String>,
         _ records: [String: TaskRecord]
     ) -> LinePairing {
@@ -167,48 +192,41 @@ extension Reconciliation {
         }.map(\.id)
         return LinePairing(
             arrivals,
-            leavers: lines(absent + recent, records),
+            leavers: absent + lines(recent, records),
             retired: lines(retired.map(\.id), records),
             hidden: hidden
         )
     }
 
-    /// Returns an unused task ID: the name, with a numeric suffix if another task has that ID.
-    private func freeIdentifier(for name: String, _ deployment: Deployment) -> String {
-        var id: String = name
-        var number: Int = 1
-        while snapshot.records[id] != nil || snapshot.problems[id] != nil || deployment.records[id] != nil {
-            number += 1
-            id = "\(name)#\(number)"
-        }
-        return id
-    }
-
+    /// Returns the record of an added task, which continues a previous record or starts where the former lines stop.
     private func admit(
-        _ task: ScheduledTask,
+        _ arrival: Arrival,
         as id: String,
         _ previous: TaskRecord?,
-        offered: UnixTime,
-        at now: UnixTime
+        after former: FormerLines.Summary,
+        in deployment: Deployment
     ) -> TaskRecord {
-        let new: Timetable = timetable(of: id, task)
-        var record: TaskRecord =
-            previous
-            ?? TaskRecord(task.definition, revision: task.revision, at: task.source == nil ? now : offered, by: new)
+        let task: ScheduledTask = arrival.task
+        let offered: UnixTime = arrival.offer.time
+        let seed: String? = previous == nil ? former.sameSchedule?.seed : previous?.seed
+        let new: Timetable = timetable(of: task, seed: seed ?? id)
+        let start: UnixTime = task.source == nil ? deployment.now : min(offered, former.sameSchedule?.cursor ?? offered)
+        var record: TaskRecord = previous ?? TaskRecord(task.definition, revision: task.revision, at: start, by: new)
+        record.seed = seed
+        record.schedulerPause = deployment.state.pause
         if let previous {
             let old: Timetable? = timetable(of: id, previous)
-            record.restore(to: task.definition.schedule, offered: offered, at: now, by: old)
+            record.restore(to: task.definition.schedule, offered: offered, at: deployment.now, by: old)
             record.adopt(
                 task.definition,
                 revision: task.revision,
                 line: task.source.map { ($0, offered) },
-                at: now,
+                at: deployment.now,
                 by: previous.isRetired ? nil : old,
                 replacedBy: new
             )
-            record.formerNames = (previous.formerNames.filter { $0 != previous.name } + [previous.name]).filter {
-                $0 != task.name
-            }
+            let names: [String] = previous.formerNames.filter { $0 != previous.name } + [previous.name]
+            record.formerNames = names.filter { $0 != task.name }.suffix(10)
         }
         record.name = task.name
         record.source = task.source

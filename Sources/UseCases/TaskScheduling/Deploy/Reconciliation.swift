@@ -12,6 +12,8 @@ struct Reconciliation: Sendable {
         let task: ScheduledTask
         /// The time since the worker loaded this definition.
         let age: Duration
+        /// The time since the worker removed the line, if it has restored it before the ledger learned of that.
+        var removalAge: Duration?
     }
 
     /// The reason why a worker's definition of a task is not in effect.
@@ -22,19 +24,21 @@ struct Reconciliation: Sendable {
     }
 
     struct Outcome: Sendable {
-        /// The definitions that are not in effect, by task name.
+        /// The definitions that are not in effect, by task name, and the waiting crontabs, by path.
         var differences: [String: Difference] = [:]
         /// The IDs of paused tasks whose crontab lines this deploy has edited or restored.
         var pausedTaskIDs: [String] = []
+        /// Whether a crontab lacks a home that this worker may not take yet.
+        var isHomePending: Bool = false
     }
 
     /// The last change to the worker's set of tasks.
     struct Load: Sendable {
         let age: Duration
-        /// The version of the scheduler's state at the first reconciliation; the load predates tasks added later.
-        let version: Int
         let isNew: Bool
         let hasCrontabs: Bool
+        /// The names of the crontab files that have tasks.
+        let files: Set<Substring?>
     }
 
     let snapshot: LedgerTasks
@@ -46,6 +50,7 @@ struct Reconciliation: Sendable {
     let liveOffers: [(worker: String, offer: Offer)]
     /// The offers of all workers that the ledger lists, with the time since their last heartbeat.
     let knownOffers: [(offer: Offer, silence: Duration, isDraining: Bool)]
+    let rollout: Rollout
     /// The worker's tasks that differ from their active record, each with that record's ID.
     private var changes: [(id: String, candidate: Candidate)] = []
     /// The worker's tasks that have no active record.
@@ -83,6 +88,11 @@ struct Reconciliation: Sendable {
             active[record.name] = id
             names[record.source?.commandHash, default: []].insert(record.name)
         }
+        rollout = Rollout(
+            candidates.map(\.task).filter { snapshot.problems[$0.name] == nil },
+            active: load.hasCrontabs ? active.compactMapValues { snapshot.records[$0] } : [:],
+            offers: liveOffers
+        )
         for record in snapshot.records.values where active[record.name] == nil {
             guard let retirement = record.retirement, retirement.version >= retirements[record.name]?.version ?? 0
             else { continue }
@@ -103,7 +113,7 @@ struct Reconciliation: Sendable {
             }
             active[task.name] = nil
             if record.definition != task.definition || record.revision != task.revision
-                || record.source != task.source || record.adoptionWish != nil
+                || record.source != task.source || record.adoptionWish != nil || candidate.removalAge != nil
             {
                 changes.append((id, candidate))
             }
@@ -112,13 +122,21 @@ struct Reconciliation: Sendable {
         for (name, id) in active.sorted(by: <) where load.hasCrontabs && snapshot.records[id]?.source != nil {
             tasksNotLoaded.append((id, otherWorker(of: name, unlike: offers[name])))
         }
-        identifiers = Set(changes.map(\.id) + tasksNotLoaded.filter { $0.holder == nil }.map(\.id))
+        identifiers = Set(changes.map(\.id) + leavingIDs)
         if !newTasks.isEmpty || changes.contains(where: isRescheduled) {
             identifiers.formUnion(snapshot.records.filter(\.value.isRetired).keys)
         }
     }
 
-    func otherWorker(of name: String, unlike own: Offer.Entry?) -> String? {
+    /// The IDs of the crontab tasks that no live worker has, and whose file waits for none.
+    var leavingIDs: [String] {
+        tasksNotLoaded.filter {
+            $0.holder == nil && !rollout.waitingNames.contains(snapshot.records[$0.id]?.name ?? "")
+        }
+        .map(\.id)
+    }
+
+    private func otherWorker(of name: String, unlike own: Offer.Entry?) -> String? {
         liveOffers.first { $0.offer.tasks[name].map { $0 != own } == true }?.worker
     }
 
@@ -134,11 +152,29 @@ struct Reconciliation: Sendable {
             let problem: String = snapshot.problems[name]?.message ?? ""
             outcome.differences[name] = Difference(kind: .unusable, reason: "others run it: \(problem)", since: now)
         }
+        var waiting: Set<String> = rollout.waitingNames
         for (id, candidate) in changes {
-            outcome.differences[candidate.task.name] = register(candidate, as: id, in: &deployment)
+            guard let difference = register(candidate, as: id, in: &deployment) else { continue }
+            let name: String = candidate.task.name
+            if waiting.insert(name).inserted || difference.kind != .awaitingOthers {
+                outcome.differences[name] = difference
+            }
         }
-        admitNewTasks(to: &deployment, from: before, beside: changes.filter(isRescheduled), &outcome)
-        recordFirstOffers(in: &deployment, waiting: outcome.differences)
+        let rescheduled: [(id: String, candidate: Candidate)] = changes.filter {
+            isRescheduled($0) && !waiting.contains($0.candidate.task.name)
+        }
+        admitNewTasks(to: &deployment, from: before, beside: rescheduled, &outcome)
+        recordFirstOffers(in: &deployment, waiting: waiting.union(outcome.differences.keys))
+        for (diff, holder) in rollout.waiting {
+            let reason: String =
+                "this worker's version differs from the one in effect (it \(diff.summary)), and waits until \(holder) has it too; "
+                + "give all workers the same files, or unrelated crontabs their own --name"
+            outcome.differences[diff.path] = Difference(
+                kind: .awaitingOthers,
+                reason: reason,
+                since: now - (load.age + elapsed)
+            )
+        }
         for (id, record) in deployment.records where record != before[id] {
             deployment.records[id]?.completeUpdate(at: now, by: timetable(of: id, record))
             deployment.state.version = snapshot.state.version + 1
@@ -147,12 +183,13 @@ struct Reconciliation: Sendable {
     }
 
     func timetable(of id: String, _ record: TaskRecord) -> Timetable? {
-        try? timetables.timetable(of: id, by: record.definition)
+        try? timetables.timetable(of: id, record)
     }
 
-    /// Returns the timetable of a worker's task, seeded by the task's ID rather than by its name.
-    func timetable(of id: String, _ task: ScheduledTask) -> Timetable {
-        id == task.name ? task.timetable : (try? timetables.timetable(of: id, by: task.definition)) ?? task.timetable
+    /// Returns the timetable of a worker's task, with the seed of its record rather than its name.
+    func timetable(of task: ScheduledTask, seed: String) -> Timetable {
+        seed == task.name
+            ? task.timetable : (try? timetables.timetable(of: seed, by: task.definition)) ?? task.timetable
     }
 
     /// Returns the time and state version at which any worker first offered a definition.
@@ -169,7 +206,7 @@ struct Reconciliation: Sendable {
         return .init(time: min(max(offer.time, retirement.time), deployment.now), version: offer.version)
     }
 
-    private func recordFirstOffers(in deployment: inout Deployment, waiting: [String: Difference]) {
+    private func recordFirstOffers(in deployment: inout Deployment, waiting: Set<String>) {
         let inEffect: Set<String> = Set(
             changes.filter { deployment.records[$0.id]?.definition == $0.candidate.task.definition }.map(
                 \.candidate.task.name
@@ -179,7 +216,7 @@ struct Reconciliation: Sendable {
             let name: String = candidate.task.name
             let digest: String = candidate.task.offer.digest
             let offer: SchedulerState.FirstOffer = firstOffer(of: candidate, in: deployment)
-            if waiting[name] == nil || inEffect.contains(name) {
+            if !waiting.contains(name) || inEffect.contains(name) {
                 deployment.state.firstOffers[name]?[digest] = nil
             } else if deployment.state.firstOffers[name]?[digest].map({ $0.time - offer.time > .seconds(1) }) ?? true {
                 // Estimates of the same instant differ by latency, so only a clearly earlier time is stored.
@@ -203,6 +240,11 @@ struct Reconciliation: Sendable {
         guard var record = deployment.records[id] else { return nil }
         defer { deployment.records[id] = record }
         let old: Timetable? = timetable(of: id, record)
+        if let age = candidate.removalAge, liveOffers.count(where: { $0.offer.tasks[task.name] != nil }) == 1 {
+            // The ledger could not be told of the removal, and must not catch up what was due while it lasted.
+            record.retire(in: snapshot.state.version + 1, removal: now - (age + elapsed), at: offered, by: old)
+            record.restore(to: record.definition.schedule, offered: offered, at: now, by: old)
+        }
         let registration: RegistrationResult = record.register(
             task.definition,
             revision: task.revision,
@@ -210,7 +252,7 @@ struct Reconciliation: Sendable {
             line: task.source.map { ($0, offered) },
             at: now,
             by: old,
-            replacedBy: timetable(of: id, task)
+            replacedBy: timetable(of: task, seed: record.seed ?? id)
         )
         // Only a fresh load updates the file and line, or workers with different paths would alternate forever.
         if registration == .current, load.isNew { record.source = task.source }
@@ -227,6 +269,7 @@ struct Reconciliation: Sendable {
     }
 
     private func agreement(of task: ScheduledTask, against record: TaskRecord) -> DefinitionAgreement {
+        guard !rollout.waitingNames.contains(task.name) else { return .some }
         let own: Offer.Entry = task.offer
         let current: Offer.Entry = record.offer
         let offers: [Offer.Entry] = liveOffers.compactMap { $0.offer.tasks[task.name] }

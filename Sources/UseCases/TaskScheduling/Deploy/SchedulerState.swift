@@ -14,10 +14,14 @@ package struct SchedulerState: Hashable, Sendable, Codable {
     var identifier: String?
     /// The time, in milliseconds, at which the ledger was last declared to replace all others.
     var generation: Int64 = 0
-    /// A counter that increases whenever a task is renamed, redefined or retired.
+    /// A counter that increases whenever a task is renamed, redefined or retired, or a home or the pause changes.
     var version: Int = 0
     /// The first offer of each definition that is not yet in effect, by task name and digest.
     var firstOffers: [String: [String: FirstOffer]] = [:]
+    /// The worker that starts the lines of each crontab, by ``TaskRecord/homeKey``.
+    var homes: [String: String]?
+    /// The pause of the whole scheduler, which every task copies.
+    var pause: TaskRecord.Pause?
     /// The incidents about files, hosts and the ledger.
     var incidents: [ScheduleIncident] = []
 

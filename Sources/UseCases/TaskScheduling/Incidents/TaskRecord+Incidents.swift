@@ -15,7 +15,7 @@ extension TaskRecord {
             // A retired task has no later run that could close the incident, so it closes after an hour.
             if let retirement { return isRecent && pause == nil && retirement.time <= incident.time }
             return pause == nil && (isRecent || (previousSuccess ?? end) <= end)
-        case .blocked: return !isRetired && pause.map { $0.since <= incident.time } == true
+        case .blocked: return !isRetired && ownPause.map { $0.since <= incident.time } == true
         case .rejected, .timeZone, .ledger: return false
         }
     }

@@ -10,12 +10,14 @@ extension TaskScheduler {
         let tasks: LedgerTasks = try await read(.overdue(by: .seconds(2), and: view.runningTasks))
         for (id, record) in tasks.records.sorted(by: { $0.key < $1.key }) where !isDraining {
             var reviewed: TaskRecord = record
-            review(&reviewed, at: tasks.now, by: try? timetables.timetable(of: id, by: record.definition))
+            review(&reviewed, at: tasks.now, by: try? timetables.timetable(of: id, record))
             if reviewed != record {
                 _ = try await decide(about: id) { [self] record, now, timetable in
                     review(&record, at: now, by: try? timetable())
                 }
             }
+            // No worker reserves a task that is retired or lacks a fit worker.
+            if record.undeliveredSuccesses != nil { try await deliverSuccesses(of: id) }
             guard view.isExcluded(id) || isAtConcurrencyLimit else { continue }
             // If no worker can reserve the task, its lost run would go undetected and block an edited line forever.
             for holder in record.open.compactMap(\.holder) where !view.isOwn(holder.attemptIdentifier) {

@@ -146,9 +146,20 @@ package struct LedgerTasks: Sendable {
     package var records: [String: TaskRecord] = [:]
     /// The errors of the records that this version cannot read, by task ID.
     var problems: [String: ScheduleError] = [:]
-    /// The JSON of the records in format version 1, which need a ``LedgerUpgrade``.
-    var version1Records: [String: String] = [:]
+    /// The JSON of the records in an earlier format, which need a ``LedgerUpgrade``.
+    var outdatedRecords: [String: String] = [:]
     var state: SchedulerState = SchedulerState()
+
+    /// Returns an unused task ID: the name, with a numeric suffix if another task has that ID.
+    func freeIdentifier(for name: String, unless isTaken: (String) -> Bool) -> String {
+        var id: String = name
+        var number: Int = 1
+        while records[id] != nil || problems[id] != nil || isTaken(id) {
+            number += 1
+            id = "\(name)#\(number)"
+        }
+        return id
+    }
 }
 
 /// A snapshot of the workers' heartbeats.

@@ -102,8 +102,8 @@ final class RecordCache: Sendable {
             do throws(ScheduleError) {
                 tasks.records[task] = try record(text, of: TaskKey(scheduler: scheduler, task: task), version)
             } catch {
-                if LedgerUpgrade.isFormatVersion1(text) {
-                    tasks.version1Records[task] = text
+                if LedgerUpgrade.version(of: text).map((1..<TaskRecord.currentVersion).contains) == true {
+                    tasks.outdatedRecords[task] = text
                 } else {
                     tasks.problems[task] = error
                 }

@@ -46,8 +46,8 @@ final class RedisLedger: LedgerStorage {
             _ = try await server.sendCommand(["SET", key, RedisLedgerKeys.version, "NX"])
             return
         }
-        // Version 1 is accepted; the first deploy raises it once no worker of that version is left.
-        guard ["1", RedisLedgerKeys.version].contains(version) else {
+        // Earlier versions are accepted; the first deploy raises them once none of their workers is left.
+        guard ["1", "2", RedisLedgerKeys.version].contains(version) else {
             throw StorageError(
                 .newerSchema,
                 "a newer version of this package created the ledger in \(server.connection.endpoint): update this program"

@@ -19,7 +19,7 @@
 /// | `SCHEDULER/account/TASK/ends` | sorted set | the entry names, by end time |
 struct RedisLedgerKeys {
     static let layout = "schedule-ledger/layout"
-    static let version: String = "2"
+    static let version: String = "3"
 
     let scheduler: String
 

@@ -76,6 +76,9 @@ extension SQLLedger {
         }
     ]
 
+    /// Changes no table; its version keeps earlier releases, which would drop new fields of the state, from starting.
+    static let thirdFormatMigration: Migration = Migration { _ in }
+
     /// Adds the scheduler's state and the queue of due tasks.
     ///
     /// Workers that use format version 1 keep running after this migration; ``LedgerUpgrade`` converts their records.

@@ -4,10 +4,10 @@ import Redlock
 
 /// Resolves the names that operators use to the permanent IDs of tasks.
 extension ScheduleLedger {
-    /// Reads task records, after upgrading any that are in format version 1.
+    /// Reads task records, after upgrading any that are in an earlier format.
     func tasks(of scheduler: String, _ selection: TaskSelection = .all) async throws -> LedgerTasks {
         let tasks: LedgerTasks = try await storage.tasks(of: scheduler, selection)
-        guard !tasks.version1Records.isEmpty else { return tasks }
+        guard !tasks.outdatedRecords.isEmpty else { return tasks }
         try await upgrade(scheduler)
         return try await storage.tasks(of: scheduler, selection)
     }
@@ -42,6 +42,7 @@ extension ScheduleLedger {
         _ task: String,
         _ scheduler: String,
         lookingUp identifier: String? = nil,
+        acceptsRetired: Bool = false,
         _ decision: @escaping @Sendable (inout TaskRecord, DecisionContext, () throws -> Timetable) throws -> Answer
     ) async throws -> Answer {
         guard let key = try await find(task, in: scheduler)?.key else { throw Self.unknownTask(task, scheduler) }
@@ -49,14 +50,19 @@ extension ScheduleLedger {
             guard var updated = record, updated.retirement?.isForgotten != true else {
                 throw Self.unknownTask(task, scheduler)
             }
+            guard acceptsRetired || !updated.isRetired else { throw Self.retiredTask(updated.name) }
             let timetable: Result<Timetable, any Error> = Result {
-                try timetables.timetable(of: key.task, by: updated.definition)
+                try timetables.timetable(of: key.task, updated)
             }
             let answer: Answer = try decision(&updated, reading, timetable.get)
             updated.completeUpdate(at: reading.now, by: try? timetable.get())
             record = updated
             return answer
         }
+    }
+
+    static func retiredTask(_ task: String) -> ScheduleError {
+        ScheduleError(.unknownTask, "the task \"\(task)\" is no longer in a crontab: restore its line first")
     }
 
     static func unknownTask(_ task: String, _ scheduler: String) -> ScheduleError {

@@ -34,7 +34,7 @@ extension ScheduleLedger {
                 guard deployment.state.version == tasks.state.version else { return nil }
                 var counts: [String: Int] = [:]
                 for (id, var record) in deployment.records {
-                    let timetable: Timetable = try timetables.timetable(of: id, by: record.definition)
+                    let timetable: Timetable = try timetables.timetable(of: id, record)
                     let count: Int = record.skipAfterRestore(at: deployment.now, by: timetable)
                     if !record.isRetired { counts[record.name] = count }
                     record.completeUpdate(at: deployment.now, by: timetable)

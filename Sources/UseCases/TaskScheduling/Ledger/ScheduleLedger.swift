@@ -13,7 +13,9 @@ import Redlock
 public struct ScheduleLedger: Sendable {
     package static let schema = Schema(
         "schedule",
-        SQLLedger.migrations + [SQLLedger.outputTableMigration, SQLLedger.stateAndQueueMigration]
+        SQLLedger.migrations + [
+            SQLLedger.outputTableMigration, SQLLedger.stateAndQueueMigration, SQLLedger.thirdFormatMigration,
+        ]
     )
 
     /// Returns whether a server holds a ledger, without writing to it.
@@ -92,17 +94,23 @@ extension ScheduleLedger {
                 return record.isRetired && !record.isRunning ? nil : (record.name, id, index)
             }
         return order.sorted { ($0.name, $0.id) < ($1.name, $1.id) }.map {
-            status($0.id, tasks.records.values[$0.index], at: tasks.now)
+            let record: TaskRecord = tasks.records.values[$0.index]
+            var status: TaskStatus = status($0.id, record, at: tasks.now)
+            status.home = record.homeKey.flatMap { tasks.state.homes?[$0] }
+            return status
         }
     }
 
     /// Returns the status of the task with the given current or previous name, even if it is retired.
     package func status(of task: String, in scheduler: String) async throws -> TaskStatus? {
-        try await find(task, in: scheduler).map { status($0.key.task, $0.record, at: $0.now) }
+        guard let (key, record, now) = try await find(task, in: scheduler) else { return nil }
+        var status: TaskStatus = status(key.task, record, at: now)
+        if let home = record.homeKey { status.home = try await tasks(of: scheduler, .only([])).state.homes?[home] }
+        return status
     }
 
     func status(_ id: String, _ record: TaskRecord, at now: UnixTime) -> TaskStatus {
-        TaskStatus(id, record, at: now, by: try? timetables.timetable(of: id, by: record.definition))
+        TaskStatus(id, record, at: now, by: try? timetables.timetable(of: id, record))
     }
 
     /// Returns the errors of tasks that this version cannot read because a newer version wrote them, by task name.
@@ -149,7 +157,7 @@ extension ScheduleLedger {
         guard let (key, record, now) = try await find(task, in: scheduler) else {
             throw Self.unknownTask(task, scheduler)
         }
-        let timetable = try timetables.timetable(of: key.task, by: record.definition)
+        let timetable = try timetables.timetable(of: key.task, record)
         return record.undecided(at: now, by: timetable).newest(.max, since: nil)
     }
 
@@ -175,19 +183,8 @@ extension ScheduleLedger {
     /// - Throws: ``ScheduleError`` with `unknownTask`; `StorageError`.
     @discardableResult
     public func cancel(_ task: String, in scheduler: String, occurrence: String? = nil) async throws -> [RunRecord] {
-        try await change(task, scheduler) { record, reading, _ in record.cancel(occurrence, at: reading.now) }
-    }
-
-    /// Triggers a task once for each key.
-    ///
-    /// The key is also compared with the task's last run, which unlike the history is never purged.
-    package func triggerOnce(_ task: String, in scheduler: String, key: String) async throws {
-        let identifier: String = TaskRecord.triggerIdentifier(key)
-        try await change(task, scheduler, lookingUp: identifier) { record, reading, _ in
-            guard record.last?.occurrence.identifier != identifier else { return }
-            guard reading.previousAttempt == nil, record.unfinishedRun(identifier) == nil else { return }
-            // The run is queued even if another is open, because that run's worker may have died in a reboot.
-            record.open.append(RunRecord(Occurrence(identifier, .trigger, reading.now), due: reading.now))
+        try await change(task, scheduler, acceptsRetired: true) { record, reading, _ in
+            record.cancel(occurrence, at: reading.now)
         }
     }
 
@@ -217,13 +214,15 @@ extension ScheduleLedger {
         try await change(task, scheduler) { record, reading, _ in record.pause(note: note, at: reading.now) }
     }
 
-    /// Resumes a paused task.
+    /// Resumes a paused task; a pause of the whole scheduler still applies.
     ///
     /// Occurrences that were due during the pause are skipped, unless `isCatchingUp` applies the ``CatchUp`` policy.
     ///
     /// - Throws: ``ScheduleError`` with `unknownTask`; `StorageError`.
     public func resume(_ task: String, in scheduler: String, isCatchingUp: Bool = false) async throws {
-        try await change(task, scheduler) { record, reading, timetable in
+        // The pause of a removed line keeps its task from being purged.
+        try await change(task, scheduler, acceptsRetired: true) { record, reading, timetable in
+            guard !record.isRetired || record.ownPause != nil else { throw Self.retiredTask(record.name) }
             record.resume(isCatchingUp: isCatchingUp, at: reading.now, by: try timetable())
         }
     }
@@ -236,7 +235,11 @@ extension ScheduleLedger {
     ///
     /// - Throws: ``ScheduleError`` with `unknownTask`; `StorageError`.
     public func adopt(_ task: String, in scheduler: String) async throws {
-        guard let id = try await find(task, in: scheduler)?.key.task else { throw Self.unknownTask(task, scheduler) }
+        guard let (key, record, _) = try await find(task, in: scheduler) else {
+            throw Self.unknownTask(task, scheduler)
+        }
+        guard !record.isRetired else { throw Self.retiredTask(record.name) }
+        let id: String = key.task
         try await storage.decide(in: scheduler, about: [id]) { deployment in
             deployment.records[id]?.adoptDefinitionOfWorkers(at: deployment.now)
             deployment.state.version += 1

@@ -48,12 +48,26 @@ public struct TaskStatus: Hashable, Sendable {
     package let isRetired: Bool
     /// The permanent ID of the task, which is the key of its record and its history.
     package let identifier: String
+    /// Whether the whole scheduler is paused, and whether the task has a pause of its own.
+    package let isSchedulerPaused: Bool
+    package let hasOwnPause: Bool
+    /// The worker that is the home of the task's crontab, if it has one.
+    package var home: String?
     private let definition: TaskDefinition
 
     /// Returns whether a worker has a version of the task other than the one in effect.
     package func differs(on worker: WorkerStatus) -> Bool {
         guard let entry = worker.offer.tasks[name] else { return false }
         return entry != Offer.Entry(digest: definition.digest, revision: revision, line: source?.digest)
+    }
+
+    /// The task that this one runs after.
+    package var predecessor: String? { definition.predecessor }
+
+    /// Returns whether a worker's crontabs lack the task's line, although they could all be read.
+    package func isRemoved(on worker: WorkerStatus) -> Bool {
+        guard let source, source.host == nil, !isRetired, worker.offer.hasCrontabs == true else { return false }
+        return worker.offer.tasks[name] == nil && !worker.offer.mayHaveInUnreadFile(source)
     }
 
     init(_ identifier: String, _ record: TaskRecord, at now: UnixTime, by timetable: Timetable?) {
@@ -66,6 +80,8 @@ public struct TaskStatus: Hashable, Sendable {
         revision = record.revision
         doneThrough = record.cursor.time.date
         pausedSince = record.pause?.since.date
+        isSchedulerPaused = record.schedulerPause != nil
+        hasOwnPause = record.ownPause != nil
         pauseNote = record.pause?.note
         running = record.open.filter { $0.state == .running }
         waiting = record.open.filter { $0.state == .waiting }

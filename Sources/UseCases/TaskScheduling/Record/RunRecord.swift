@@ -88,6 +88,12 @@ extension RunRecord {
                 && [Self.shutdownReason, Self.lockLossReason].contains { detail?.hasPrefix($0) == true }
     }
 
+    /// Whether the attempt ended, or never began, only because its worker left.
+    var wasStoppedWithWorker: Bool {
+        state == .lost
+            || state == .cancelled && [Self.shutdownReason, Omission.Reason.superseded.detail].contains(detail)
+    }
+
     /// Whether this is a scheduled occurrence that has never started, and so can still be skipped.
     var canBeOmitted: Bool { state == .waiting && attempt == 1 && occurrence.origin == .schedule }
 }

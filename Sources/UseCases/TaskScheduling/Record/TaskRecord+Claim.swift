@@ -75,7 +75,7 @@ extension TaskRecord {
     /// Advances the cursor past all due occurrences, queueing those that the catch-up policy keeps and skipping others.
     mutating func processDueOccurrences(at now: UnixTime, by timetable: Timetable) {
         guard !isAtConcurrencyLimit else { return }
-        for run in open where run.canBeOmitted && now - startableSince(run) > .milliseconds(definition.catchUp.age) {
+        for run in open where run.canBeOmitted && now - startableSince(run) > allowedLateness {
             dropWaitingRun(run, because: .missed, at: now)
         }
         // Queued occurrences go first, so that the queue never exceeds the policy's limit.
@@ -89,11 +89,16 @@ extension TaskRecord {
     mutating func applyCatchUpPolicy(at now: UnixTime, by timetable: Timetable) {
         let newest = timetable.last(definition.catchUp.count, after: cursor, dueBy: now)
         if let last = newest.last {
-            let earliest = now - .milliseconds(definition.catchUp.age)
+            let earliest = now - allowedLateness
             // An occurrence of a fixed-delay schedule is never too late.
             let kept = newest.filter { timetable.due($0) >= earliest || timetable.isFixedDelay }
             advanceCursor(through: last, keeping: kept, leavingOutBecause: .missed, by: timetable)
         }
+    }
+
+    /// The lateness that the catch-up policy allows, but at least the time in which a crontab leaves a dead worker.
+    private var allowedLateness: Duration {
+        max(.milliseconds(definition.catchUp.age), homeKey == nil ? .zero : .seconds(30))
     }
 
     /// Returns the time since which an occurrence has been waiting only for a worker.

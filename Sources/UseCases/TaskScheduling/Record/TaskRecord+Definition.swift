@@ -83,6 +83,9 @@ extension TaskRecord {
         by timetable: Timetable?,
         replacedBy newTimetable: Timetable
     ) {
+        if let command = source?.commandHash, command != line?.source.commandHash {
+            dropRequestedRuns(at: now, by: timetable)
+        }
         if code.schedule != definition.schedule {
             if let line {
                 changeSchedule(to: code.schedule, offered: line.offered, at: now, by: timetable, newTimetable)

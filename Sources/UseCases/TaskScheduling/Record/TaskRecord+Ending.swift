@@ -11,6 +11,8 @@ enum RunEnding: Hashable, Sendable {
     case interrupted(reason: String)
     /// The attempt was cancelled in favour of a newer occurrence.
     case superseded
+    /// The worker left while the attempt waited for the task's ordinary lock, so the body did not run.
+    case postponed
     /// The worker disappeared before it recorded a result.
     case lost
 
@@ -21,7 +23,7 @@ enum RunEnding: Hashable, Sendable {
         switch self {
         case .succeeded: .succeeded
         case .failed: .failed
-        case .interrupted, .superseded: .cancelled
+        case .interrupted, .superseded, .postponed: .cancelled
         case .lost: .lost
         }
     }
@@ -31,6 +33,7 @@ enum RunEnding: Hashable, Sendable {
         case .succeeded: nil
         case .failed(let reason), .interrupted(let reason): reason
         case .superseded: "a newer occurrence was due"
+        case .postponed: "its worker left while it waited for its lock"
         case .lost: "its worker was gone"
         }
     }
@@ -75,11 +78,14 @@ extension TaskRecord {
         if [.failed, .lost].contains(ending.state) { ended.failureCount += 1 }
         news.append(.run(ended))
         last = ended
-        let isRetried: Bool = ending != .succeeded && ending != .superseded && hasAttemptsLeft(ended)
+        let isRetried: Bool =
+            ending == .postponed
+            ? !run.isOnlyAttempt : ending != .succeeded && ending != .superseded && hasAttemptsLeft(ended)
         // A shutdown that passes the run to another worker is routine, and does not count as a failure.
         let isHandedOver: Bool = isRetried && ending == .shutdown
         if ending == .succeeded {
             failuresInARow = 0
+            if isFollowed == true { undeliveredSuccesses = (undeliveredSuccesses ?? []) + [ended.occurrence] }
             if ended.occurrence.origin != .backfill {
                 previousSuccess = max(previousSuccess ?? ended.occurrence.time, ended.occurrence.time)
             }

@@ -33,17 +33,60 @@ extension TaskRecord {
         return .accepted(occurrence)
     }
 
-    /// Pauses the task, so that only triggered runs start; runs in progress continue.
-    mutating func pause(note: String?, at now: UnixTime) {
-        pause = Pause(since: pause?.since ?? now, note: note ?? pause?.note)
+    /// Queues the run of an `@reboot` line, unless it has run in this boot without being stopped with its worker.
+    ///
+    /// - Parameter former: The earlier run with this key in the run history, if any.
+    /// - Returns: False while another process has the run, which may yet be stopped with that process.
+    mutating func triggerBoot(key: String, former: RunRecord?, isOwn: (RunRecord.Holder) -> Bool, at now: UnixTime)
+        -> Bool
+    {
+        let identifier: String = Self.triggerIdentifier(key)
+        if let run = unfinishedRun(identifier) { return run.holder.map(isOwn) ?? true }
+        // Unlike the history, the last run is never purged.
+        let previous: RunRecord? = last?.occurrence.identifier == identifier ? last : former
+        guard previous?.wasStoppedWithWorker != false else { return true }
+        // The run is queued even if another is open, because that run's worker may have died in a reboot.
+        var run: RunRecord = RunRecord(previous?.occurrence ?? Occurrence(identifier, .trigger, now), due: now)
+        run.attempt = max(previous?.attempt ?? 0, former?.attempt ?? 0) + 1
+        run.isRecovery = previous?.state == .lost
+        open.append(run)
+        return true
     }
 
-    /// Ends the pause.
+    /// Records the waiting triggers and backfills as superseded, because they were meant for another command.
+    mutating func dropRequestedRuns(at now: UnixTime, by timetable: Timetable?) {
+        for backfill in exchange(&backfills, with: []) {
+            guard let next = timetable.flatMap(backfill.next) else { continue }
+            let identifier: String = Self.backfillIdentifier(backfill.key, number: backfill.count + 1)
+            open.append(RunRecord(Occurrence(identifier, .backfill, next.time), due: now))
+        }
+        for run in open where run.state == .waiting && [.trigger, .backfill].contains(run.occurrence.origin) {
+            dropWaitingRun(run, because: .superseded, at: now)
+        }
+    }
+
+    /// Pauses the task, so that only triggered runs start; runs in progress continue.
+    mutating func pause(note: String?, at now: UnixTime) {
+        ownPause = Pause(since: pause?.since ?? now, note: note ?? ownPause?.note)
+    }
+
+    /// Ends the task's own pause or the scheduler's; the other of the two continues.
     ///
     /// - Parameter isCatchingUp: Whether the catch-up policy applies to the occurrences that were due during the pause;
     ///   otherwise they are skipped.
-    mutating func resume(isCatchingUp: Bool, at now: UnixTime, by timetable: Timetable) {
-        guard let endedPause = pause.take() else { return }
+    mutating func resume(
+        from lifted: WritableKeyPath<TaskRecord, Pause?> = \.ownPause,
+        isCatchingUp: Bool,
+        at now: UnixTime,
+        by timetable: Timetable
+    ) {
+        guard let endedPause = self[keyPath: lifted].take() else { return }
+        if let remaining = pause {
+            // The occurrences since the earlier start are decided when the remaining pause ends.
+            ownPause?.since = min(remaining.since, endedPause.since)
+            schedulerPause?.since = min(remaining.since, endedPause.since)
+            return
+        }
         if !isCatchingUp { settled = max(settled, now) }
         if !isCatchingUp, !isRetired {
             // Occurrences that were due before the pause follow the usual policies.

@@ -8,7 +8,7 @@ import Redlock
 extension TaskRecord {
     /// Retires the task, and records its unstarted occurrences as skipped.
     ///
-    /// Running attempts continue, and triggered runs wait until the line is restored.
+    /// Running attempts continue; nothing that was requested waits for the line's return.
     ///
     /// - Parameter removal: The time at which the line was removed; occurrences due by then count as missed.
     mutating func retire(in version: Int, removal: UnixTime, at now: UnixTime, by timetable: Timetable?) {
@@ -17,6 +17,7 @@ extension TaskRecord {
         for run in open where isBlockedBySuspension(run) {
             dropWaitingRun(run, because: run.canBeOmitted ? reason : .superseded, at: now)
         }
+        dropRequestedRuns(at: now, by: timetable)
         guard let timetable else { return }
         omitDueOccurrences(because: reason, at: removal, by: timetable)
         supersede(through: now, by: timetable)
@@ -41,7 +42,8 @@ extension TaskRecord {
         retirement = Retirement(time: now, version: version, isForgotten: true)
         open = []
         tokens = [:]
-        pause = nil
+        ownPause = nil
+        undeliveredSuccesses = nil
         backfills = []
         incidents = []
         last = nil
@@ -52,7 +54,7 @@ extension TaskRecord {
 
     /// Returns whether the task was retired and last ran before a time, and is neither paused nor running.
     func isPurgeable(before time: UnixTime) -> Bool {
-        retirement.map { max($0.time, last?.endTime ?? $0.time) < time } == true && pause == nil && !isRunning
+        retirement.map { max($0.time, last?.endTime ?? $0.time) < time } == true && ownPause == nil && !isRunning
     }
 
     /// Skips everything that may have run since the backup from which the ledger was restored.
@@ -62,6 +64,7 @@ extension TaskRecord {
     mutating func skipAfterRestore(at now: UnixTime, by timetable: Timetable) -> Int {
         var count: Int = backfillCount(by: timetable)
         backfills = []
+        undeliveredSuccesses = nil
         settled = now
         retirement?.time = now
         for index in open.indices where open[index].due <= now { open[index].isOnlyAttempt = true }

@@ -37,33 +37,15 @@ package struct TaskRecord: Hashable, Sendable, Codable {
         var isForgotten: Bool = false
     }
 
-    /// A crontab line that was replaced by a different command on the same schedule, and so possibly by another job.
-    struct Departure: Hashable, Sendable, Codable {
-        let name: String
-        let commandHash: Int?
-        let cursor: UnixTime
-        let pause: Pause?
-        /// The version of the scheduler's state in which the line was replaced.
-        let version: Int
-
-        init(_ record: TaskRecord, in version: Int) {
-            name = record.name
-            commandHash = record.source?.commandHash
-            cursor = record.cursor.time
-            pause = record.pause
-            self.version = version
-        }
-    }
-
     /// The version of the stored format, raised whenever older releases would misread or drop new fields.
-    private(set) var version: Int = Self.currentVersion
-    static let currentVersion: Int = 2
+    var version: Int = Self.currentVersion
+    static let currentVersion: Int = 3
     /// The current name, which a crontab edit can change; the record's key is the task's permanent ID.
     package var name: String
     /// The previous names of the task, oldest first.
     package var formerNames: [String] = []
-    /// The replaced lines that were paused or ran recently, kept in case they return as separate tasks.
-    var departures: [Departure] = []
+    /// The seed of the jitter and of `H` and `~`, if it is not the task's ID.
+    var seed: String?
     package var definition: TaskDefinition
     /// The revision of the definition, or nil if a definition takes effect once all workers have it.
     package var revision: Int?
@@ -79,7 +61,14 @@ package struct TaskRecord: Hashable, Sendable, Codable {
     ///
     /// Each lock grant can therefore start one attempt, and a stale grant none.
     var tokens: [Int: FencingToken] = [:]
-    var pause: Pause?
+    /// The pause of this task alone.
+    var ownPause: Pause?
+    /// A copy of the scheduler's pause, so that an update of this record alone observes it.
+    var schedulerPause: Pause?
+    /// Whether another task ran after this one when the last attempt started.
+    var isFollowed: Bool?
+    /// The successes that the tasks which run after this one have yet to receive.
+    var undeliveredSuccesses: [Occurrence]?
     var backfills: [Backfill] = []
     /// The attempt that ended last.
     var last: RunRecord?
@@ -110,9 +99,10 @@ package struct TaskRecord: Hashable, Sendable, Codable {
     package var news: [AccountEntry] = []
 
     private enum CodingKeys: String, CodingKey {
-        case name, formerNames, departures, definition, revision, adoptionWish, cursor, open, tokens, pause, backfills
-        case version, last, previousSuccess, failuresInARow, source, retirement, incidents, arrival, settled, checkTime,
-            wakeTime
+        case name, formerNames, seed, definition, revision, adoptionWish, cursor, open, tokens, backfills, version
+        case last, previousSuccess, failuresInARow, source, retirement, incidents, arrival, settled, checkTime, wakeTime
+        case schedulerPause, isFollowed, undeliveredSuccesses
+        case ownPause = "pause"
     }
 
     /// Creates the record of a new task, for which no past occurrence is due.
@@ -133,7 +123,8 @@ package struct TaskRecord: Hashable, Sendable, Codable {
         if let timetable { recordMisses(among: news, at: now, by: timetable) }
         if !isRunning { checkTime = nil }
         let start: UnixTime? = isRetired ? nil : timetable == nil ? now : timetable.flatMap(nextStart)
-        wakeTime = [start, isRunning ? checkTime ?? now : nil].compactMap(\.self).min()
+        wakeTime = [start, isRunning ? checkTime ?? now : nil, undeliveredSuccesses.map { _ in now }].compactMap(\.self)
+            .min()
     }
 
     /// The record as it is stored, without the transient fields of the current update.
@@ -150,6 +141,8 @@ package struct TaskRecord: Hashable, Sendable, Codable {
 extension TaskRecord {
     package var isRetired: Bool { retirement != nil }
     var isRunning: Bool { open.contains { $0.state == .running } }
+    /// The pause in effect.
+    var pause: Pause? { ownPause ?? schedulerPause }
     /// Whether the task is paused or retired, so that no scheduled occurrence starts.
     var isSuspended: Bool { pause != nil || isRetired }
 
@@ -209,9 +202,9 @@ extension TaskRecord {
     /// Whether a backfill occurrence may be queued, which requires that nothing waits and no other backfill runs.
     var hasRoomForBackfill: Bool { open.allSatisfy { $0.state == .running && $0.occurrence.origin != .backfill } }
 
-    /// Returns whether an attempt must wait because the task is paused or retired; triggered runs are exempt.
+    /// Returns whether an attempt must wait because the task is retired, or is paused and was not triggered.
     func isBlockedBySuspension(_ run: RunRecord) -> Bool {
-        run.state == .waiting && isSuspended && run.occurrence.origin != .trigger
+        run.state == .waiting && (isRetired || pause != nil && run.occurrence.origin != .trigger)
     }
 
     func unfinishedRun(_ identifier: String) -> RunRecord? { open.first { $0.occurrence.identifier == identifier } }

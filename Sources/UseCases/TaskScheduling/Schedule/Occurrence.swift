@@ -13,6 +13,8 @@ public struct Occurrence: Hashable, Sendable, Codable {
         case trigger
         /// A backfill of a past range.
         case backfill
+        /// A success of the task that this task runs after.
+        case predecessor
     }
 
     /// The identifier of the occurrence within its task, such as `2026-10-25T02:30:00[Europe/Berlin]`.

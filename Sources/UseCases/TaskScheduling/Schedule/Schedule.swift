@@ -23,8 +23,8 @@ public struct Schedule: Hashable, Sendable, Codable {
 
     let kind: Kind
 
-    /// The schedule of a task that runs only when triggered; older versions read it as a distant date.
-    package static let never: Schedule = Schedule(kind: .once(endOfTime))
+    /// The schedule of a task that runs only when it is triggered, or after another task.
+    public static let manual: Schedule = Schedule(kind: .once(endOfTime))
     static let endOfTime: UnixTime = UnixTime(milliseconds: 7_289_654_398_765)
 
     /// The time zone of a cron schedule, or nil for other kinds.

@@ -19,6 +19,11 @@ final class TimetableCache: Sendable {
         self.zones = Mutex(zones)
     }
 
+    /// Returns the timetable of a stored task.
+    func timetable(of id: String, _ record: TaskRecord) throws(ScheduleError) -> Timetable {
+        try timetable(of: record.seed ?? id, by: record.definition)
+    }
+
     /// Returns the timetable for a task's definition.
     ///
     /// - Throws: ``ScheduleError`` if this host cannot evaluate the schedule, such as when it lacks the time zone.

@@ -44,6 +44,11 @@ public struct ScheduledTask: Sendable {
     ///   - timeLimit: The positive time after which an attempt is cancelled and counts as failed; unlimited by default.
     ///   - jitter: The maximum delay added to each occurrence; none by default. The delay is the same on every worker.
     ///     It must be shorter than the shortest interval of the schedule.
+    ///   - lock: The name of an ordinary lock that each run waits for and holds, as with `withLock`. The wait counts
+    ///     towards the time limit.
+    ///   - tag: A tag that a worker needs to run the task; see ``SchedulerConfiguration/tags``.
+    ///   - predecessor: The name of a task whose every success runs this task once, with the same occurrence. It
+    ///     requires the schedule ``Schedule/manual``.
     ///   - body: The work, which must return promptly when cancelled.
     /// - Throws: ``ScheduleError`` that names the invalid argument and its correction.
     public init(
@@ -55,6 +60,9 @@ public struct ScheduledTask: Sendable {
         catchUp: CatchUp = .latest(within: .seconds(3_600)),
         timeLimit: Duration? = nil,
         jitter: Duration = .zero,
+        lock: String? = nil,
+        on tag: String? = nil,
+        after predecessor: String? = nil,
         _ body: @escaping @Sendable (Run) async throws -> Void
     ) throws(ScheduleError) {
         let definition = TaskDefinition(
@@ -63,7 +71,10 @@ public struct ScheduledTask: Sendable {
             whileRunning: whileRunning,
             catchUp: catchUp,
             timeLimit: timeLimit?.milliseconds,
-            jitter: jitter.milliseconds
+            jitter: jitter.milliseconds,
+            lock: lock,
+            placement: tag,
+            predecessor: predecessor
         )
         timetable = try definition.validated(as: name)
         guard revision ?? 1 > 0 else { throw ScheduleError(.invalidArgument, "a revision must be at least 1") }

@@ -32,6 +32,16 @@ extension TaskDefinition {
             "1 to 1,000 occurrences can be caught up, and they must be allowed to be late"
         )
         try require(timeLimit ?? 1 > 0, "the time limit must be longer than 0")
+        try require(
+            lock.map { 1...256 ~= $0.utf8.count && !$0.containsControlCharacters } ?? true,
+            "the name of a task's lock has 1 to 256 bytes, and no control characters"
+        )
+        if let placement { try Self.validate(placement, "a tag") }
+        if let predecessor { try Self.validate(predecessor, "the name of a task") }
+        try require(
+            predecessor == nil || schedule == .manual,
+            "a task that runs after another has no times of its own: use the schedule @manual, or .manual in Swift"
+        )
         let timetable = try Timetable(schedule, task: name, jitter: jitter)
         try require(
             !timetable.isFixedDelay || whileRunning.rule == .skip,

@@ -13,9 +13,21 @@ package struct TaskDefinition: Hashable, Sendable, Codable {
     var timeLimit: Int64?
     /// The maximum jitter in milliseconds.
     var jitter: Int64
+    /// The name of an ordinary lock that each run holds.
+    var lock: String?
+    /// The tag that a worker needs, or ``anyWorker``.
+    var placement: String?
+    /// The name of the task after each of whose successes this task runs.
+    var predecessor: String?
 }
 
 extension TaskDefinition {
+    /// The placement of a task that every worker may start, even if its crontab has a home.
+    static let anyWorker: String = "any"
+
+    /// The tag that a worker needs to start the task.
+    var tag: String? { placement == Self.anyWorker ? nil : placement }
+
     /// The time that a cancelled run has to stop before it is reported as an overrun.
     var grace: Duration { whileRunning.rule == .cancelOther ? .milliseconds(whileRunning.grace) : .seconds(10) }
 
@@ -25,6 +37,8 @@ extension TaskDefinition {
             (schedule != other.schedule, "schedule"), (delivery != other.delivery, "number of attempts"),
             (whileRunning != other.whileRunning, "overlap policy"), (catchUp != other.catchUp, "catch-up policy"),
             (timeLimit != other.timeLimit, "time limit"), (jitter != other.jitter, "jitter"),
+            (lock != other.lock, "lock"), (placement != other.placement, "tag"),
+            (predecessor != other.predecessor, "predecessor"),
         ].filter(\.0).map(\.1)
     }
 

@@ -3,7 +3,9 @@
 import FencedStorage
 import Redlock
 
-/// A conversion of records from format version 1, in which tasks were keyed by name and a rename copied the record.
+/// A conversion of records from earlier formats.
+///
+/// In version 1, tasks were keyed by name and a rename copied the record. Version 2 remembered replaced lines.
 struct LedgerUpgrade: Sendable {
     /// A version 1 record, with only the fields that the conversion needs.
     private struct Record: Decodable {
@@ -49,14 +51,19 @@ struct LedgerUpgrade: Sendable {
     private(set) var histories: [(name: String, heir: String, end: UnixTime)] = []
     private var version1Records: [String: Record] = [:]
 
-    static func isFormatVersion1(_ text: String) -> Bool {
+    static func version(of text: String) -> Int? {
         struct Version: Decodable { let version: Int }
-        return (try? StoredJSON.value(Version.self, of: text))?.version == 1
+        return (try? StoredJSON.value(Version.self, of: text))?.version
     }
 
     init(_ tasks: LedgerTasks, _ workers: [WorkerHeartbeat], _ timetables: TimetableCache) throws {
-        for (name, text) in tasks.version1Records {
-            version1Records[name] = try text.ledgerValue(Record.self, named: "the task \"\(name)\"")
+        var version2Records: [String: String] = [:]
+        for (name, text) in tasks.outdatedRecords {
+            if Self.version(of: text) == 2 {
+                version2Records[name] = text
+            } else {
+                version1Records[name] = try text.ledgerValue(Record.self, named: "the task \"\(name)\"")
+            }
         }
         incidents = version1Records.removeValue(forKey: Self.incidentsName)?.incidents ?? []
         for (name, record) in version1Records {
@@ -74,6 +81,7 @@ struct LedgerUpgrade: Sendable {
         for (name, record) in records {
             records[name]?.completeUpdate(at: tasks.now, by: try? timetables.timetable(of: name, by: record.definition))
         }
+        records.merge(try Self.convert(version2: version2Records, beside: tasks)) { $1 }
         for text in workers.compactMap(\.firstFormat) { importFirstOffers(from: text) }
     }
 
@@ -86,7 +94,7 @@ struct LedgerUpgrade: Sendable {
             old.definition,
             revision: old.revision,
             at: now,
-            by: try Timetable(.never, task: name)
+            by: try Timetable(.manual, task: name)
         )
         new.adoptionWish = old.adoptionWish
         new.cursor = old.cursor
@@ -98,7 +106,7 @@ struct LedgerUpgrade: Sendable {
         new.open = old.open + (old.retirement?.pendingRuns ?? [])
         new.news = []
         new.incidents = old.incidents ?? []
-        new.pause = old.isPausedByRetirement ? nil : old.pause
+        new.ownPause = old.isPausedByRetirement ? nil : old.pause
         new.settled = UnixTime(milliseconds: 0)
         if let time = old.retirement?.time ?? (old.isPausedByRetirement ? old.pause?.since : nil) {
             new.retirement = TaskRecord.Retirement(time: time, version: 0)
@@ -111,7 +119,7 @@ struct LedgerUpgrade: Sendable {
                 line: old.source?.line ?? 0,
                 command: old.source?.command ?? "",
                 user: old.source?.user,
-                host: parts.count > 1 && old.definition.schedule == .never ? parts.last.map(String.init) : nil,
+                host: parts.count > 1 && old.definition.schedule == .manual ? parts.last.map(String.init) : nil,
                 commandHash: isDerived ? Int(parts[0].suffix(8), radix: 16) : nil,
                 hasLocalZone: old.source?.hasLocalZone ?? true
             )
@@ -162,7 +170,7 @@ struct LedgerUpgrade: Sendable {
         }
         if legacy.retirement?.pendingRuns != nil, version1Records[heir]?.renameTimes?[name] != legacy.retirement?.time {
             target.open += record.open.filter { target.unfinishedRun($0.occurrence.identifier) == nil }
-            target.pause = target.pause ?? record.pause
+            target.ownPause = target.ownPause ?? record.ownPause
             target.backfills = record.backfills + target.backfills
         }
         target.incidents = (record.incidents + target.incidents).suffix(10)

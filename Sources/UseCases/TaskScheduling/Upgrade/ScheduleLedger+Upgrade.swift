@@ -13,7 +13,7 @@ private protocol UpgradableLedger {
 extension ScheduleLedger {
     /// Converts all records of a scheduler in one transaction.
     ///
-    /// - Throws: `StorageError` with `unreachable` while a worker that uses format version 1 is alive.
+    /// - Throws: `StorageError` with `unreachable` while a worker that uses an earlier format is alive.
     func upgrade(_ scheduler: String) async throws {
         let tasks: LedgerTasks = try await storage.tasks(of: scheduler, .all)
         let workers: [WorkerHeartbeat] = try await storage.workers(
@@ -23,7 +23,7 @@ extension ScheduleLedger {
         let upgrade: LedgerUpgrade = try LedgerUpgrade(tasks, workers, timetables)
         let isRunning: Bool = upgrade.records.values.contains(where: \.isRunning)
         let live: [String] = workers.filter {
-            $0.offerID == nil && tasks.now - ($0.seen ?? tasks.now) < .seconds(15)
+            $0.offer?.format == nil && tasks.now - ($0.seen ?? tasks.now) < .seconds(15)
                 && ($0.isDraining != true || isRunning)
         }.map(\.worker)
         guard live.isEmpty else {
@@ -43,7 +43,10 @@ extension ScheduleLedger {
             }
         }
         let obsolete: Set<String> = [LedgerUpgrade.incidentsName, "/forgotten"]
-        try await storage.decide(in: scheduler, about: obsolete.union(tasks.version1Records.keys)) { deployment in
+        try await storage.decide(
+            in: scheduler,
+            about: obsolete.union(tasks.outdatedRecords.keys).union(upgrade.records.keys)
+        ) { deployment in
             // If any record is readable, another process has already converted them.
             guard deployment.records.isEmpty else { return }
             deployment.records = upgrade.records
@@ -52,7 +55,7 @@ extension ScheduleLedger {
             deployment.state.firstOffers.merge(upgrade.firstOffers) { current, _ in current }
             deployment.state.version += 1
         }
-        for (id, record) in upgrade.records where record.retirement?.isForgotten == true {
+        for (id, record) in upgrade.records where record.retirement?.isForgotten == true && record.name.isEmpty {
             try await clearHistory(of: TaskKey(scheduler: scheduler, task: id))
         }
     }

@@ -20,6 +20,8 @@ final class LedgerView: Sendable {
         var version: Int?
         /// The IDs of the tasks that this worker cannot start.
         var excludedTaskIDs: Set<String> = []
+        /// The IDs of the tasks that run after each task, by its ID.
+        var followerIDs: [String: [String]] = [:]
         /// The offers of the live workers, used to find orphaned crontab tasks; nil unless this worker has crontabs.
         var offers: [Offer]?
         /// The names of the workers that can start tasks.

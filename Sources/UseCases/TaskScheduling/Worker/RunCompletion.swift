@@ -21,8 +21,8 @@ struct RunCompletion: Sendable {
         do {
             isRecorded = try SQLLedger.decide(about: task, in: transaction, known: ledger.recordCache) {
                 [self] record, reading in
-                guard let definition = record?.definition else { throw otherDatabase }
-                let timetable = try? timetables.timetable(of: task.task, by: definition)
+                guard let stored = record else { throw otherDatabase }
+                let timetable = try? timetables.timetable(of: task.task, stored)
                 defer { record?.completeUpdate(at: reading.now, by: timetable) }
                 return record?.finish(attemptIdentifier, as: .succeeded, at: clock.end(reading.now), by: timetable)
                     ?? false

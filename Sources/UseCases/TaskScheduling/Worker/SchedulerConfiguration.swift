@@ -46,6 +46,9 @@ public struct SchedulerConfiguration: Hashable, Sendable {
     /// its lock and be repeated by another worker.
     public var stallTimeout: Duration = .seconds(600)
 
+    /// The tags of this worker; a task that names a tag runs only on the workers that have it.
+    public var tags: Set<String> = []
+
     /// The time beyond its lease for which a worker keeps a finished run's lock while it retries recording the result.
     package var ledgerRetryTimeout: Duration = .seconds(60)
     /// Whether a guardian process stops the job before its lease expires; see `LockOptions.hasFlexibleMargin`.
@@ -62,7 +65,8 @@ public struct SchedulerConfiguration: Hashable, Sendable {
         clockTolerance: Duration? = nil,
         accountLife: Duration? = nil,
         maximumConcurrentRuns: Int? = nil,
-        stallTimeout: Duration? = nil
+        stallTimeout: Duration? = nil,
+        tags: Set<String> = []
     ) {
         if let lockTTL { self.lockTTL = lockTTL }
         self.cancellationMargin = cancellationMargin
@@ -71,12 +75,20 @@ public struct SchedulerConfiguration: Hashable, Sendable {
         if let accountLife { self.accountLife = accountLife }
         self.maximumConcurrentRuns = maximumConcurrentRuns
         if let stallTimeout { self.stallTimeout = stallTimeout }
+        self.tags = tags
     }
 
     /// The number of missed heartbeats after which a worker counts as dead.
-    static let missedHeartbeatLimit = 3
+    private static let missedHeartbeatLimit = 3
+
+    /// The silence after which a worker counts as dead.
+    var workerTimeout: Duration { reportInterval * Self.missedHeartbeatLimit }
 
     func validate() throws(ScheduleError) {
+        for tag in tags { try TaskDefinition.validate(tag, "a tag") }
+        guard !tags.contains(TaskDefinition.anyWorker) else {
+            throw ScheduleError(.invalidArgument, "\"any\" stands for every worker, and cannot be a tag")
+        }
         guard maximumConcurrentRuns ?? 1 > 0 else {
             throw ScheduleError(.invalidArgument, "at least one concurrent run must be allowed")
         }
@@ -91,7 +103,7 @@ public struct SchedulerConfiguration: Hashable, Sendable {
             )
         }
         // With a longer interval, a live worker's heartbeat could age out of the window that other workers read.
-        guard reportInterval * Self.missedHeartbeatLimit < LedgerWorkers.peerHeartbeatWindow else {
+        guard workerTimeout < LedgerWorkers.peerHeartbeatWindow else {
             throw ScheduleError(.invalidArgument, "the heartbeat interval (reportInterval) must be under 20 minutes")
         }
     }

@@ -15,16 +15,7 @@ extension TaskScheduler {
             span.attributes["redlock.attempt"] = record.attempt
             let thrown: ErrorBox = ErrorBox()
             let ending = await withTaskGroup(of: RunEnding?.self) { group in
-                group.addTask { [self] in
-                    do {
-                        try await task.body(run)
-                        return .succeeded
-                    } catch {
-                        let ending: RunEnding = self.ending(after: error)
-                        if ending.state == .failed { thrown.error.withLock { $0 = error } }
-                        return ending
-                    }
-                }
+                group.addTask { [self] in await runBodyUnderLock(of: task, run, thrown) }
                 group.addTask { [self] in await waitForCancellationCause(task, run) }
                 return await outcome(of: &group, task, run, record)
             }
@@ -36,6 +27,41 @@ extension TaskScheduler {
             }
             if ending != .succeeded { span.setStatus(SpanStatus(code: .error)) }
             return ending
+        }
+    }
+
+    /// Runs the body, under the task's ordinary lock if it has one.
+    private func runBodyUnderLock(of task: ScheduledTask, _ run: Run, _ thrown: ErrorBox) async -> RunEnding {
+        guard let name = definition(of: task, run).lock else { return await runBody(of: task, run, thrown) }
+        let result: EndingBox = EndingBox()
+        do {
+            try await withCancellableLockWait { [self] onAcquired in
+                try await redlock.withLock(name, options: lockOptions(waiting: .forever)) { lease in
+                    onAcquired()
+                    var run: Run = run
+                    run.ordinaryLease = lease
+                    let ending: RunEnding = await runBody(of: task, run, thrown)
+                    result.ending.withLock { $0 = ending }
+                }
+            }
+        } catch let error where result.ending.withLock({ $0 == nil }) {
+            return isDraining || isStopping ? .postponed : ending(after: error, storingIn: thrown)
+        } catch {
+            // As with the task's own lock, the body's outcome counts even if the lock was lost meanwhile.
+        }
+        return result.ending.withLock(\.self) ?? .lost
+    }
+
+    private final class EndingBox: Sendable {
+        let ending: Mutex<RunEnding?> = Mutex(nil)
+    }
+
+    private func runBody(of task: ScheduledTask, _ run: Run, _ thrown: ErrorBox) async -> RunEnding {
+        do {
+            try await task.body(run)
+            return .succeeded
+        } catch {
+            return ending(after: error, storingIn: thrown)
         }
     }
 
@@ -71,13 +97,14 @@ extension TaskScheduler {
         view.reading(of: run.completion.task.task)?.record.definition ?? task.definition
     }
 
-    private func ending(after error: any Error) -> RunEnding {
+    private func ending(after error: any Error, storingIn thrown: ErrorBox) -> RunEnding {
         if Task.isCancelled || isStopping, !(error is RunFailure) {
             if !(error is CancellationError) {
                 logger.info("a run threw an error as it stopped", metadata: ["error": "\(type(of: error))"])
             }
             return isStopping ? .shutdown : .interrupted(reason: RunRecord.lockLossReason)
         }
+        thrown.error.withLock { $0 = error }
         // Swift's default description of an error prints all of its fields, which may contain secrets.
         let text = (error as Any) is any CustomStringConvertible ? "\(error)" : "\(type(of: error))"
         return .failed(reason: String(text.prefix(500)))
@@ -106,7 +133,7 @@ extension TaskScheduler {
                 return .failed(reason: "it took longer than \(limit.briefText)")
             }
             var delays = [end.map { $0 - now }]
-            if let reading, let timetable = try? timetables.timetable(of: id, by: reading.record.definition),
+            if let reading, let timetable = try? timetables.timetable(of: id, reading.record),
                 let preemption = reading.record.preemptionTime(of: run.occurrence, by: timetable)
             {
                 let delay = view.delay(until: preemption, from: now)

@@ -87,8 +87,15 @@ extension TaskScheduler {
     }
 
     private func makeWork(for id: String, _ record: TaskRecord, at now: UnixTime) -> @Sendable () async throws -> Void {
+        if record.undeliveredSuccesses != nil {
+            return { [self] in
+                do { try await deliverSuccesses(of: id) } catch let error where isTransient(error) {
+                    // The reservation expires, and the delivery is then repeated.
+                }
+            }
+        }
         guard let task = task(named: record.name), record.accepts(revision: task.revision, line: task.source?.digest),
-            let timetable = try? timetables.timetable(of: id, by: record.definition)
+            let timetable = try? timetables.timetable(of: id, record)
         else {
             // The worker's or the ledger's tasks have changed since the last reconciliation.
             view.update { state in
@@ -107,7 +114,7 @@ extension TaskScheduler {
         runCount.add(1, ordering: .relaxed)
         return { [self] in
             defer { runCount.subtract(1, ordering: .relaxed) }
-            try await self.start(task, id, slot: start.slot)
+            try await self.start(task, id, slot: start.slot, floor: record.tokens[start.slot ?? -1])
         }
     }
 

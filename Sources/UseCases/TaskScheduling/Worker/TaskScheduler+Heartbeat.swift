@@ -31,9 +31,20 @@ extension TaskScheduler {
         guard let last = lastHeartbeat.withLock(\.self) else { return }
         await Task(executorPreference: runtime.executor) { [self] in
             _ = try? await runtime.withTimeLimit(.seconds(1), throwing: CancellationError()) {
-                try await self.checkLedger(self.send(last.report))
+                let workers: LedgerWorkers = try await self.send(last.report)
+                try await self.leaveHomes(in: workers.state)
+                try await self.checkLedger(workers)
             }
         }.value
+    }
+
+    /// Gives up this worker's crontabs, which also wakes the other workers to take them.
+    private func leaveHomes(in state: SchedulerState) async throws {
+        guard state.homes?.values.contains(worker) == true else { return }
+        try await storage.decide(in: name, about: []) { [worker] deployment in
+            deployment.state.homes = deployment.state.homes?.filter { $1 != worker }
+            deployment.state.version += 1
+        }
     }
 
     private func performHeartbeat(_ deployer: inout Deployer) async throws {
@@ -57,7 +68,11 @@ extension TaskScheduler {
         )
         // A definition that is registered while the clock is ahead would have no occurrences until that time.
         guard verdict == .withinTolerance else { return applyClockStatus(verdict) }
-        guard !isDraining else { return try await reviewTasks() }
+        guard !isDraining else {
+            // Until its heartbeat says that this worker is draining, the others would still count on it.
+            if lastHeartbeat.withLock({ $0?.report.isDraining }) == true { try await leaveHomes(in: workers.state) }
+            return try await reviewTasks()
+        }
 
         let ledgerStatus: LedgerIdentityStatus = try await checkLedger(workers)
         if ledgerStatus == .restored { return try await recoverFromRestore(workers) }
@@ -88,7 +103,7 @@ extension TaskScheduler {
     func isAlive(_ report: WorkerHeartbeat, at now: UnixTime) -> Bool {
         guard let seen = report.seen, report.offerID != nil else { return false }
         // A heartbeat far in the future was recorded before the ledger's clock was set back.
-        return now - seen < configuration.reportInterval * SchedulerConfiguration.missedHeartbeatLimit
+        return now - seen < configuration.workerTimeout
             && seen - now <= configuration.clockTolerance
     }
 

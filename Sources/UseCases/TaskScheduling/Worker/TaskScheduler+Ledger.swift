@@ -25,9 +25,9 @@ extension TaskScheduler {
         let asked = runtime.now()
         let decided = try await storage.decide(about: key(of: task), lookingUp: nil) { [reporter] record, reading in
             guard var updated = record else { return nil as (Answer, TaskRecord, DecisionContext)? }
-            let definition = updated.definition
-            let answer = try decision(&updated, reading.now) { try timetables.timetable(of: task, by: definition) }
-            updated.completeUpdate(at: reading.now, by: try? timetables.timetable(of: task, by: definition))
+            let timetable: Result<Timetable, any Error> = Result { try timetables.timetable(of: task, updated) }
+            let answer = try decision(&updated, reading.now, timetable.get)
+            updated.completeUpdate(at: reading.now, by: try? timetable.get())
             updated.claimIncidents(for: reporter)
             record = updated
             return (answer, updated, reading)

@@ -33,7 +33,7 @@ extension TaskScheduler {
             generation: workers.state.generation,
             identifier: identifier,
             counter: workers.counter,
-            usableUntil: workers.now + configuration.reportInterval * SchedulerConfiguration.missedHeartbeatLimit
+            usableUntil: workers.now + configuration.workerTimeout
         )
         let remembered: StoreMark? = lastHeartbeat.withLock { $0?.mark }
         var mark: StoreMark = remembered?.merged(with: own) ?? own

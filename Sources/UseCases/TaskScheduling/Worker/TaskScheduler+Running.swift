@@ -10,7 +10,9 @@ extension TaskScheduler {
     private static let ledgerBackoff: ClosedRange<Duration> = .milliseconds(50) ... .milliseconds(250)
 
     /// Acquires the lock of a task that this worker has reserved, and runs its due attempt.
-    func start(_ task: ScheduledTask, _ id: String, slot: Int?) async throws {
+    ///
+    /// - Parameter floor: The lowest token that the slot accepted at the reservation.
+    func start(_ task: ScheduledTask, _ id: String, slot: Int?, floor: FencingToken?) async throws {
         var options: LockOptions = lockOptions(waiting: .atMost(configuration.lockTTL))
         options.stallMonitor = StallMonitor(
             timeout: task.definition.timeLimit.map { .milliseconds($0) } ?? configuration.stallTimeout,
@@ -18,7 +20,7 @@ extension TaskScheduler {
             logger
         )
         let wasHandled: Bool = try await withLock(of: id, slot: slot, options) { [self] lease in
-            try await run(self.task(named: task.name), id, slot: slot, under: lease)
+            try await run(self.task(named: task.name), id, slot: slot, floor: floor, under: lease)
         }
         if !wasHandled { await endReservation(of: id) }
     }
@@ -32,7 +34,7 @@ extension TaskScheduler {
         }
     }
 
-    private func lockOptions(waiting policy: WaitPolicy) -> LockOptions {
+    func lockOptions(waiting policy: WaitPolicy) -> LockOptions {
         var options: LockOptions = LockOptions(
             ttl: configuration.lockTTL,
             wait: policy,
@@ -40,7 +42,7 @@ extension TaskScheduler {
             label: worker,
             // Each run needs its own fencing token.
             allowsHandOver: false
-        ).forModule
+        )
         options.hasFlexibleMargin = configuration.hasFlexibleMargin
         return options
     }
@@ -57,11 +59,16 @@ extension TaskScheduler {
     ) async throws -> Bool {
         do {
             try await withCancellableLockWait { [self] onAcquired in
-                try await redlock.withLock("schedule/\(name)/\(id)" + (slot.map { "/\($0)" } ?? ""), options: options) {
+                try await redlock.withLock(
+                    "schedule/\(name)/\(id)" + (slot.map { "/\($0)" } ?? ""),
+                    options: options.forModule
+                ) {
                     lease in
                     onAcquired()
                     try await body(lease)
                 }
+            } onCancel: { [self] in
+                beginStopping()
             }
             return true
         } catch let error as RedlockError where [.timedOut, .lost].contains(error.code) {
@@ -89,7 +96,9 @@ extension TaskScheduler {
     /// An error that indicates that this worker holds a task's lock but leaves the run to other workers.
     private struct Declined: Error {}
 
-    private func run(_ task: ScheduledTask?, _ id: String, slot: Int?, under lease: Lease<Fenced>) async throws {
+    private func run(_ task: ScheduledTask?, _ id: String, slot: Int?, floor: FencingToken?, under lease: Lease<Fenced>)
+        async throws
+    {
         // The lock may have been granted just as this worker was drained.
         guard let task, !isDraining else { throw Declined() }
         let holder = RunRecord.Holder(
@@ -101,7 +110,9 @@ extension TaskScheduler {
         view.begin(holder.attemptIdentifier, of: id)
         defer { view.end(holder.attemptIdentifier) }
         let asked = runtime.now()
-        guard let (answer, previousSuccess) = try await claim(task, id, holder, under: lease) else { return }
+        guard let (answer, previousSuccess) = try await claim(task, id, holder, floor: floor, under: lease) else {
+            return
+        }
         switch answer {
         case .nothing, .outdated: return
         case .stale(let highest):
@@ -120,6 +131,7 @@ extension TaskScheduler {
                 isRecovery: record.isRecovery,
                 previousSuccess: previousSuccess?.date,
                 slot: slot,
+                earlierFailureCount: view.reading(of: id)?.record.failuresInARow ?? 0,
                 cancellation: RunCancellation { [self] in isStopping },
                 lease: lease,
                 completion: RunCompletion(
@@ -153,6 +165,7 @@ extension TaskScheduler {
         _ task: ScheduledTask,
         _ id: String,
         _ holder: RunRecord.Holder,
+        floor: FencingToken?,
         under lease: Lease<Fenced>
     ) async throws -> (ClaimResult, previousSuccess: UnixTime?)? {
         var retry: Retry = Retry(runtime, until: lease.validUntil - .milliseconds(200), delays: Self.ledgerBackoff)
@@ -165,11 +178,14 @@ extension TaskScheduler {
                     guard verdict == .withinTolerance else { throw verdict }
                     let dispatchState: LedgerView.DispatchState = view.dispatchState
                     guard now <= dispatchState.startDeadline else { throw Declined() }
+                    // The floor never falls, so the ledger has been restored since the reservation, which would now fail.
+                    if let floor, record.tokens[holder.slot ?? -1].map({ $0 < floor }) ?? true { throw Declined() }
                     record.skipAfterTakeover(through: min(now, dispatchState.previousLedgersDeadline), by: timetable)
                     let answer: ClaimResult =
                         record.name == task.name
                         ? record.claim(holder, revision: task.revision, line: task.source, at: now, by: timetable)
                         : .outdated
+                    record.isFollowed = dispatchState.followerIDs[id] == nil ? nil : true
                     record.checkTime = record.checkTime ?? now + configuration.lockTTL
                     if answer == .outdated { record.endsReservation = true }
                     if case .run(let run) = answer, run.occurrence.origin == .backfill {

@@ -10,14 +10,23 @@ extension TaskScheduler {
     ///
     /// The first worker that has it puts it into the ledger; no earlier occurrence is due.
     ///
-    /// - Throws: ``ScheduleError`` with `nameTaken`.
+    /// - Throws: ``ScheduleError`` with `nameTaken`, or `invalidArgument` if tasks would run after each other in a cycle.
     public func add(_ task: ScheduledTask) throws(ScheduleError) {
-        let isNew: Bool = changeTasks { load, now in
-            guard load.tasks[task.name] == nil else { return false }
+        let refusal: ScheduleError? = changeTasks { load, now in
+            guard load.tasks[task.name] == nil else { return Self.nameTaken(task) }
+            var predecessors: [String: String] = [:]
+            var next: ScheduledTask? = task
+            while let link = next, let name = link.definition.predecessor {
+                predecessors[link.name] = name
+                next = load.tasks[name]
+            }
+            if let cycle = TaskCycle(predecessors: predecessors) {
+                return ScheduleError(.invalidArgument, cycle.message)
+            }
             load.set(task, named: task.name, at: now)
-            return true
+            return nil
         }
-        guard isNew else { throw Self.nameTaken(task) }
+        if let refusal { throw refusal }
         metrics.register(task: task.name)
     }
 
@@ -34,7 +43,7 @@ extension TaskScheduler {
 
     /// Replaces all tasks atomically; runs in progress finish with their old bodies.
     ///
-    /// - Throws: ``ScheduleError`` with `nameTaken`, and then nothing has changed.
+    /// - Throws: ``ScheduleError`` as for ``add(_:)``, and then nothing has changed.
     public func replaceTasks(with tasks: [ScheduledTask]) throws(ScheduleError) {
         try replaceTasks(with: tasks, from: nil)
     }
@@ -43,6 +52,9 @@ extension TaskScheduler {
     package func replaceTasks(with tasks: [ScheduledTask], from scope: CrontabFileState?) throws(ScheduleError) {
         var named: [String: ScheduledTask] = [:]
         for task in tasks where named.updateValue(task, forKey: task.name) != nil { throw Self.nameTaken(task) }
+        if let cycle = TaskCycle(predecessors: named.compactMapValues(\.definition.predecessor)) {
+            throw ScheduleError(.invalidArgument, cycle.message)
+        }
         changeTasks { load, now in
             for name in Set(load.tasks.keys).union(named.keys) { load.set(named[name], named: name, at: now) }
             load.crontabState = scope

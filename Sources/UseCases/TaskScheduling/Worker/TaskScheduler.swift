@@ -22,7 +22,7 @@ import Synchronization
 ///
 /// Effects happen exactly once only in the ledger's database; see ``Run/complete(in:)``. Nothing starts while the
 /// ledger or a quorum of lock servers is unreachable. A body may still be executing after its run is recorded as over,
-/// and tasks are not ordered relative to each other.
+/// and tasks are ordered relative to each other only by a shared lock or a predecessor.
 public final class TaskScheduler: Service {
     /// The name of the scheduler, shared by all of its workers.
     public let name: String
@@ -140,7 +140,7 @@ public final class TaskScheduler: Service {
             if isDraining { await sendFinalHeartbeat() }
             try outcome.get()
         } onShutdown: { [self] in
-            state.withLock { $0.isStopping = true }
+            beginStopping()
             beginDraining()
         }
     }
@@ -192,15 +192,18 @@ public final class TaskScheduler: Service {
     /// Whether the running bodies have been told to stop, because this worker is shutting down.
     var isStopping: Bool { state.withLock { $0.isStopping } }
 
+    func beginStopping() { state.withLock { $0.isStopping = true } }
+
     /// Runs a body that waits for a lock, and cancels the wait if the worker is drained.
     ///
-    /// - Parameter body: The operation. It calls its argument once it holds the lock, after which only the caller's
-    ///   cancellation cancels it.
+    /// - Parameters:
+    ///   - body: The operation. It calls its argument once it holds the lock, after which only the caller's
+    ///     cancellation cancels it.
+    ///   - onCancel: Called before the caller's cancellation reaches the body.
     func withCancellableLockWait(
-        _ body: @escaping @Sendable (_ onAcquired: @escaping @Sendable () -> Void) async throws -> Void
-    )
-        async throws
-    {
+        _ body: @escaping @Sendable (_ onAcquired: @escaping @Sendable () -> Void) async throws -> Void,
+        onCancel: @Sendable () -> Void = {}
+    ) async throws {
         let (number, work, isDraining) = state.withLock { state in
             state.lastLockWaitID += 1
             let number = state.lastLockWaitID
@@ -214,7 +217,7 @@ public final class TaskScheduler: Service {
         try await withTaskCancellationHandler {
             try await work.value
         } onCancel: {
-            state.withLock { $0.isStopping = true }
+            onCancel()
             work.cancel()
         }
     }

@@ -16,6 +16,7 @@ final class CrontabFleet: @unchecked Sendable {
         let occurrence: Occurrence
         let attempt: Int
         let previousSuccess: Date?
+        let worker: Int
         let client: SimulatedClient
         var isRunning = true
     }
@@ -30,6 +31,7 @@ final class CrontabFleet: @unchecked Sendable {
     /// Whether a process ends as soon as its scheduler returns.
     var exitsImmediately = false
     var zones = ["UTC", "UTC", "UTC"]
+    var tags: [Int: Set<String>] = [:]
     var rejections: [String: String] = [:]
     /// The workers that cannot reach the ledger.
     var disconnected: Set<Int> = []
@@ -47,6 +49,8 @@ final class CrontabFleet: @unchecked Sendable {
     var differences: Set<String> = []
     var violations: [String] = []
     var overlaps: [String] = []
+    /// The largest number of runs of any jobs at one time.
+    private(set) var mostAtOnce = 0
     /// By how many seconds all clocks have been set.
     private(set) var clockStep: Int64 = 0
     private let node: SimulatedNode
@@ -86,7 +90,7 @@ final class CrontabFleet: @unchecked Sendable {
     func load(_ text: String, on number: Int) throws {
         let (client, scheduler, _) = try workers[number] ?? start(number)
         let tasks = try entries(text, on: number).map { entry in
-            var task = try entry.makeTask { [self] in try await perform(entry, $0, client) }
+            var task = try entry.makeTask { [self] in try await perform(entry, $0, number, client) }
             task.source = TaskSource(entry, in: "/etc/tab")
             return task
         }
@@ -142,7 +146,7 @@ final class CrontabFleet: @unchecked Sendable {
             name: "s",
             ledger: route,
             worker: "w\(processCount)",
-            configuration: .init(lockTTL: .seconds(10))
+            configuration: .init(lockTTL: .seconds(10), tags: tags[number] ?? [])
         )
         let stream = scheduler.incidentHub.listen()
         let listener = client.run { for await incident in stream { self.incidents.append(incident) } }
@@ -164,7 +168,7 @@ final class CrontabFleet: @unchecked Sendable {
         return (client, scheduler, task)
     }
 
-    private func perform(_ entry: Crontab.Entry, _ run: Run, _ client: SimulatedClient) async throws {
+    private func perform(_ entry: Crontab.Entry, _ run: Run, _ number: Int, _ client: SimulatedClient) async throws {
         guard !client.process.isDead else { return }
         let job = String(entry.command.line.split(separator: " ")[1])
         for other in starts where other.job == job {
@@ -177,6 +181,7 @@ final class CrontabFleet: @unchecked Sendable {
                 overlaps.append("\(job) overlaps at \(run.occurrence)")
             }
         }
+        mostAtOnce = max(mostAtOnce, starts.count { $0.isRunning && !$0.client.process.isDead } + 1)
         let index = starts.count
         starts.append(
             Start(
@@ -186,6 +191,7 @@ final class CrontabFleet: @unchecked Sendable {
                 occurrence: run.occurrence,
                 attempt: run.attempt,
                 previousSuccess: run.previousSuccess,
+                worker: number,
                 client: client
             )
         )

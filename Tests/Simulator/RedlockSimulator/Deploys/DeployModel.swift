@@ -20,6 +20,8 @@ final class DeployModel: @unchecked Sendable {
 
     /// A line of the crontab.
     struct Job: Equatable {
+        static let twinSchedule = "0 0 1 7 *"
+
         let name: String
         var argument = 0
         var variable = 0
@@ -44,7 +46,7 @@ final class DeployModel: @unchecked Sendable {
             let comment = isEnabled ? "" : "#"
             return "V=\(variable)\n" + (isNamed ? "#: name=\(name)\n" : "")
                 + (retries ? "#: at-least-once=2,20s\n" : "") + "\(comment)\(schedule) * * * * \(command)\n"
-                + (hasTwin ? "\(comment)0 0 1 7 * \(command)\n" : "")
+                + (hasTwin ? "\(comment)\(Self.twinSchedule) \(command)\n" : "")
         }
 
         func command(with argument: Int) -> String { "\(name) \(name) --version \(argument)" }
@@ -65,6 +67,7 @@ final class DeployModel: @unchecked Sendable {
     private var judgedIncidents: Set<ScheduleIncident> = []
     /// The pairs of jobs that no rule can tell apart, because the second is alone in taking the schedule of the first.
     private var lookalikes: Set<[String]> = []
+    private var twinLookalikes: Set<[String]> = []
     /// The jobs of which a lookalike has taken the task, or that have taken another's.
     private var mistaken: Set<String> = []
     /// The command in effect when the operator asked for a run, by the key of the request.
@@ -91,7 +94,8 @@ final class DeployModel: @unchecked Sendable {
         for job in Set([record.name, before?.name].compactMap { $0.map(Self.job) }) { take(record, as: job) }
         if let former = before.map({ Self.job(of: $0.name) }), former != Self.job(of: record.name) {
             let jobs = [former, Self.job(of: record.name)]
-            if lookalikes.contains(jobs) || !mistaken.isDisjoint(with: jobs) {
+            let isTwin = "\(record.definition.schedule)".hasPrefix(Job.twinSchedule)
+            if (isTwin ? twinLookalikes : lookalikes).contains(jobs) || !mistaken.isDisjoint(with: jobs) {
                 mistaken.formUnion(jobs)
             } else {
                 violated(.once, "\(jobs[1]) has taken the task of \(former)")
@@ -113,7 +117,7 @@ final class DeployModel: @unchecked Sendable {
 
     /// Notes the lookalikes of a change between two files, in both directions.
     func beginDeploy(_ old: [Job], _ new: [Job]) {
-        lookalikes = []
+        (lookalikes, twinLookalikes) = ([], [])
         for (from, to) in [(old, new), (new, old)] {
             let arrivals = Dictionary(grouping: Self.lines(of: to, unmatchedIn: from), by: \.schedule)
             for (schedule, leavers) in Dictionary(grouping: Self.lines(of: from, unmatchedIn: to), by: \.schedule) {
@@ -128,6 +132,13 @@ final class DeployModel: @unchecked Sendable {
                 }
             }
         }
+        for (from, to) in [(old, new), (new, old)] {
+            // Twins are lines too, and all have the same schedule.
+            let leavers = Self.twins(of: from, unmatchedIn: to)
+            for arrival in Self.twins(of: to, unmatchedIn: from) {
+                for leaver in leavers { twinLookalikes.insert([leaver.name, arrival.name]) }
+            }
+        }
         known.formUnion((old + new).filter(\.isEnabled).flatMap { job in (0...2).map { job.command(with: $0) } })
     }
 
@@ -138,6 +149,12 @@ final class DeployModel: @unchecked Sendable {
                 && !other.contains {
                     $0.isEnabled && $0.name == job.name && ($0.command == job.command || $0.isNamed && job.isNamed)
                 }
+        }
+    }
+
+    private static func twins(of file: [Job], unmatchedIn other: [Job]) -> [Job] {
+        file.filter { job in
+            job.isEnabled && job.hasTwin && !other.contains { $0.isEnabled && $0.hasTwin && $0.command == job.command }
         }
     }
 

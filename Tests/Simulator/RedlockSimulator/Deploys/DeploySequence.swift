@@ -252,10 +252,20 @@ final class DeploySequence: @unchecked Sendable {
             tell("\(isBackfill ? "backfill" : "trigger") \(job) as \(key)")
             let now = UnixTime(milliseconds: fleet.second * 1_000).date
             operate(on: job) { [model] ledger, task in
-                guard let status = try await ledger.status(of: task, in: "s") else { return }
+                // A twin is another task, whose runs may overlap those of its job.
+                guard let status = try await ledger.status(of: task, in: "s"),
+                    !"\(status.schedule)".hasPrefix(Job.twinSchedule)
+                else { return }
                 model.request(key, of: status)
                 if isBackfill {
-                    try await ledger.backfill(task, in: "s", key: key, from: now - 300, through: now, pace: .seconds(40))
+                    try await ledger.backfill(
+                        task,
+                        in: "s",
+                        key: key,
+                        from: now - 300,
+                        through: now,
+                        pace: .seconds(40)
+                    )
                 } else {
                     try await ledger.trigger(task, in: "s", key: key)
                 }

@@ -24,11 +24,11 @@ struct LedgerCommandOptions: ParsableArguments {
         try command.run(with: ledger.partialSettings, about: task) { try await body(try await OpenLedger($0)) }
     }
 
-    /// Pauses all active tasks, or resumes all paused tasks.
-    func changeAll(
-        isPausing: Bool,
-        _ change: @escaping @Sendable (ScheduleLedger, _ task: String, _ scheduler: String) async throws -> Void
-    ) throws -> Never {
+    /// Pauses or resumes the whole scheduler.
+    ///
+    /// - Parameter change: Makes the change, and returns the names of the tasks that it has paused or resumed.
+    func changeAll(isPausing: Bool, _ change: @escaping @Sendable (OpenLedger) async throws -> [String]) throws -> Never
+    {
         try run { [printsJSON = output.json] ledger in
             let tasks: [TaskStatus] = try await ledger.tasks().filter { !$0.isRetired }
             guard !tasks.isEmpty else {
@@ -38,16 +38,12 @@ struct LedgerCommandOptions: ParsableArguments {
                     "\(ledger.url) has no tasks of the scheduler \"\(ledger.scheduler)\": check --ledger and --name"
                 )
             }
-            if let problem = try await ledger.withLedger({ try await $0.problems(of: $1) }).values.first {
-                throw problem
-            }
-            let names: [String] = tasks.filter { ($0.pausedSince == nil) == isPausing }.map(\.name)
-            for name in names { try await ledger.withLedger { try await change($0, name, $1) } }
+            let names: [String] = try await change(ledger)
             let json: JSONObject = ["scheduler": ledger.scheduler, "tasks": names.map { $0 }, "paused": isPausing]
+            let kept: [String] = isPausing ? [] : tasks.filter(\.hasOwnPause).map { "\($0.name) keeps its own pause" }
+            let unchanged: String = isPausing ? "every task was paused already" : "no task was resumed"
             let lines: [String] =
-                names.isEmpty
-                ? [isPausing ? "every task was paused already" : "no task was paused"]
-                : names.map { "\($0) is \(isPausing ? "paused" : "resumed")" }
+                (names.isEmpty ? [unchanged] : names.map { "\($0) is \(isPausing ? "paused" : "resumed")" }) + kept
             try StandardOutput.writeResult(
                 printsJSON ? json.jsonText : lines.map(Reporter.sanitized).joined(separator: "\n")
             )
@@ -63,7 +59,7 @@ struct LedgerCommandOptions: ParsableArguments {
     ) throws -> Never {
         let printsJSON = output.json
         try run(about: task) { ledger in
-            let task: String = acceptsPrefix ? try await ledger.fullName(of: task) : task
+            let task: String = acceptsPrefix ? try await ledger.confirmedName(of: task) : task
             let answer = try await apply(ledger, task)
             let fields: JSONObject = ["scheduler": ledger.scheduler, "task": task]
             let text = printsJSON ? (fields + answer.fields).jsonText : Reporter.sanitized(answer.text)

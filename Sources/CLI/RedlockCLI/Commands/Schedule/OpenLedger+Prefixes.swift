@@ -1,9 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CommandSupport
+import Foundation
 import TaskScheduling
 
 extension OpenLedger {
+    /// Resolves a name for a command that changes the task; a prefix needs a confirmation on a terminal.
+    ///
+    /// A script could otherwise change another task once its own has been removed.
+    func confirmedName(of text: String) async throws -> String {
+        if let task = try await status(of: text) { return task.name }
+        let name: String = try await fullName(of: text)
+        guard name != text, isatty(STDIN_FILENO) != 1 || !Confirmation.isGiven(for: "Do you mean \"\(name)\"?") else {
+            return name
+        }
+        throw CommandFailure(
+            exitCode: ExitStatus.conflict,
+            code: "unknownTask",
+            "there is no task \"\(text)\"; to change \"\(name)\", give its whole name"
+        )
+    }
+
     /// Resolves a task's name, previous name or unique prefix to its current name.
     ///
     /// - Returns: the text unchanged if no task matches.

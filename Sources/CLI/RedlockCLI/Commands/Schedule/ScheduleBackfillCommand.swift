@@ -64,7 +64,7 @@ struct ScheduleBackfillCommand: ResourceCommand {
     @Flag(name: .long, help: "Cancel all backfills of the task.")
     var stop = false
 
-    @Argument(help: ArgumentHelp("The task name, or a unique prefix.", valueName: "task"))
+    @Argument(help: ArgumentHelp("The task name; on a terminal, also a unique prefix.", valueName: "task"))
     var task: String
 
     var names: [String] { [task] }
@@ -100,12 +100,11 @@ struct ScheduleBackfillCommand: ResourceCommand {
         try common.change(task) { ledger, task in
             let status: TaskStatus? = try await ledger.status(of: task)
             let name: String = status?.name ?? task
-            let absence: String = status?.retiredTaskWarning ?? ""
             let count = try await ledger.withLedger {
                 try await $0.backfill(task, in: $1, key: key, from: from, through: end, pace: pace)
             }
             return TaskChangeResult(
-                text: count.map { "\(name) runs again for \(Self.text(of: $0)), \(range)" + absence }
+                text: count.map { "\(name) runs again for \(Self.text(of: $0)), \(range)" }
                     ?? "\(name) was already requested with this key, and does not run again",
                 fields: ["count": count]
             )

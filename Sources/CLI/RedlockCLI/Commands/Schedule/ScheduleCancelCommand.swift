@@ -29,7 +29,7 @@ struct ScheduleCancelCommand: ResourceCommand {
     )
     var occurrence: String?
 
-    @Argument(help: ArgumentHelp("The task name, or a unique prefix.", valueName: "task"))
+    @Argument(help: ArgumentHelp("The task name; on a terminal, also a unique prefix.", valueName: "task"))
     var task: String
 
     var names: [String] { [task] }

@@ -17,7 +17,7 @@ struct ScheduleCheckCommand: ParsableCommand {
             error. Users, shells and programs that this machine lacks are warnings, and so are unsafe owners and modes.
 
             With --json prints {"tasks": [{"name", "expression", "timeZone", "meaning", "surprises", \
-            "nextMilliseconds", "file", "line", "user", "command"}], "warnings"}.
+            "nextMilliseconds", "file", "line", "user", "command"}], "warnings", "notes"}.
 
             EXAMPLES
               redlock schedule check crontab.txt

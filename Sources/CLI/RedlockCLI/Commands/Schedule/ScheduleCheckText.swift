@@ -16,6 +16,8 @@ struct ScheduleCheckText: View {
 
     private var tasks: [(command: ScheduledCommand, reading: ScheduleSummary)] = []
     private(set) var warnings: [String]
+    /// The recommendations for all files.
+    private let notes: [String]
     private let time: Date
     /// The local time zone, in which the next occurrences are shown.
     private let timeZone = Crontab.HostEnvironment.nameOfTimeZone()
@@ -23,6 +25,9 @@ struct ScheduleCheckText: View {
     init(_ commands: [ScheduledCommand], warnings: [String], at time: Date) throws(ScheduleError) {
         self.warnings = warnings
         self.time = time
+        notes = Dictionary(grouping: commands, by: \.source.file).sorted { $0.key < $1.key }.flatMap { file, commands in
+            Crontab.advice(on: commands.map(\.entry)).map { "\(file): \($0)" }
+        }
         var known: [Schedule: ScheduleSummary] = [:]
         for command in commands {
             let entry: Crontab.Entry = command.entry
@@ -42,7 +47,9 @@ struct ScheduleCheckText: View {
     private func summarise(_ entry: Crontab.Entry) throws(ScheduleError) -> ScheduleSummary {
         switch entry.timing.kind {
         case .reboot: return ScheduleSummary(meaning: "once on each host after it starts")
-        case .never, .every:
+        case .manual where entry.options.predecessor != nil:
+            return ScheduleSummary(meaning: "after each success of \(entry.options.predecessor ?? "")")
+        case .manual, .never, .every:
             return ScheduleSummary(
                 meaning: entry.schedule.description,
                 next: try entry.schedule.next(after: time).first
@@ -83,7 +90,7 @@ struct ScheduleCheckText: View {
                     Crontab.hasDerivedName(of: task.command.name)
                     ? ["  " + Reporter.sanitized(task.command.source.text)] : []
                 return [row] + source + task.reading.surprises.map { "  note: \($0)" }
-            }
+            } + notes.map { Reporter.sanitized("note: \($0)") }
     }
 
     /// The JSON fields documented in the help of `redlock schedule check`.
@@ -102,6 +109,6 @@ struct ScheduleCheckText: View {
                 "command": command.entry.command.line,
             ])
         }
-        return ["tasks": tasks, "warnings": warnings.map { $0 }]
+        return ["tasks": tasks, "warnings": warnings.map { $0 }, "notes": notes.map { $0 }]
     }
 }

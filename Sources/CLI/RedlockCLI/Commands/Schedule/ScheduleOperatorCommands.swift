@@ -6,10 +6,10 @@ import Foundation
 import TaskScheduling
 
 struct TaskOrAll: ParsableArguments {
-    @Flag(name: .long, help: "Every task; existing pauses keep their notes.")
+    @Flag(name: .long, help: "The whole scheduler, apart from the pause of each task.")
     var all: Bool = false
 
-    @Argument(help: ArgumentHelp("The task name, or a unique prefix.", valueName: "task"))
+    @Argument(help: ArgumentHelp("The task name; on a terminal, also a unique prefix.", valueName: "task"))
     var task: String?
 
     var names: [String] { task.map { [$0] } ?? [] }
@@ -25,11 +25,12 @@ struct SchedulePauseCommand: ResourceCommand {
         commandName: "pause",
         abstract: "Pause a task.",
         discussion: """
-            A run in progress continues. `redlock schedule trigger` still works.
+            A run in progress continues. `redlock schedule trigger` still works. --all opens a maintenance window, which \
+            also covers the tasks that are added during it.
 
             EXAMPLES
               redlock schedule pause backup --note 'the disk is full'
-              redlock schedule pause --all --note 'database migration'
+              redlock schedule pause --all --wait --note 'database migration'
             """
     )
 
@@ -42,20 +43,29 @@ struct SchedulePauseCommand: ResourceCommand {
     )
     var note: String?
 
+    @Flag(name: .long, help: "Wait until the runs in progress have ended.")
+    var wait: Bool = false
+
     @OptionGroup var target: TaskOrAll
 
     var names: [String] { target.names }
 
     func run() throws {
         let note: String? = note
+        let waits: Bool = wait
+        let reporter: Reporter = common.output.reporter(resource: nil)
         guard let task = target.task else {
-            try common.changeAll(isPausing: true) { try await $0.pause($1, in: $2, note: note) }
+            try common.changeAll(isPausing: true) { ledger in
+                let names: [String] = try await ledger.withLedger { try await $0.pauseAll(in: $1, note: note) }
+                if waits { try await ledger.waitForRuns(of: nil, reporter) }
+                return names
+            }
         }
         try common.change(task) { ledger, task in
             try await ledger.withLedger { try await $0.pause(task, in: $1, note: note) }
-            let absence: String = try await ledger.status(of: task)?.retiredTaskWarning ?? ""
+            if waits { try await ledger.waitForRuns(of: task, reporter) }
             return TaskChangeResult(
-                text: "\(task) is paused until `redlock schedule resume \(task)`" + absence,
+                text: "\(task) is paused until `redlock schedule resume \(task)`",
                 fields: ["paused": true]
             )
         }
@@ -69,7 +79,7 @@ struct ScheduleResumeCommand: ResourceCommand {
         abstract: "Resume a paused task.",
         discussion: """
             Occurrences during the pause are skipped. With --catch-up, the catch-up option of the task applies to \
-            them.
+            them. --all ends the pause of the whole scheduler; a task with its own pause stays paused.
 
             EXAMPLES
               redlock schedule resume backup
@@ -89,17 +99,19 @@ struct ScheduleResumeCommand: ResourceCommand {
     func run() throws {
         let catchUp: Bool = catchUp
         guard let task = target.task else {
-            try common.changeAll(isPausing: false) { try await $0.resume($1, in: $2, isCatchingUp: catchUp) }
+            try common.changeAll(isPausing: false) { ledger in
+                try await ledger.withLedger { try await $0.resumeAll(in: $1, isCatchingUp: catchUp) }
+            }
         }
         try common.change(task) { ledger, task in
-            let wasPaused = try await ledger.status(of: task)?.pausedSince != nil
+            let wasPaused = try await ledger.status(of: task)?.hasOwnPause == true
             try await ledger.withLedger { try await $0.resume(task, in: $1, isCatchingUp: catchUp) }
             let status: TaskStatus? = try await ledger.status(of: task)
             let next = status?.next.map { "; next is \(ClockText.brief(of: $0, seenAt: Date()))" } ?? ""
-            let absence: String = status?.retiredTaskWarning ?? ""
+            let absence: String = status?.resumptionWarning ?? ""
             return TaskChangeResult(
                 text: (wasPaused ? "\(task) is resumed" : "\(task) was not paused") + absence + next,
-                fields: ["paused": false]
+                fields: ["paused": status?.pausedSince != nil]
             )
         }
     }
@@ -121,7 +133,7 @@ struct ScheduleAdoptCommand: ResourceCommand {
 
     @OptionGroup var common: LedgerCommandOptions
 
-    @Argument(help: ArgumentHelp("The task name, or a unique prefix.", valueName: "task"))
+    @Argument(help: ArgumentHelp("The task name; on a terminal, also a unique prefix.", valueName: "task"))
     var task: String
 
     var names: [String] { [task] }

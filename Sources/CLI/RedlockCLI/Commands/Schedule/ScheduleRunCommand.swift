@@ -15,7 +15,7 @@ struct ScheduleRunCommand: ParsableCommand {
         commandName: "run",
         abstract: "Run a worker for a crontab.",
         discussion: """
-            Run it with the same files on each host. Options go in a #: comment above the task. Without name=, the \
+            Run it with the same files on each host; all lines of a file start on one of them. Options go in a #: comment above the task. Without name=, the \
             name comes from Ansible's comment or from the command; the history follows an edit.
 
               CRON_TZ=Europe/Berlin
@@ -42,6 +42,12 @@ struct ScheduleRunCommand: ParsableCommand {
                                   allow,4 or cancel
               time-limit=1h       stop and fail the run after this time
               jitter=30s          a deterministic start delay of up to this time
+              lock=NAME           wait for this ordinary lock, and hold it for the run
+              on=TAG              run on a worker with this --tag; on=any runs on any
+                                  worker, not only the file's home; REDLOCK_ON sets it
+                                  for the lines below
+              after=TASK          with @manual: run after each success of that task
+              alert-after=3       report only the third failure in a row, and the recovery
               revision=3          a higher revision applies immediately; without one, a
                                   change applies when all workers have it
 
@@ -83,6 +89,12 @@ struct ScheduleRunCommand: ParsableCommand {
         help: ArgumentHelp("The unique name of this worker. (default: host:pid)", valueName: "text")
     )
     var worker: String?
+
+    @Option(
+        name: .customLong("tag"),
+        help: ArgumentHelp("Also run the tasks with on=TAG; repeatable.", valueName: "tag")
+    )
+    var tags: [String] = []
 
     @Option(
         name: .long,
@@ -145,11 +157,23 @@ struct ScheduleRunCommand: ParsableCommand {
         parsing: .unconditional,
         help: ArgumentHelp(
             "A shell command to run after each failed, lost or interrupted run, and each incident.",
-            discussion: "It receives the output as input, and REDLOCK_TASK, REDLOCK_OUTCOME and REDLOCK_REASON.",
+            discussion:
+                "It receives the output as input, and REDLOCK_TASK, REDLOCK_OUTCOME and REDLOCK_REASON. The outcome is "
+                + "standingAside if this worker has started nothing for a minute, and recovered after that or alert-after.",
             valueName: "command"
         )
     )
     var onFailure: String?
+
+    @Option(
+        name: .long,
+        parsing: .unconditional,
+        help: ArgumentHelp(
+            "A shell command to run every minute while this worker can start jobs.",
+            valueName: "command"
+        )
+    )
+    var heartbeat: String?
 
     @Option(
         name: .long,
@@ -200,6 +224,7 @@ struct ScheduleRunCommand: ParsableCommand {
             killAfter: settings.values.killAfter ?? RunTiming.defaultKillAfter,
             files: files,
             worker: worker ?? RedlockConfiguration().label,
+            tags: tags,
             runHistoryRetention: accountLife,
             maximumConcurrentRuns: try ProcessLimits.commandCapacity(wanted: maxConcurrent),
             prefixesLines: logPrefix,
@@ -214,7 +239,7 @@ struct ScheduleRunCommand: ParsableCommand {
         let session = ScheduleSession(
             client,
             options,
-            RunNotifier(hook: onFailure, mailbox: mailbox, reporter: reporter)
+            RunNotifier(hook: onFailure, heartbeat: heartbeat, mailbox: mailbox, reporter: reporter)
         )
         let work = Task { mailbox.post(.finished(await session.run(crontabs, fingerprint: fingerprint))) }
         let fleet = CommandFleet(

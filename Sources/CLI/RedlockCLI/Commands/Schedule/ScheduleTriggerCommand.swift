@@ -42,7 +42,7 @@ struct ScheduleTriggerCommand: ResourceCommand {
     @Flag(name: .long, help: "Wait for the run to finish, and print its stored output.")
     var wait = false
 
-    @Argument(help: ArgumentHelp("The task name, or a unique prefix.", valueName: "task"))
+    @Argument(help: ArgumentHelp("The task name; on a terminal, also a unique prefix.", valueName: "task"))
     var task: String
 
     var names: [String] { [task] }
@@ -55,7 +55,7 @@ struct ScheduleTriggerCommand: ResourceCommand {
         let key = key ?? TriggerKey.random()
         let reporter = common.output.reporter(resource: task)
         try common.run(about: task) { ledger in
-            let task: String = try await ledger.fullName(of: task)
+            let task: String = try await ledger.confirmedName(of: task)
             let answer = try await ledger.withLedger { try await $0.trigger(task, in: $1, key: key, note: note) }
             var text = ScheduleTriggerText(task: task, scheduler: ledger.scheduler, answer: answer)
             if case .accepted = answer, try await !ledger.hasWorker(for: task) {
