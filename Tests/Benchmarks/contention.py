@@ -66,7 +66,7 @@ with servers(REDLOCK) as port:
     print(f"{'µs per call':14}{'keys':>7}", *(f"{n:8}" for n in CALLERS), " ratio")
     for entry in sys.argv[2:] or CALLS.split():
         name, *counts = entry.split(":")
-        for key_count in counts or ("1", "10000"):
+        for key_count in counts or ("1", "100" if name == "claim" else "10000"):
             database: str = f"{name.replace('-', '_')}_{key_count}"
             psql(postgres_url(port), f"CREATE DATABASE {database}")
             measure(name, key_count, postgres_url(port, database))
