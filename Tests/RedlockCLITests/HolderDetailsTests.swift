@@ -41,7 +41,7 @@ struct HolderDetailsTests {
     func statusAndListShowTheHolderAndItsStartTime() async throws {
         try await withEnrolledRedis(nodes: 3) { redis in
             let before = Int(Date().timeIntervalSince1970 * 1_000)
-            let acquire = ["acquire", "--label", "me", "--note", "invoice 42", "a"]
+            let acquire = ["acquire", "--ttl", "30s", "--label", "me", "--note", "invoice 42", "a"]
             let running = try Executable.Running(acquire, redis: redis.urls)
             let process = Int(running.processID)
             #expect(try await running.result().exitCode == 0)
@@ -78,7 +78,7 @@ struct HolderDetailsTests {
     @Test
     func aLabelThatNamesTheHostNeedsNoLocation() async throws {
         try await withEnrolledRedis(nodes: 1) { redis in
-            _ = try await Executable.run(["acquire", "a"], redis: redis.urls)
+            _ = try await Executable.run(["acquire", "--ttl", "30s", "a"], redis: redis.urls)
             let human = try await Executable.run(["status", "a"], redis: redis.urls).output
             #expect(human.contains(", for ") && human.contains("since ") && !human.contains("process"), "\(human)")
         }

@@ -25,10 +25,6 @@ extension Crontab {
                 }
             }
         }
-        for group in Dictionary(grouping: entries.indices, by: { entries[$0].command.summary }).values
-        where group.count > 1 {
-            for index in group { entries[index].hasAmbiguousSummary = true }
-        }
         for index in entries.indices where entries[index].timing.kind == .reboot { entries[index].name += "@\(host)" }
     }
 

@@ -12,8 +12,6 @@ extension CrontabCommand {
         "systemctl",
         "wp", "yarn",
     ]
-    /// Programs whose first argument is data, such as a password that is piped to another program.
-    private static let printers: Set<Substring> = ["echo", "printf", "yes"]
     private static let shells: Set<Substring> = ["sh", "bash", "dash", "ksh", "zsh"]
     private static let separators: Set<Substring> = ["&&", "||", "|", "(", "{", "if", "then", "else"]
 
@@ -23,13 +21,10 @@ extension CrontabCommand {
     }
 
     /// The programs, subcommands, long options and plain paths, with `…` for everything else.
-    package var summary: String { summary(showingFirstArguments: false) }
-
-    /// Returns the summary, optionally with each program's first argument if that is a lowercase word.
-    func summary(showingFirstArguments: Bool) -> String {
-        var shown: [Substring] = shownWords(withFirstArguments: showingFirstArguments)
+    package var summary: String {
+        var shown: [Substring] = shownWords
         if let (inner, isLast) = shellLine {
-            shown += inner.shownWords(withFirstArguments: showingFirstArguments).drop { $0 == "…" }
+            shown += inner.shownWords.drop { $0 == "…" }
             if !isLast, shown.last != "…" { shown.append("…") }
         }
         let text: String = shown.joined(separator: " ")
@@ -54,9 +49,7 @@ extension CrontabCommand {
         return (CrontabCommand(verbatim: inner), line[inner.endIndex...].count <= 1)
     }
 
-    var shownWords: [Substring] { shownWords(withFirstArguments: false) }
-
-    private func shownWords(withFirstArguments: Bool) -> [Substring] {
+    var shownWords: [Substring] {
         var shown: [Substring] = []
         // This holds the previous word if it was a program, and is empty otherwise.
         var program: Substring = ""
@@ -68,16 +61,13 @@ extension CrontabCommand {
             let isAfterSecretOption: Bool = shown.last.map(Self.isSecretOption) == true
             let isWrapped: Bool = Self.wrappers.contains(String(program)) || program == "bundle" && word == "exec"
             let isProgram: Bool = isPath && (expectsProgram || isWrapped)
-            let takesSubcommand: Bool =
-                Self.programsWithSubcommands.contains(program)
-                || withFirstArguments && !program.isEmpty && !Self.printers.contains(program) && word.count <= 24
             let isShown: Bool =
                 word.first == "-"
                 ? isLowercase && word.hasPrefix("--")
                 : Self.separators.contains(word)
                     || isProgram
                     || isLowercase
-                        && (word.first == "/" && !isAfterSecretOption || takesSubcommand)
+                        && (word.first == "/" && !isAfterSecretOption || Self.programsWithSubcommands.contains(program))
             program = isProgram ? word.split(separator: "/").last ?? "" : ""
             expectsProgram =
                 Self.separators.contains(word) || whole.last == ";"
