@@ -250,6 +250,8 @@
                     "trigger": { try await ledger.trigger("t", in: "s", key: "k") },
                     "pause": { try await ledger.pause("t", in: "s") },
                     "resume": { try await ledger.resume("t", in: "s") },
+                    "pauseAll": { try await ledger.pauseAll(in: "s") },
+                    "resumeAll": { try await ledger.resumeAll(in: "s") },
                     "adopt": { try await ledger.adopt("t", in: "s") },
                     "backfill": {
                         try await ledger.backfill("t", in: "s", key: "k", from: .now - 99, through: .now) as Any

@@ -76,6 +76,20 @@ struct RelatedJobTests {
         #expect(try fleet.omissions(of: "upload") == [.paused] && occurrences(of: "report").isEmpty)
     }
 
+    @Test
+    func aFollowerRunsAfterTheMaintenanceWindowInWhichItsPredecessorEnded() throws {
+        defer { fleet.end() }
+        fleet.runSeconds = 10...10
+        try start(chain)
+        fleet.wait(63)
+        try fleet.ask { try await $0.pauseAll(in: "s") }
+        fleet.wait(20)
+        #expect(occurrences(of: "upload").isEmpty)
+        try fleet.ask { try await $0.resumeAll(in: "s") }
+        fleet.wait(3)
+        #expect(occurrences(of: "upload").count == 1)
+    }
+
     @Test(arguments: [
         ("#: name=a after=b\n@manual x\n#: name=b after=a\n@manual y", "cycle: a after b after a"),
         ("#: name=a after=a\n@manual x", "cycle"), ("#: name=a after=b\n@manual x", "name=b"),

@@ -15,6 +15,8 @@ package struct ScheduleListText: View {
     /// Whether to show each task's schedule.
     var showsSchedules: Bool
     package var time: Date
+    /// The number of tasks with each command summary.
+    private let summaryCounts: [String?: Int]
 
     package init(
         scheduler: String,
@@ -32,6 +34,7 @@ package struct ScheduleListText: View {
         self.style = style
         self.showsSchedules = showsSchedules
         self.time = time
+        summaryCounts = tasks.reduce(into: [:]) { $0[$1.source?.command, default: 0] += 1 }
     }
 
     /// The number of seconds by which a task must be overdue before the delay is reported.
@@ -93,7 +96,9 @@ package struct ScheduleListText: View {
     package func remarks(on task: TaskStatus) -> [String] {
         var remarks: [String] = []
         if let source = task.source, showsSchedules || Crontab.hasDerivedName(of: task.name) {
-            remarks.append(source.text)
+            // More of the command could be a secret, so the schedule tells lines with the same summary apart.
+            let isAmbiguous: Bool = !showsSchedules && summaryCounts[source.command, default: 0] > 1
+            remarks.append(source.text + (isAmbiguous ? ", at \(task.schedule)" : ""))
         }
         if showsSchedules {
             remarks.append(

@@ -21,8 +21,6 @@ package struct Crontab: Sendable {
         /// Whether the line has cronie's `-n` option.
         package let mailsOnlyFailures: Bool
         let environment: CrontabEnvironment
-        /// Whether another line has the same summary, so that this one's also shows its first arguments.
-        var hasAmbiguousSummary: Bool = false
 
         package var expression: String { timing.expression }
     }

@@ -13,7 +13,7 @@ package struct TaskSource: Hashable, Sendable, Codable {
     package var command: String
     var user: String?
     /// The host of an `@reboot` line.
-    var host: String?
+    package var host: String?
     /// A hash of the user, the command and its input, with the same length as the hash in a derived name.
     package var commandHash: Int?
     var variablesHash: Int?
@@ -35,7 +35,7 @@ extension TaskSource {
         self.init(
             file: file,
             line: entry.line,
-            command: entry.command.summary(showingFirstArguments: entry.hasAmbiguousSummary),
+            command: entry.command.summary,
             user: entry.user,
             host: entry.timing.kind == .reboot ? entry.name.split(separator: "@").last.map(String.init) : nil,
             commandHash: StableHash(entry.command.identity(as: entry.user), "").number(below: 1 << 32),

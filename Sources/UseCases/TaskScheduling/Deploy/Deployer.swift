@@ -187,17 +187,11 @@ struct Deployer {
     }
 
     private mutating func updateView(to snapshot: LedgerTasks, _ placement: Placement, offers: [Offer]) {
-        let active: [String: TaskRecord] = snapshot.records.filter { !$1.isRetired }
-        let identifiers: [String: String] = Dictionary(active.map { ($1.name, $0) }) { $1 }
-        var followers: [String: [String]] = [:]
-        for (id, record) in active {
-            if let predecessor = record.definition.predecessor.flatMap({ identifiers[$0] }) {
-                followers[predecessor, default: []].append(id)
-            }
-        }
+        let active: [TaskRecord] = snapshot.records.values.filter { !$0.isRetired }
+        let followers: [String: [String]] = snapshot.followerIDs
         let excluded: [String] =
             snapshot.records.filter { !canStart($0, $1) || !placement.isAssigned($1, by: snapshot.state) }.map(\.key)
-        unplaced.update(identifiers.compactMapValues { active[$0] }, placement, at: snapshot.now)
+        unplaced.update(Dictionary(active.map { ($0.name, $0) }) { $1 }, placement, at: snapshot.now)
         scheduler.view.update { [load] state in
             state.version = snapshot.state.version
             state.excludedTaskIDs = Set(excluded).union(snapshot.problems.keys)

@@ -11,10 +11,12 @@ extension TaskRecord {
         // The prefix keeps the predecessor's keys apart from those of this task's own triggers.
         let prefix: String = [.trigger, .backfill].contains(success.origin) ? "after/" : ""
         let occurrence: Occurrence = Occurrence(prefix + success.identifier, .predecessor, success.time)
-        guard isSuspended || open.count > Self.followingLimit else {
+        // A maintenance window only delays the run, because its predecessor was allowed to finish.
+        let isSkipped: Bool = ownPause != nil || isRetired
+        guard isSkipped || open.count > Self.followingLimit else {
             return open.append(RunRecord(occurrence, due: now))
         }
-        let reason: Omission.Reason = isSuspended ? .paused : .overlap
+        let reason: Omission.Reason = isSkipped ? .paused : .overlap
         news.append(.omission(Omission(first: occurrence, last: occurrence, count: 1, reason: reason)))
     }
 }

@@ -4,13 +4,12 @@ import CommandSupport
 import TaskScheduling
 
 extension OpenLedger {
-    /// Waits until a paused task, or every task if it is nil, has no run that is in progress or can still start.
+    /// Waits until a task has no run in progress; if it is nil, every task but the daemons of `@reboot` lines.
     func waitForRuns(of task: String?, _ reporter: Reporter) async throws {
         var announced: [String] = []
         while true {
             let busy: [String] = try await tasks().filter { status in
-                (task ?? status.name) == status.name
-                    && (!status.running.isEmpty || status.waiting.contains { $0.occurrence.origin == .trigger })
+                !status.running.isEmpty && (task.map { $0 == status.name } ?? (status.source?.host == nil))
             }.map(\.name)
             guard !busy.isEmpty else { return }
             if announced.isEmpty {

@@ -43,7 +43,7 @@ struct SchedulePauseCommand: ResourceCommand {
     )
     var note: String?
 
-    @Flag(name: .long, help: "Wait until the runs in progress have ended.")
+    @Flag(name: .long, help: "Wait until the runs in progress have ended; with --all, not those of @reboot.")
     var wait: Bool = false
 
     @OptionGroup var target: TaskOrAll
