@@ -64,6 +64,8 @@ final class DeployModel: @unchecked Sendable {
     private(set) var inheritedPauses: Set<String> = []
     /// The names of the tasks that left the ledger while they were paused.
     private var retiredPauses: Set<String> = []
+    /// The job whose pause the operator is requesting; a deploy can see it before the operator has the answer.
+    var requestedPause: String?
     private var judgedIncidents: Set<ScheduleIncident> = []
     /// The pairs of jobs that no rule can tell apart, because the second is alone in taking the schedule of the first.
     private var lookalikes: Set<[String]> = []
@@ -194,7 +196,9 @@ final class DeployModel: @unchecked Sendable {
 
     private func take(_ record: TaskRecord, as job: String) {
         take(record.news + record.open.map { .run($0) }, as: job)
-        if record.isRetired, pauses[job] != nil || inheritedPauses.contains(job) { retiredPauses.insert(record.name) }
+        if record.isRetired, pauses[job] != nil || requestedPause == job || inheritedPauses.contains(job) {
+            retiredPauses.insert(record.name)
+        }
         for incident in record.incidents {
             if incident.kind == .blocked, judgedIncidents.insert(incident).inserted, namesAPause(incident) {
                 inheritedPauses.insert(job)
@@ -207,7 +211,8 @@ final class DeployModel: @unchecked Sendable {
 
     private func namesAPause(_ incident: ScheduleIncident) -> Bool {
         let cause = incident.reason.prefix { $0 != "`" }
-        return (Array(pauses.keys) + inheritedPauses + retiredPauses + mistaken).contains { cause.contains($0) }
+        let names = Array(pauses.keys) + inheritedPauses + retiredPauses + mistaken
+        return (names + [requestedPause].compactMap(\.self)).contains { cause.contains($0) }
     }
 
     /// Judges the runs since the last call.

@@ -153,8 +153,10 @@ final class DeploySequence: @unchecked Sendable {
             let due = after.seconds(in: firstOffer..<max(firstOffer, settled))
             if !before.isEnabled {
                 // A line continues from where a line with its schedule has left off.
-                guard !DeployModel.lines(of: old, unmatchedIn: new).contains(where: { $0.schedule == after.schedule })
-                else { continue }
+                // A line that gains or loses a twin can be without a unique match, too.
+                let twinned = old.filter { job in new.contains { $0.name == job.name && $0.hasTwin != job.hasTwin } }
+                let leavers = DeployModel.lines(of: old, unmatchedIn: new) + twinned.filter(\.isEnabled)
+                guard !leavers.contains(where: { $0.schedule == after.schedule }) else { continue }
                 for second in due { model.expect(after.name, atAnyOf: [second]) }
             } else if !due.isEmpty, !forgotten.contains(after.name) {
                 // Either schedule may apply during the rollout, but only a forget drops the job between them.
@@ -209,6 +211,8 @@ final class DeploySequence: @unchecked Sendable {
             if let file { try load(file, on: number) }
         case 2, 3, 4:
             tell("pause \(job)")
+            model.requestedPause = job
+            defer { model.requestedPause = nil }
             guard operate(on: job, { try await $0.pause($1, in: "s") }) else { return }
             // A run that the ledger has granted may be about to start.
             wait(1)
