@@ -32,7 +32,7 @@ struct CrontabEditTests {
         ("#: name=a\n@hourly tool x", "#: name=b\n@hourly tool y", [2]),
         ("#: name=a\n@hourly tool x", "#: name=b\n@daily tool x", []),
         ("@hourly tool x\n@daily tool y", "@hourly tool x\n@daily tool z", [2]),
-        ("@hourly tool x", "@weekly other z", []),
+        ("@hourly tool x", "@weekly other z", []), ("@hourly tool x", "#: name=n\n@daily tool x\n@weekly tool x", []),
         ("@daily tool x\n@hourly other y", "@hourly tool x\n@weekly tool x", []),
         ("@hourly $A --keep 7", "@hourly $A --keep 14", []),
         ("@hourly /v1/backup x", "\n@hourly /v2/backup y", []),

@@ -57,7 +57,14 @@ struct LinePairing {
         pairByName(arrivals.filter(\.isNamed), retired) { $0.names[0] == $1.key }
         pairExactly(arrivals, leavers)
         pairExactly(arrivals, retired)
-        pairByName(arrivals, leavers + retired) { $0.commandKey == $1.commandKey }
+        // A derived name identifies no line while another added line has the same command.
+        let rivals: [[String]?: [Line]] = Dictionary(
+            grouping: arrivals.filter { continuedIDs[$0.key] == nil },
+            by: \.commandKey
+        )
+        pairByName(arrivals.filter { $0.isNamed || rivals[$0.commandKey]?.count == 1 }, leavers + retired) {
+            $0.commandKey == $1.commandKey
+        }
         // A command that both arrives and leaves belongs to those lines, even if they have no unique match.
         let kept: Set<[String]?> = Set(arrivals.map(\.commandKey)).intersection(leavers.map(\.commandKey))
         pair(arrivals, leavers.filter { !hidden.contains($0.key) }) { line in
