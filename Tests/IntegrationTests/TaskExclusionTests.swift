@@ -64,6 +64,68 @@ struct TaskExclusionTests {
         for name in names { #expect(found.first?.message.contains("\"\(name)\"") == true) }
     }
 
+    /// Advances the time until the condition holds.
+    private func advance(_ locks: InMemoryLocks, until isDone: () -> Bool) async throws {
+        try await eventually {
+            await locks.advance(by: .seconds(1))
+            return isDone()
+        }
+    }
+
+    @Test(arguments: [false, true], [false, true])
+    func crossedLeasesFromAcquireGetOneError(firstHasBody: Bool, waitsInBody: Bool) async throws {
+        let locks = try await InMemoryLocks()
+        let client = locks.makeClient()
+        let (holderCount, outcomes) = (Shared(0), Shared<[RedlockError.Code?]>([]))
+        @Sendable func request(_ name: String) async throws {
+            holderCount.change { $0 += 1 }
+            try await eventually { holderCount.value == 2 }
+            guard waitsInBody else { return try await client.acquire(name).release() }
+            try await client.withLock("outside \(name)") { _ in try await client.withLock(name) { _ in } }
+        }
+        let tasks = [("a", "b", firstHasBody), ("b", "a", false)].map { own, other, hasBody in
+            Task {
+                let lease = hasBody ? nil : try await client.acquire(own)
+                do {
+                    try await hasBody ? client.withLock(own) { _ in try await request(other) } : request(other)
+                    outcomes.change { $0.append(nil) }
+                } catch let error as RedlockError {
+                    outcomes.change { $0.append(error.code) }
+                }
+                await lease?.release()
+            }
+        }
+        defer { for task in tasks { task.cancel() } }
+        try await advance(locks) { outcomes.value.count == 2 }
+        #expect(Set(outcomes.value) == [.deadlock, nil])
+    }
+
+    @Test
+    func aLeaseThatItsTaskHasPassedOnIsNoDeadlock() async throws {
+        let locks = try await InMemoryLocks()
+        let client = locks.makeClient()
+        // One task has ended, and the other waits for the lease that it has passed on.
+        let stored = try await Task { try await client.acquire("a") }.value
+        let (passed, holderCount) = (Shared<Lease<Fenced>?>(nil), Shared(0))
+        let dispatcher = Task {
+            let lease = try await client.acquire("c")
+            passed.change { $0 = lease }
+            try await client.acquire("c").release()
+        }
+        let holder = Task {
+            try await client.withLock("b") { _ in
+                holderCount.change { $0 += 1 }
+                try await client.withLock("a") { _ in }
+            }
+        }
+        try await eventually { holderCount.value == 1 && passed.value != nil }
+        let waiters = (0..<20).map { _ in Task { try await client.withLock("b") { _ in } } }
+        for _ in 0..<40 { await locks.advance(by: .seconds(1)) }
+        await stored.release()
+        await passed.value?.release()
+        for task in [dispatcher, holder] + waiters { try await task.value }
+    }
+
     @Test
     func chainsAndCrossedReadersAreNoDeadlock() async throws {
         let ofChain = try await errors(of: [("a", "b"), ("b", "c"), ("c", "d")])

@@ -3,7 +3,7 @@
 """Sends TERM to a service with all six modules at random moments, while other instances run.
 
 Usage: terminations.py REDLOCK COUNT. It needs AllModulesService beside REDLOCK.
-Each instance must exit with 0 after its grace, leave no lock, and record no failure.
+Each instance must exit with 0 within its grace, leave no lock, and record no failure.
 """
 
 import os
@@ -21,8 +21,6 @@ from servers import postgres_url, psql, servers
 REDLOCK: str = os.path.abspath(sys.argv[1])
 PROGRAM: Path = Path(REDLOCK).with_name("AllModulesService")
 GRACE_SECONDS: int = 3
-# Each service that stops after the end of the grace still gets half a second.
-LIMIT_SECONDS: float = GRACE_SECONDS + 2.5
 FAILURES: dict[str, str] = {
     "failed or lost runs": "schedule_runs WHERE state IN ('failed', 'lost')",
     "failed saga steps": "saga_events WHERE kind IN ('failed', 'stuck')",
@@ -50,7 +48,7 @@ def terminate_one(number: int, store: str) -> tuple[float, list[str]]:
     seconds: float = time.monotonic() - start
     locks: str = subprocess.check_output([REDLOCK, "list"], text=True)
     problems: list[str] = [line for line in locks.splitlines() if label in line]
-    if process.returncode != 0 or seconds > LIMIT_SECONDS:
+    if process.returncode != 0 or seconds > GRACE_SECONDS:
         problems.append(f"{label}: {process.returncode} after {seconds:.1f} s: {log}")
     return seconds, problems
 

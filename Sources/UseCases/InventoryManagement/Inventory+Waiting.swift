@@ -40,7 +40,7 @@ extension Inventory {
         guard size > 0 else {
             throw StockError(.invalidArgument, "the size of a waiting room must be at least 1, not \(size)")
         }
-        let buyer: Int64 = try await runtime.waitUnlessShutDown {
+        let buyer: Int64 = try await runtime.waitUnlessShutDown(withGraceOf: redlock) {
             try await waitingRooms.enter(room, size: size, ahead)
         }
         defer { waitingRooms.leave(room, buyer) }

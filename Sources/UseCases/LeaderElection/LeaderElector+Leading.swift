@@ -71,7 +71,7 @@ extension LeaderElector {
 
     private func waitUntilEligible() async throws {
         guard await !checkEligibility() else { return }
-        try await runtime.waitUnlessShutDown {
+        try await runtime.waitUnlessShutDown(withGraceOf: redlock) {
             repeat {
                 set(.notEligible)
                 try await sleepBeforeRetry()

@@ -203,7 +203,7 @@ extension ResourcePool {
         let timeout: PoolError = PoolError(.timedOut, "\(record.request) was not free in time: \(reason)")
         // If no claim is waiting for units, the throttle only delays a burst, which gets as long as a transaction.
         let end: ContinuousClock.Instant? = registry.hasWaiters ? deadline : storeDeadline(for: deadline)
-        try await runtime.waitUnlessShutDown {
+        try await runtime.waitUnlessShutDown(withGraceOf: redlock) {
             guard let end else { return try await awaitTurn() }
             try await runtime.withTimeLimit(end - runtime.now(), throwing: timeout, awaitTurn)
         }
@@ -235,7 +235,7 @@ extension ResourcePool {
             )
             isNew = false
             guard units.isEmpty else { return units }
-            let laterUnits: [String] = try await runtime.waitUnlessShutDown {
+            let laterUnits: [String] = try await runtime.waitUnlessShutDown(withGraceOf: redlock) {
                 try await wait(for: record, by: deadline)
             }
             guard laterUnits.isEmpty else { return laterUnits }

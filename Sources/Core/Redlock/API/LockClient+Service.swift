@@ -29,10 +29,13 @@ extension LockClient {
 }
 
 extension LockClientCore {
-    /// Returns the time that remains of the shutdown grace, which the first call begins.
+    /// Returns the time that work has left in a graceful shutdown; the first call begins the grace.
     func remainingGrace() -> Duration {
-        shutdownNotice.remainingGrace(of: engine.context.configuration.shutdownGrace, at: runtime.now())
+        shutdownNotice.timeForWork(within: engine.context.configuration.shutdownGrace, at: runtime.now())
     }
+
+    /// Returns the time that a wait has left in a graceful shutdown.
+    func remainingWait() -> Duration { min(remainingGrace(), GracePeriod.forWaits) }
 
     func shutdown(graceTime: Duration) async {
         shutdownNotice.post(.request)

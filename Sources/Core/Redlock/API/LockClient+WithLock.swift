@@ -12,7 +12,7 @@ extension LockClient {
     /// ``LockOptions/cancellationMargin`` before expiry. If the lock is taken away, the next renewal cancels the body;
     /// a loss that only the release detects also throws. The lock is released after the body has
     /// returned. A body that ignores cancellation keeps running without the lock. At the graceful shutdown of the
-    /// caller's service, the wait ends, or the body is cancelled after ``RedlockConfiguration/shutdownGrace``.
+    /// caller's service, the wait ends, or the body is cancelled within ``RedlockConfiguration/shutdownGrace``.
     ///
     /// - Parameters:
     ///   - resource: the name of the lock, 1 to 512 bytes without control characters.

@@ -239,8 +239,8 @@ extension LockClient {
     /// - Returns: the lease; release it when the work is done.
     /// - Throws: `RedlockError` with `timedOut` if others held the lock all the time, `quorumUnavailable` if too few
     ///   nodes answered, `notALock` if the key contains foreign data, `heldByTask` if the task runs under the
-    ///   lock already, in a `withLock`; `CancellationError` if the task is cancelled or its service shuts down, and then
-    ///   nothing stays locked.
+    ///   lock already, in a `withLock`, `deadlock` if the holder waits for a lock of this task; `CancellationError` if
+    ///   the task is cancelled or its service shuts down, and then nothing stays locked.
     public func acquire(
         _ resource: String,
         options: LockOptions = LockOptions(),
@@ -313,7 +313,7 @@ extension LockClientCore {
             await withGracefulShutdownHandler {
                 await SuspendedCaller.suspend(on: engine.context.inbox) { operation.start(resuming: $0) }
             } onGracefulShutdown: {
-                operation.endWaitForShutdown()
+                operation.endWaitForShutdown(after: self.remainingWait())
             }
         } onCancel: {
             operation.cancel()

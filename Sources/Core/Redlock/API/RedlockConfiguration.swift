@@ -74,10 +74,11 @@ public struct RedlockConfiguration: Sendable {
     /// Whether ``outageTolerance`` also covers nodes that this client has never reached.
     package var toleratesOutageAtStart: Bool = false
 
-    /// The time for which bodies may continue after a graceful shutdown has begun, from zero to a day; 10 s by default.
+    /// The time within which a graceful shutdown ends, from zero to a day; 10 s by default.
     ///
-    /// They are then cancelled. It also covers scheduled runs, saga steps, claims and cleanings. All services of a group
-    /// share it, but each gets at least 0.5 s. Keep it below the time after which your platform kills the process.
+    /// Bodies, scheduled runs, saga steps, claims and cleanings are cancelled 2 s before its end, or after two thirds of
+    /// it if that is later, so that their results are recorded and their locks released in time. All services of a group
+    /// share it. Set it to at most the time after which your platform kills the process.
     public var shutdownGrace: Duration = .seconds(10)
 
     /// The time for which this client's tasks may pass a lock among themselves; 200 ms by default.

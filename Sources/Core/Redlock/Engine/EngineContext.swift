@@ -23,6 +23,7 @@ final class EngineContext: @unchecked Sendable {
     let inbox: LoopInbox
     let throttle: CommandThrottle
     let reporter: EngineReporter
+    let crossedLeases: CrossedLeaseMonitor
     /// The identifier by which other clients address this client.
     let identifier: ClientIdentifier
     /// The reply timeout of the most distant node.
@@ -53,6 +54,7 @@ final class EngineContext: @unchecked Sendable {
         throttle = CommandThrottle(nodeCount: nodeNames.count, configuration: configuration, environment: environment)
         inbox = LoopInbox(environment: environment, throttle: throttle)
         reporter = root?.reporter ?? EngineReporter(nodeNames: nodeNames, logger: logger)
+        crossedLeases = root?.crossedLeases ?? CrossedLeaseMonitor()
         identifier = root?.identifier ?? ClientIdentifier(bits: environment.randomBits())
         nodeTimeoutNanoseconds = configuration.nodeTimeout.nanoseconds
     }

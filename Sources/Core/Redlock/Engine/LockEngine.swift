@@ -60,6 +60,7 @@ final class LockEngine: @unchecked Sendable {
         keeper.onLeaseLost = locks.stopWaiting(behind:)
         sender.start(auditor: admission)
         admission.observer = self
+        context.crossedLeases.add(self)
     }
 
     // MARK: Requests from callers

@@ -87,7 +87,8 @@ final class LockTable {
         operation.move(to: .cancelled)
     }
 
-    private func fail(_ operation: AcquireOperation, _ error: any Error) {
+    /// Ends a pending operation with an error.
+    func fail(_ operation: AcquireOperation, _ error: any Error) {
         promote(pending: operation)
         operation.waiters?.leave(operation)
         services.failures.fail(operation, error)

@@ -73,18 +73,16 @@ extension LockClientCore {
     /// - Throws: `heldByTask` if the task would wait for itself.
     func nesting(of lock: LockKind) throws(RedlockError) -> AcquireOperation.Nesting? {
         guard !TaskLeases.all.isEmpty else { return nil }
-        let enclosing: (lock: LockKind, awaitsTask: Bool)? = enclosingLock(excluding: lock)
-        if let enclosing, enclosing.awaitsTask { throw Self.deadlockError(on: enclosing.lock, wanting: lock) }
+        let enclosing: [(entry: TaskLeases.Entry, awaitsTask: Bool)] = TaskLeases.held(of: engine)
+        let blocked: [HeldLease] = enclosing.filter(\.awaitsTask).map(\.entry.lease.held)
+        if let own = blocked.first(where: { lock.commonName(with: $0.lock) != nil }) {
+            throw Self.deadlockError(on: own.lock, wanting: lock)
+        }
         return AcquireOperation.Nesting(
-            blockedLocks: TaskLeases.held(of: engine).filter(\.awaitsTask).map(\.entry.lease.held.lock),
-            isUnderSameLock: enclosing != nil
+            blockedLocks: blocked.map(\.lock),
+            blockedTasks: blocked.map(\.acquirer),
+            isUnderSameLock: enclosing.contains { lock.commonName(with: $0.entry.lease.held.lock) != nil }
         )
-    }
-
-    /// Returns an enclosing lock that conflicts with `lock`, and whether its body is certain to await this task.
-    func enclosingLock(excluding lock: LockKind) -> (lock: LockKind, awaitsTask: Bool)? {
-        TaskLeases.held(of: engine).first { lock.commonName(with: $0.entry.lease.held.lock) != nil }
-            .map { ($0.entry.lease.held.lock, $0.awaitsTask) }
     }
 
     /// Acquires a lock in a task that was spawned by a body that holds a conflicting lock.
@@ -102,8 +100,10 @@ extension LockClientCore {
         do {
             return try await grant(of: limited)
         } catch let error as RedlockError where error.code == .timedOut {
-            if let (held, _) = enclosingLock(excluding: operation.lock) {
-                let name: String = operation.lock.commonName(with: held)?.text ?? operation.lock.resource
+            let conflicts: [ResourceName] = TaskLeases.held(of: engine).compactMap {
+                operation.lock.commonName(with: $0.entry.lease.held.lock)
+            }
+            if let name = conflicts.first?.text {
                 throw RedlockError(
                     .heldByTask,
                     resource: name,

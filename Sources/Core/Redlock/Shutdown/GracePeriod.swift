@@ -82,11 +82,15 @@ final class GracePeriod: Sendable {
 
 extension Runtime {
     /// Runs an operation that waits for others, and cancels it at the graceful shutdown of the caller's service.
+    ///
+    /// - Parameter client: the client whose grace applies, if there is one.
     package func waitUnlessShutDown<Value>(
+        withGraceOf client: RedlockClient?,
         isolation: isolated (any Actor)? = #isolation,
         _ wait: nonisolated(nonsending) () async throws -> Value
     ) async throws -> Value {
-        try await GracePeriod(GracePeriod.forWaits, self).run(wait)
+        // Without a client, nothing tells how much of the grace is left.
+        try await GracePeriod(client?.core.remainingWait() ?? GracePeriod.forWaits / 2, self).run(wait)
     }
 
     /// Runs a user's body, and cancels it if it outlasts the grace after a graceful shutdown.
@@ -99,8 +103,11 @@ extension Runtime {
     ) async throws -> Value {
         // The body of a lock has its own grace, and a child task could not re-enter that lock.
         if TaskLeases.isInInnermostBody { return try await body() }
-        return try await GracePeriod(client?.core.remainingGrace() ?? RedlockConfiguration().shutdownGrace, self).run(
-            body
+        let period: GracePeriod = GracePeriod(
+            client?.core.remainingGrace()
+                ?? ShutdownNotice().timeForWork(within: RedlockConfiguration().shutdownGrace, at: now()),
+            self
         )
+        return try await period.run(body)
     }
 }

@@ -22,15 +22,17 @@ final class ShutdownNotice: Sendable {
     /// The cause of the shutdown; nil until it has begun.
     var cause: Cause? { state.withLock { $0.cause } }
 
-    /// Returns the grace for work that is told to stop now.
+    /// Returns the time until work that is told to stop now must be cancelled; the first call begins the grace.
     ///
-    /// A group stops its services one after another, so separate graces would add up. They share one instead, and each
-    /// gets a short time after its end. A shutdown that comes much later is that of another group.
-    func remainingGrace(of grace: Duration, at now: ContinuousClock.Instant) -> Duration {
-        state.withLock { state in
+    /// The grace bounds the whole shutdown, so its last part is reserved for recording results and releasing locks. A
+    /// group stops its services one after another, and each whose turn comes in that part gets a tenth of it. A shutdown
+    /// that comes much later is that of another group.
+    func timeForWork(within grace: Duration, at now: ContinuousClock.Instant) -> Duration {
+        let reserve: Duration = min(grace / 3, .seconds(2))
+        return state.withLock { state in
             let end: ContinuousClock.Instant = state.graceEnd.flatMap { now < $0 + grace ? $0 : nil } ?? now + grace
             state.graceEnd = end
-            return max(end - now, min(grace, GracePeriod.forWaits))
+            return max(end - reserve - now, reserve / 10)
         }
     }
 

@@ -137,7 +137,7 @@ public final class SagaLog: Sendable {
     /// - Throws: ``SagaError`` with `unknownSaga`, or with `storeUnavailable` after an outage of 30 s;
     ///   `CancellationError`, also at a graceful shutdown. The saga continues in either case.
     public func result(of id: SagaID) async throws -> SagaResult {
-        try await runtime.waitUnlessShutDown { try await resultWatcher.result(of: id) }
+        try await runtime.waitUnlessShutDown(withGraceOf: nil) { try await resultWatcher.result(of: id) }
     }
 
     /// Waits for a limited time until a saga has ended or is stuck.

@@ -28,6 +28,8 @@ final class AcquireOperation: @unchecked Sendable {
     struct Nesting {
         /// The locks of the bodies that are certain to wait for the call.
         let blockedLocks: [LockKind]
+        /// The tasks that wait for those bodies.
+        let blockedTasks: [TaskID?]
         /// Whether the calling task was started in a body that holds the requested lock.
         let isUnderSameLock: Bool
     }
@@ -40,6 +42,7 @@ final class AcquireOperation: @unchecked Sendable {
     let canceller: BodyCanceller?
     /// Nil for a call that is outside any body or does not wait.
     let nesting: Nesting?
+    let task: TaskID? = .current
     private(set) var wait: WaitPolicy
 
     private(set) var state: State = .submitted
@@ -122,11 +125,11 @@ extension AcquireOperation {
 
     func cancel() { engine?.submit { $0.locks.cancel(self) } }
 
-    /// Cancels the operation if it is still waiting shortly after the graceful shutdown of its service.
-    func endWaitForShutdown() {
+    /// Cancels the operation if it is still waiting a short time after the graceful shutdown of its service.
+    func endWaitForShutdown(after delay: Duration) {
         engine?.submit { [self] engine in
             guard waits else { return }
-            _ = engine.context.schedule(inNanoseconds: GracePeriod.forWaits.nanoseconds) { engine.locks.cancel(self) }
+            _ = engine.context.schedule(inNanoseconds: delay.nanoseconds) { engine.locks.cancel(self) }
         }
     }
 }

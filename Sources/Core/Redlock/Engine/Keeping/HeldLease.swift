@@ -83,6 +83,8 @@ final class HeldLease: @unchecked Sendable {
     let maximumHoldEnd: Instant
     /// Cancels the body that runs under the lease; nil if there is none.
     let canceller: BodyCanceller?
+    /// The task that acquired the lease.
+    let acquirer: TaskID?
     let context: EngineContext
     let state: Mutex<State>
 
@@ -124,6 +126,7 @@ final class HeldLease: @unchecked Sendable {
         fencingToken = (previous?.nextFencingToken ?? grant.tokens?.lowerBound).map(FencingToken.init(rawValue:))
         terms = operation.terms
         canceller = operation.canceller
+        acquirer = operation.task
         isRenewed = terms.renewal == .automatic
         grantTime = previous == nil ? grant.heldSince : context.now
         maximumHoldEnd = terms.maximumHoldNanoseconds.map(grantTime.advanced(byNanoseconds:)) ?? .never

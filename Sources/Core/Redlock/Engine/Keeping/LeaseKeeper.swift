@@ -95,6 +95,7 @@ final class LeaseKeeper {
         let now = context.now
         if count > 0 { nodes.reconnect(urgentInterval: recovery.urgentReconnectNanoseconds(at: now)) }
         renewEarlyIfDue(at: now)
+        var renewsWithoutBody: Bool = false
         while let lease = leases.first, lease.nextDue <= now {
             if now >= lease.lossDeadline {
                 markLost(lease, lease.expiryReason)
@@ -105,8 +106,10 @@ final class LeaseKeeper {
                 // While the renewal is queued in the throttle, only the loss deadline is monitored.
                 scheduleRenewal(lease, at: .never)
                 context.throttle.renew(by: lease.renewalDeadline) { [self] in renew(lease) }
+                renewsWithoutBody = renewsWithoutBody || !lease.hasBody
             }
         }
+        if renewsWithoutBody { context.crossedLeases.check(at: now) }
         setTimer(at: context.now)
         unfinished.notifyIfIdle()
     }
