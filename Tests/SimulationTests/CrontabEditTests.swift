@@ -14,7 +14,8 @@ import Testing
 struct CrontabEditTests {
     @Test
     func deploysKeepTheInvariants() throws {
-        for seed in 0..<Repetition.count(20) {
+        // The last seeds have rare events: abandoned rollouts, restored twins, reused schedules and forgotten lines.
+        for seed in Array(0..<Repetition.count(20)) + [545, 857, 1_073, 1_348, 1_377, 1_537, 1_676] {
             let sequence = try DeploySequence(seed: seed)
             #expect(sequence.model.violations.isEmpty, "seed \(seed): \(sequence.story.joined(separator: "\n"))")
         }

@@ -233,9 +233,7 @@ struct Deployer {
     }
 
     private func canStart(_ id: String, _ record: TaskRecord) -> Bool {
-        guard let task = load?.tasks[record.name], record.accepts(revision: task.revision, line: task.source?.digest),
-            record.definition.tag.map(scheduler.configuration.tags.contains) ?? true
-        else { return false }
+        guard let task = load?.tasks[record.name], offer?.value.canStart(record) == true else { return false }
         return record.definition == task.definition
             || (try? scheduler.timetables.timetable(of: id, record)) != nil
     }

@@ -10,10 +10,16 @@ struct FormerLines {
         fileprivate(set) var running: String?
         /// The time up to which any of the lines may have done its work.
         fileprivate var progress: UnixTime?
+        /// The earliest time at which one of the lines was retired before this update.
+        fileprivate var firstRetirement: UnixTime?
         /// The lines that an operator has paused.
         fileprivate var pauses: [(name: String, note: String?)] = []
         /// The seed and the cursor of the most advanced line with the added line's schedule.
-        var sameSchedule: (seed: String, cursor: UnixTime)?
+        fileprivate(set) var sameSchedule: (seed: String, cursor: UnixTime)?
+
+        mutating func addRetirement(at time: UnixTime?) {
+            firstRetirement = [firstRetirement, time].compactMap(\.self).min()
+        }
     }
 
     private struct Group: Hashable {
@@ -37,6 +43,7 @@ struct FormerLines {
             let progress: UnixTime = record.progress
             var summary: Summary = summaries.removeValue(forKey: group) ?? Summary()
             summary.progress = max(summary.progress ?? progress, progress)
+            summary.addRetirement(at: record.retirement?.time)
             if record.isRunning { summary.running = record.name }
             if let pause = record.ownPause { summary.pauses.append((record.name, pause.note)) }
             summaries[group] = summary
@@ -56,6 +63,7 @@ struct FormerLines {
                 guard let summary = summaries[group] else { continue }
                 result.running = result.running ?? summary.running
                 result.progress = [result.progress, summary.progress].compactMap(\.self).max()
+                result.addRetirement(at: summary.firstRetirement)
                 result.pauses += summary.pauses.prefix(10)
                 result.sameSchedule = [result.sameSchedule, schedules[group]?[line.schedule]].compactMap(\.self)
                     .max { $0.cursor < $1.cursor }
@@ -83,16 +91,18 @@ extension TaskRecord {
         by timetable: Timetable
     ) {
         guard let progress = former.progress else { return }
-        // What a line with the same times has handled is no miss.
-        if let cursor = former.sameSchedule?.cursor { supersede(through: cursor, by: timetable) }
+        // What a line with the same times has handled is no miss, unless this may be the job of one that had stopped.
+        if keepsSchedule, let cursor = former.sameSchedule?.cursor {
+            supersede(through: min(cursor, former.firstRetirement ?? cursor), by: timetable)
+        }
         skip(through: keepsSchedule || progress <= offered ? progress : max(progress, now), at: now, by: timetable)
     }
 
     /// Pauses a line that may be an edit of a paused job, and opens an incident if it is paused in place of others.
-    mutating func takePause(of former: FormerLines.Summary, at now: UnixTime) {
+    mutating func takePause(of former: FormerLines.Summary, restoring restoredName: String?, at now: UnixTime) {
         // A restored line has the pause with which it left, although the lines that it replaces may have been resumed.
         let pauses: [(name: String, note: String?)] =
-            former.pauses + (former.progress == nil ? [] : ownPause.map { [(name, $0.note)] } ?? [])
+            former.pauses + (former.progress == nil ? [] : ownPause.map { [(restoredName ?? name, $0.note)] } ?? [])
         guard let first = pauses.first else { return }
         pause(note: ownPause?.note ?? first.note, at: now)
         reportPause(takenFrom: pauses, at: now)

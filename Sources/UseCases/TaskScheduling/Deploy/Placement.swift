@@ -57,7 +57,8 @@ extension TaskRecord {
 extension Offer {
     fileprivate func hasTag(of record: TaskRecord) -> Bool { record.definition.tag.map((tags ?? []).contains) ?? true }
 
-    fileprivate func canStart(_ record: TaskRecord) -> Bool {
+    /// Returns whether the worker has the tag of a task, and a version that its record accepts.
+    func canStart(_ record: TaskRecord) -> Bool {
         hasTag(of: record) && tasks[record.name].map { record.accepts(revision: $0.revision, line: $0.line) } == true
     }
 }

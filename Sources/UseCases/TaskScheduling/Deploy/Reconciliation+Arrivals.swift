@@ -54,7 +54,7 @@ extension Reconciliation {
         var seeds: Set<String> = []
         for arrival in arrivals {
             let line: Line = Line(arrival.task)
-            let summary: FormerLines.Summary = former.summary(for: line)
+            var summary: FormerLines.Summary = former.summary(for: line)
             let isUnmatched: Bool = unmatched.contains(line.key)
             if isUnmatched, let running = summary.running {
                 let reason: String = "it waits, because \(running), of which it may be an edit, is still running"
@@ -69,12 +69,19 @@ extension Reconciliation {
                 pairing.continuedIDs[line.key]
                 ?? snapshot.freeIdentifier(for: line.key) { deployment.records[$0] != nil }
             let previous: TaskRecord? = records[id]
-            var record: TaskRecord = admit(arrival, as: id, previous, after: summary, in: deployment)
+            if let time = previous?.retirement?.time, time >= arrival.offer.time { summary.addRetirement(at: time) }
+            var record: TaskRecord = admit(
+                arrival,
+                as: id,
+                previous,
+                after: isUnmatched ? summary : nil,
+                in: deployment
+            )
             let timetable: Timetable = timetable(of: arrival.task, seed: record.seed ?? id)
             let keepsSchedule: Bool =
                 isUnmatched ? summary.sameSchedule != nil : previous?.definition.schedule == record.definition.schedule
             if isUnmatched {
-                record.takePause(of: summary, at: now)
+                record.takePause(of: summary, restoring: previous?.name, at: now)
             } else if let previous, let pause = previous.ownPause, previous.name != record.name,
                 previous.source?.commandHash != record.source?.commandHash
             {
@@ -92,10 +99,8 @@ extension Reconciliation {
             }
             if isUnmatched {
                 // A line that stays is another job, so skipping its former times is a miss.
-                var staying: FormerLines.Summary = moved.summary(for: line)
-                staying.sameSchedule = nil
                 record.skipWork(
-                    of: staying,
+                    of: moved.summary(for: line),
                     keepsSchedule: false,
                     offered: arrival.offer.time,
                     at: now,
@@ -139,10 +144,8 @@ extension Reconciliation {
 
     /// Returns the time until which a removed line should have run.
     private func removalTime(of record: TaskRecord, at now: UnixTime) -> UnixTime {
-        // A worker that has stopped sending heartbeats may still have the line.
-        let isSilent: Bool = knownOffers.contains { !$0.isDraining && $0.offer.tasks[record.name] != nil }
         // One second is subtracted because a worker may have been about to start an occurrence at the reload.
-        return isSilent || !newTasks.isEmpty ? now : now - (load.age + elapsed + .seconds(1))
+        holderCount(of: record.name) > 0 || !newTasks.isEmpty ? now : now - (load.age + elapsed + .seconds(1))
     }
 
     /// Summarises the lines that stay with a new schedule, whose former times a new line may have taken.
@@ -198,19 +201,19 @@ extension Reconciliation {
         )
     }
 
-    /// Returns the record of an added task, which continues a previous record or starts where the former lines stop.
+    /// Returns the record of an added task; unless it continues a line that leaves, it starts where the former lines stop.
     private func admit(
         _ arrival: Arrival,
         as id: String,
         _ previous: TaskRecord?,
-        after former: FormerLines.Summary,
+        after former: FormerLines.Summary?,
         in deployment: Deployment
     ) -> TaskRecord {
         let task: ScheduledTask = arrival.task
-        let offered: UnixTime = arrival.offer.time
-        let seed: String? = previous == nil ? former.sameSchedule?.seed : previous?.seed
+        let offered: UnixTime = min(arrival.offer.time, former?.sameSchedule?.cursor ?? arrival.offer.time)
+        let seed: String? = previous == nil ? former?.sameSchedule?.seed : previous?.seed
         let new: Timetable = timetable(of: task, seed: seed ?? id)
-        let start: UnixTime = task.source == nil ? deployment.now : min(offered, former.sameSchedule?.cursor ?? offered)
+        let start: UnixTime = task.source == nil ? deployment.now : offered
         var record: TaskRecord = previous ?? TaskRecord(task.definition, revision: task.revision, at: start, by: new)
         record.seed = seed
         record.schedulerPause = deployment.state.pause

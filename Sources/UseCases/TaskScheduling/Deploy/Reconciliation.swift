@@ -136,6 +136,9 @@ struct Reconciliation: Sendable {
         .map(\.id)
     }
 
+    /// Returns the number of workers that may run a task, which includes those that have stopped sending heartbeats.
+    func holderCount(of name: String) -> Int { knownOffers.count { !$0.isDraining && $0.offer.tasks[name] != nil } }
+
     private func otherWorker(of name: String, unlike own: Offer.Entry?) -> String? {
         liveOffers.first { $0.offer.tasks[name].map { $0 != own } == true }?.worker
     }
@@ -164,7 +167,7 @@ struct Reconciliation: Sendable {
             isRescheduled($0) && !waiting.contains($0.candidate.task.name)
         }
         admitNewTasks(to: &deployment, from: before, beside: rescheduled, &outcome)
-        recordFirstOffers(in: &deployment, waiting: waiting.union(outcome.differences.keys))
+        recordFirstOffers(in: &deployment, from: before, waiting: waiting.union(outcome.differences.keys))
         for (diff, holder) in rollout.waiting {
             let reason: String =
                 "this worker's version differs from the one in effect (it \(diff.summary)), and waits until \(holder) has it too; "
@@ -175,10 +178,9 @@ struct Reconciliation: Sendable {
                 since: now - (load.age + elapsed)
             )
         }
-        for (id, record) in deployment.records where record != before[id] {
-            deployment.records[id]?.completeUpdate(at: now, by: timetable(of: id, record))
-            deployment.state.version = snapshot.state.version + 1
-        }
+        let changed: [String] = deployment.records.filter { $1 != before[$0] }.map(\.key)
+        deployment.completeUpdates(of: changed, by: timetables)
+        if !changed.isEmpty { deployment.state.version = snapshot.state.version + 1 }
         return outcome
     }
 
@@ -206,7 +208,11 @@ struct Reconciliation: Sendable {
         return .init(time: min(max(offer.time, retirement.time), deployment.now), version: offer.version)
     }
 
-    private func recordFirstOffers(in deployment: inout Deployment, waiting: Set<String>) {
+    private func recordFirstOffers(
+        in deployment: inout Deployment,
+        from before: [String: TaskRecord],
+        waiting: Set<String>
+    ) {
         let inEffect: Set<String> = Set(
             changes.filter { deployment.records[$0.id]?.definition == $0.candidate.task.definition }.map(
                 \.candidate.task.name
@@ -223,9 +229,11 @@ struct Reconciliation: Sendable {
                 deployment.state.firstOffers[name, default: [:]][digest] = offer
             }
         }
+        // A silent worker may return to finish its rollout, but not once another has taken effect.
+        let standing: [Offer] = deployment.records == before ? knownOffers.map(\.offer) : liveOffers.map(\.offer)
         for (name, offers) in deployment.state.firstOffers {
             let kept: [String: SchedulerState.FirstOffer] = offers.filter { digest, _ in
-                knownOffers.contains { $0.offer.tasks[name]?.digest == digest }
+                standing.contains { $0.tasks[name]?.digest == digest }
             }
             deployment.state.firstOffers[name] = kept.isEmpty ? nil : kept
         }
@@ -240,7 +248,7 @@ struct Reconciliation: Sendable {
         guard var record = deployment.records[id] else { return nil }
         defer { deployment.records[id] = record }
         let old: Timetable? = timetable(of: id, record)
-        if let age = candidate.removalAge, liveOffers.count(where: { $0.offer.tasks[task.name] != nil }) == 1 {
+        if let age = candidate.removalAge, holderCount(of: task.name) == 1 {
             // The ledger could not be told of the removal, and must not catch up what was due while it lasted.
             record.retire(in: snapshot.state.version + 1, removal: now - (age + elapsed), at: offered, by: old)
             record.restore(to: record.definition.schedule, offered: offered, at: now, by: old)

@@ -58,4 +58,12 @@ package struct Deployment: Sendable {
     package var records: [String: TaskRecord]
     /// The IDs whose records are to be deleted.
     var deletions: Set<String> = []
+
+    /// Completes the update of each of the given records.
+    mutating func completeUpdates(of identifiers: [String], by timetables: TimetableCache) {
+        for id in identifiers {
+            guard let record = records[id] else { continue }
+            records[id]?.completeUpdate(at: now, by: try? timetables.timetable(of: id, record))
+        }
+    }
 }

@@ -43,24 +43,10 @@ extension ScheduleLedger {
     private func changePause(of scheduler: String, _ change: @escaping @Sendable (inout Deployment) throws -> Void)
         async throws -> [String]
     {
-        while true {
-            let tasks: LedgerTasks = try await tasks(of: scheduler)
-            if let problem = tasks.problems.values.first { throw problem }
-            let names: [String]? = try await storage.decide(in: scheduler, about: Set(tasks.records.keys)) {
-                [timetables] deployment in
-                // A deploy may have added a task since the read.
-                guard deployment.state.version == tasks.state.version else { return nil }
-                let before: [String: TaskRecord] = deployment.records
-                try change(&deployment)
-                deployment.state.version += 1
-                for (id, record) in before {
-                    let timetable: Timetable? = try? timetables.timetable(of: id, record)
-                    deployment.records[id]?.completeUpdate(at: deployment.now, by: timetable)
-                }
-                return deployment.records.filter { $1.isSuspended != before[$0]?.isSuspended }.map(\.value.name)
-                    .sorted()
-            }
-            if let names { return names }
+        try await changeAllTasks(of: scheduler) { deployment in
+            let before: [String: TaskRecord] = deployment.records
+            try change(&deployment)
+            return deployment.records.filter { $1.isSuspended != before[$0]?.isSuspended }.map(\.value.name).sorted()
         }
     }
 }

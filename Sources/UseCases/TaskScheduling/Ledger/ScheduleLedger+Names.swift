@@ -17,7 +17,9 @@ extension ScheduleLedger {
     /// Active tasks take precedence over retired ones, and tasks deleted with `forget` are ignored.
     ///
     /// - Throws: ``ScheduleError`` with `newerSchema` if its record cannot be read.
-    func find(_ name: String, in scheduler: String) async throws -> (key: TaskKey, record: TaskRecord, now: UnixTime)? {
+    func find(_ name: String, in scheduler: String) async throws -> (
+        key: TaskKey, record: TaskRecord, snapshot: LedgerTasks
+    )? {
         func rank(_ record: TaskRecord) -> Int? {
             guard record.retirement?.isForgotten != true, record.name == name || record.formerNames.contains(name)
             else {
@@ -30,7 +32,7 @@ extension ScheduleLedger {
         if tasks.records[name].flatMap(rank) != 0 { tasks = try await self.tasks(of: scheduler) }
         return tasks.records.compactMap { id, record in rank(record).map { (rank: $0, id: id, record: record) } }
             .min { ($0.rank, $1.record.arrival, $0.id) < ($1.rank, $0.record.arrival, $1.id) }
-            .map { (TaskKey(scheduler: scheduler, task: $0.id), $0.record, tasks.now) }
+            .map { (TaskKey(scheduler: scheduler, task: $0.id), $0.record, tasks) }
     }
 
     /// Updates the task with the given current or previous name.

@@ -25,27 +25,20 @@ extension ScheduleLedger {
         async throws
         -> [String: Int]
     {
-        while true {
-            let tasks: LedgerTasks = try await tasks(of: scheduler)
-            if let problem = tasks.problems.values.first { throw problem }
-            let counts: [String: Int]? = try await storage.decide(in: scheduler, about: Set(tasks.records.keys)) {
-                [timetables] deployment in
-                guard deployment.state.generation == generation ?? deployment.state.generation else { return [:] }
-                guard deployment.state.version == tasks.state.version else { return nil }
-                var counts: [String: Int] = [:]
-                for (id, var record) in deployment.records {
-                    let timetable: Timetable = try timetables.timetable(of: id, record)
-                    let count: Int = record.skipAfterRestore(at: deployment.now, by: timetable)
-                    if !record.isRetired { counts[record.name] = count }
-                    record.completeUpdate(at: deployment.now, by: timetable)
-                    deployment.records[id] = record
-                }
-                deployment.state.version += 1
-                deployment.state.generation = max(deployment.now.milliseconds, deployment.state.generation + 1)
-                deployment.state.incidents += incident.map { [$0] } ?? []
-                return counts
+        try await changeAllTasks(of: scheduler) { [timetables] deployment in
+            guard deployment.state.generation == generation ?? deployment.state.generation else { return [:] }
+            var counts: [String: Int] = [:]
+            for (id, var record) in deployment.records {
+                let count: Int = record.skipAfterRestore(
+                    at: deployment.now,
+                    by: try timetables.timetable(of: id, record)
+                )
+                if !record.isRetired { counts[record.name] = count }
+                deployment.records[id] = record
             }
-            if let counts { return counts }
+            deployment.state.generation = max(deployment.now.milliseconds, deployment.state.generation + 1)
+            deployment.state.incidents += incident.map { [$0] } ?? []
+            return counts
         }
     }
 }

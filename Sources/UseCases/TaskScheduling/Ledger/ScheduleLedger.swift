@@ -103,9 +103,9 @@ extension ScheduleLedger {
 
     /// Returns the status of the task with the given current or previous name, even if it is retired.
     package func status(of task: String, in scheduler: String) async throws -> TaskStatus? {
-        guard let (key, record, now) = try await find(task, in: scheduler) else { return nil }
-        var status: TaskStatus = status(key.task, record, at: now)
-        if let home = record.homeKey { status.home = try await tasks(of: scheduler, .only([])).state.homes?[home] }
+        guard let (key, record, snapshot) = try await find(task, in: scheduler) else { return nil }
+        var status: TaskStatus = status(key.task, record, at: snapshot.now)
+        status.home = record.homeKey.flatMap { snapshot.state.homes?[$0] }
         return status
     }
 
@@ -154,11 +154,11 @@ extension ScheduleLedger {
     ///
     /// - Throws: ``ScheduleError`` with `unknownTask`, or if this host cannot evaluate the schedule; `StorageError`.
     public func undecided(of task: String, in scheduler: String) async throws -> [AccountEntry] {
-        guard let (key, record, now) = try await find(task, in: scheduler) else {
+        guard let (key, record, snapshot) = try await find(task, in: scheduler) else {
             throw Self.unknownTask(task, scheduler)
         }
         let timetable = try timetables.timetable(of: key.task, record)
-        return record.undecided(at: now, by: timetable).newest(.max, since: nil)
+        return record.undecided(at: snapshot.now, by: timetable).newest(.max, since: nil)
     }
 
     /// Returns the state of the run that was triggered with a key.

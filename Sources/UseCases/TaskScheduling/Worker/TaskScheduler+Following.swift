@@ -21,12 +21,7 @@ extension TaskScheduler {
             for success in deployment.records[id]?.undeliveredSuccesses.take() ?? [] {
                 for follower in followers { deployment.records[follower]?.follow(success, at: deployment.now) }
             }
-            for (id, record) in deployment.records {
-                deployment.records[id]?.completeUpdate(
-                    at: deployment.now,
-                    by: try? timetables.timetable(of: id, record)
-                )
-            }
+            deployment.completeUpdates(of: Array(deployment.records.keys), by: timetables)
             return deployment.records
         }
         for (_, record) in (changed ?? [:]).sorted(by: { $0.key < $1.key }) { reportChanges(of: record) }

@@ -10,7 +10,7 @@ extension OpenLedger {
     /// A script could otherwise change another task once its own has been removed.
     func confirmedName(of text: String) async throws -> String {
         if let task = try await status(of: text) { return task.name }
-        let name: String = try await fullName(of: text)
+        let name: String = try await completion(of: text)
         guard name != text, isatty(STDIN_FILENO) != 1 || !Confirmation.isGiven(for: "Do you mean \"\(name)\"?") else {
             return name
         }
@@ -26,8 +26,12 @@ extension OpenLedger {
     /// - Returns: the text unchanged if no task matches.
     /// - Throws: `CommandFailure` if the prefix is ambiguous.
     func fullName(of text: String) async throws -> String {
-        guard !text.isEmpty else { return text }
         if let task = try await status(of: text) { return task.name }
+        return try await completion(of: text)
+    }
+
+    private func completion(of text: String) async throws -> String {
+        guard !text.isEmpty else { return text }
         let names: [String] = try await tasks().filter { !$0.isRetired && $0.name.hasPrefix(text) }.map(\.name)
         guard names.count > 1 else { return names.first ?? text }
         throw CommandFailure(

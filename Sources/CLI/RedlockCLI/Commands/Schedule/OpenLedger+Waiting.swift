@@ -6,16 +6,16 @@ import TaskScheduling
 extension OpenLedger {
     /// Waits until a task has no run in progress; if it is nil, every task but the daemons of `@reboot` lines.
     func waitForRuns(of task: String?, _ reporter: Reporter) async throws {
-        var announced: [String] = []
+        var isAnnounced: Bool = false
         while true {
             let busy: [String] = try await tasks().filter { status in
                 !status.running.isEmpty && (task.map { $0 == status.name } ?? (status.source?.host == nil))
             }.map(\.name)
             guard !busy.isEmpty else { return }
-            if announced.isEmpty {
+            if !isAnnounced {
                 reporter.report(.warning("waiting for the runs of \(busy.prefix(8).joined(separator: ", "))"))
             }
-            announced = busy
+            isAnnounced = true
             try await Task.sleep(for: .milliseconds(500))
         }
     }
