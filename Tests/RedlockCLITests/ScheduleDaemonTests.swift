@@ -28,12 +28,23 @@
         func aRebootJobThatStoppedWithItsWorkerStartsAgain(signal: Int32) async throws {
             try await withScheduleSite { site in
                 for count in 1...2 {
-                    let crontab = "CRON_TZ=UTC\n@reboot echo up >>boots; exec sleep 300\n"
-                    let worker = try await site.worker(crontab, "--grace=0s", "--ttl=3s")
+                    let crontab = "CRON_TZ=UTC\n#: name=daemon\n@reboot echo up >>boots; exec sleep 30\(count)\n"
+                    let worker = try await site.worker(crontab, "--grace=0s", "--ttl=3s", "--worker=one")
                     try await eventually(within: .seconds(60)) { site.text("boots").count == 3 * count }
                     worker.send(signal)
                     _ = try await worker.result()
                 }
+            }
+        }
+
+        @Test func aMaintenanceWindowDoesNotWaitForAWorkerThatIsGone() async throws {
+            try await withScheduleSite { site in
+                let worker = try await site.worker(scheduledTask("slow", "echo >begun; sleep 300"))
+                _ = try await site.schedule("trigger", "slow")
+                try await eventually { site.text("begun") != "" }
+                worker.send(SIGKILL)
+                let result = try await site.schedule("pause", "--all", "--wait")
+                #expect(result.exitCode == 69 && result.errors.contains("no worker is left"), "\(result)")
             }
         }
 

@@ -94,7 +94,7 @@ struct RelatedJobTests {
         ("#: name=a after=b\n@manual x\n#: name=b after=a\n@manual y", "cycle: a after b after a"),
         ("#: name=a after=a\n@manual x", "cycle"), ("#: name=a after=b\n@manual x", "name=b"),
         ("#: name=a\n@daily x\n#: after=a\n@daily y", "@manual"), ("#: on=db\n@reboot x", "every host"),
-        ("#: alert-after=0\n@daily x", "from 1"),
+        ("#: alert-after=0\n@daily x", "from 1"), ("#: alert-after=3 while-running=allow,4\n@daily x", "in a row"),
     ])
     func anImpossibleRelationIsAnErrorOfTheFile(text: String, reason: String) throws {
         defer { fleet.end() }

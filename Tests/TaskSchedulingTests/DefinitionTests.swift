@@ -27,6 +27,16 @@ struct DefinitionTests {
         #expect(task.nextStart == 42)
     }
 
+    @Test(arguments: [false, true])
+    func aRunThatWaitedForItsLockOutlivesADeploy(isDeployedFirst: Bool) throws {
+        let task = try RecordedTask(revision: 1)
+        let run = task.start(at: 10)
+        if isDeployedFirst { try task.deploy(revision: 2, at: 11) { $0.lock = "other" } }
+        task.finish(run, as: .postponed, at: 12)
+        try task.deploy(revision: 3, at: 13) { $0.lock = "third" }
+        #expect(task.record.open.map(\.occurrence) == [run?.occurrence])
+    }
+
     /// Nothing else would say why it never runs.
     @Test
     func aNewTimeInThePastIsRecordedAsMissed() throws {

@@ -58,6 +58,11 @@ package struct CrontabOptions: Sendable {
                     + "lock, on, after, alert-after or revision"
             )
         }
+        guard alertThreshold == nil || whileRunning.rule != .allow else {
+            throw UsageError(
+                "alert-after counts failures in a row, which runs side by side do not have: remove it, or while-running=allow"
+            )
+        }
     }
 
     /// Parses a number of attempts with an optional initial backoff, such as `5` or `5,2m`.

@@ -55,6 +55,8 @@ public struct RunRecord: Hashable, Sendable, Codable {
     var isOnlyAttempt = false
     /// Whether an operator has cancelled the attempt; optional so that older records decode.
     var isCancelRequested: Bool?
+    /// Whether the attempt is due whatever the delivery policy, because it is no retry of work that has run.
+    var isUnconditional: Bool?
 
     /// The start time by the ledger's clock, or `nil` if the attempt has not started.
     public var started: Date? { startTime?.date }

@@ -105,7 +105,8 @@ extension TaskRecord {
         source = line?.source
         adoptionWish = nil
         settled = now
-        for run in open where run.state == .waiting && run.attempt > 1 && !hasAttemptsLeft(run) {
+        for run in open
+        where run.state == .waiting && run.attempt > 1 && run.isUnconditional != true && !hasAttemptsLeft(run) {
             dropWaitingRun(run, because: .superseded, at: now)
         }
     }

@@ -80,7 +80,7 @@ extension TaskRecord {
         last = ended
         let isRetried: Bool =
             ending == .postponed
-            ? !run.isOnlyAttempt : ending != .succeeded && ending != .superseded && hasAttemptsLeft(ended)
+            ? run.isCancelRequested != true : ending != .succeeded && ending != .superseded && hasAttemptsLeft(ended)
         // A shutdown that passes the run to another worker is routine, and does not count as a failure.
         let isHandedOver: Bool = isRetried && ending == .shutdown
         if ending == .succeeded {
@@ -114,6 +114,7 @@ extension TaskRecord {
         next.formerSlot = ended.slot
         next.failureCount = ended.failureCount
         next.isRecovery = ending == .lost
+        if ending == .postponed { next.isUnconditional = true }
         next.detail = run.detail
         return next
     }

@@ -49,6 +49,7 @@ extension TaskRecord {
         var run: RunRecord = RunRecord(previous?.occurrence ?? Occurrence(identifier, .trigger, now), due: now)
         run.attempt = max(previous?.attempt ?? 0, former?.attempt ?? 0) + 1
         run.isRecovery = previous?.state == .lost
+        if run.attempt > 1 { run.isUnconditional = true }
         open.append(run)
         return true
     }

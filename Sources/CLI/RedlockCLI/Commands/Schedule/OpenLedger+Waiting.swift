@@ -12,6 +12,15 @@ extension OpenLedger {
                 !status.running.isEmpty && (task.map { $0 == status.name } ?? (status.source?.host == nil))
             }.map(\.name)
             guard !busy.isEmpty else { return }
+            // Only a worker can tell that a run has ended with its process.
+            guard try await withLedger({ try await $0.workers(of: $1) }).contains(where: \.isAlive) else {
+                throw CommandFailure(
+                    exitCode: ExitStatus.unavailable,
+                    code: "noWorkers",
+                    "the pause is in effect, but no worker is left to report the end of \(busy.prefix(8).joined(separator: ", ")); "
+                        + "a job ends with its worker's process"
+                )
+            }
             if !isAnnounced {
                 reporter.report(.warning("waiting for the runs of \(busy.prefix(8).joined(separator: ", "))"))
             }
