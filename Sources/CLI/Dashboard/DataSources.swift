@@ -38,7 +38,7 @@ package final class DataSources: Sendable {
         }
         switch part {
         case .servers: await add { [ServersPanel(diagnosis: try await client.diagnose())] }
-        case .locks: await add { [LocksPanel(try await client.locks())] }
+        case .locks: await add { [try await LocksPanel(of: client)] }
         case .elections: await add { try await ElectionPanel.all(on: client, known: elections) }
         case .schedules: await addFromEachStore { try await SchedulePanel.all(in: $0, after: previous) }
         case .pools:

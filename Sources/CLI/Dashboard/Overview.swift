@@ -32,6 +32,8 @@ package final class Overview: Sendable {
     /// The ratio of the delay between reads to a read's duration, which keeps a server busy at most 10 % of the time.
     private static let pollDelayFactor = 9
     private static let maximumPollDelay = Duration.seconds(60)
+    /// The ratio of the delay between reads to the processor time of a read, which keeps this process's share below 7 %.
+    private static let processorDelayFactor: Int = 14
     /// The minimum time before a slow read makes its part stale; it must also take three times as long as the last.
     private static let minimumReadTimeout: Duration = .seconds(30)
 
@@ -58,18 +60,28 @@ package final class Overview: Sendable {
             let reading = await read(part)
             // A single slow read, or a failed one, indicates waiting rather than load, so it does not delay the next.
             let time = reading.hasOutage ? .zero : began.duration(to: .now)
-            let delay = min(min(time, previousDuration) * Self.pollDelayFactor, Self.maximumPollDelay)
+            try? await Task.sleep(for: delay(after: reading, lasting: min(time, previousDuration)))
             previousDuration = time
-            try? await Task.sleep(for: max(interval, delay))
         }
+    }
+
+    private func delay(after reading: Reading, lasting time: Duration) -> Duration {
+        max(
+            interval,
+            min(time * Self.pollDelayFactor, Self.maximumPollDelay),
+            reading.processorTime * Self.processorDelayFactor
+        )
     }
 
     /// Reads a part immediately, and updates the snapshot.
     @discardableResult
     func read(_ part: Part) async -> Reading {
+        let start: clock_t = clock()
         var reading = await sources.read(part, after: snapshot.readings[part])
         let time: Duration = Duration(from: reading.time, to: Date())
-        let delay: Duration = max(interval, min(time * Self.pollDelayFactor, Self.maximumPollDelay))
+        // The locks are the only part that can be large; another's read may coincide with theirs.
+        if part == .locks { reading.processorTime = min(time, .microseconds(clock() - start)) }
+        let delay: Duration = delay(after: reading, lasting: time)
         reading.expiry = Date() + (delay + max(time * 3, Self.minimumReadTimeout)) / .seconds(1)
         state.withLock { state in
             let previous = state.readings[part]

@@ -21,6 +21,9 @@ struct Reading: Sendable {
     /// Whether the part was in use at the previous reading.
     var wasInUse: Bool = false
 
+    /// The processor time that this process has used during the read, if it was measured.
+    var processorTime: Duration = .zero
+
     /// The time after which this reading is stale.
     var expiry = Date.distantFuture
 

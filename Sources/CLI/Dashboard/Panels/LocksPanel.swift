@@ -7,40 +7,79 @@ import Redlock
 
 /// The panel that lists the held locks.
 struct LocksPanel: Panel {
-    /// The locks, sorted with problems first, then by most waiters, then by longest hold.
-    private let locks: [LockStatus]
-    private let time = Date()
-    private let waiterCount: Int
-    let alerts: [Alert]
+    /// The number of locks that the panel keeps; its counts and alerts cover all.
+    private static let maximumCount: Int = 5_000
 
-    init(_ locks: [LockStatus]) {
-        func rank(_ lock: LockStatus) -> (Int, Int, Duration) {
-            (lock.isHeld ? 1 : 0, -(lock.waitingClients ?? 0), lock.firstHolder?.since ?? .zero)
+    /// The first lock with a problem, and the number of all that have it.
+    private struct Problem {
+        var firstTitle: String?
+        var count: Int = 0
+
+        mutating func add(_ lock: LockStatus) {
+            firstTitle = firstTitle ?? lock.title
+            count += 1
         }
-        self.locks = locks.map { (rank($0), $0) }.sorted { $0.0 < $1.0 }.map(\.1)
-        waiterCount = locks.reduce(0) { $0 + ($1.waitingClients ?? 0) }
-        alerts =
-            Self.makeAlerts(locks.filter(\.isNotALock), "foreign data occupies", "a forced release deletes it")
-            + Self.makeAlerts(locks.filter { !$0.isQuorumReachable }, "no quorum for", "see the servers")
+
+        func alert(_ problem: String, _ remedy: String) -> Alert? {
+            guard let firstTitle else { return nil }
+            let names: String =
+                "\"\(firstTitle)\"" + (count > 1 ? " and \((count - 1).withThousandsSeparators) more" : "")
+            return Alert(
+                severity: .warning,
+                subject: problem,
+                text: "Locks: \(problem) \(names); \(remedy)",
+                cause: .locks
+            )
+        }
     }
 
-    private static func makeAlerts(_ locks: [LockStatus], _ problem: String, _ remedy: String) -> [Alert] {
-        guard let first = locks.first else { return [] }
-        let names =
-            "\"\(first.title)\"" + (locks.count > 1 ? " and \((locks.count - 1).withThousandsSeparators) more" : "")
-        return [
-            Alert(severity: .warning, subject: problem, text: "Locks: \(problem) \(names); \(remedy)", cause: .locks)
-        ]
+    /// The locks, sorted with problems first, then by most waiters, then by longest hold.
+    private var locks: [LockStatus] = []
+    private let time: Date = Date()
+    private var totalCount: Int = 0
+    private var heldCount: Int = 0
+    private var waiterCount: Int = 0
+    private var oldest: Duration?
+    private var foreign: Problem = Problem()
+    private var unreadable: Problem = Problem()
+
+    init(of client: RedlockClient) async throws {
+        try await client.forEachPageOfLocks(matching: "*") { page in
+            for lock in page { add(lock) }
+            if locks.count >= 2 * Self.maximumCount { keepFirstLocks() }
+        }
+        keepFirstLocks()
     }
 
-    private var heldCount: Int { locks.count(where: \.isHeld) }
+    private mutating func add(_ lock: LockStatus) {
+        locks.append(lock)
+        totalCount += 1
+        if lock.isHeld { heldCount += 1 }
+        waiterCount += lock.waitingClients ?? 0
+        if let since = lock.firstHolder?.since { oldest = min(oldest ?? since, since) }
+        if lock.isNotALock { foreign.add(lock) }
+        if !lock.isQuorumReachable { unreadable.add(lock) }
+    }
+
+    private mutating func keepFirstLocks() {
+        let ranks: [(Int, Int, Duration)] = locks.map {
+            ($0.isHeld ? 1 : 0, -($0.waitingClients ?? 0), $0.firstHolder?.since ?? .zero)
+        }
+        locks = locks.indices.sorted { ranks[$0] < ranks[$1] }.prefix(Self.maximumCount).map { locks[$0] }
+    }
+
+    var alerts: [Alert] {
+        [
+            foreign.alert("foreign data occupies", "a forced release deletes it"),
+            unreadable.alert("no quorum for", "see the servers"),
+        ].compactMap(\.self)
+    }
 
     var headline: String { "\(heldCount.withThousandsSeparators) held, \(waiterCount.withThousandsSeparators) waiting" }
 
-    var json: JSONObject { ["locks": ListText(locks, time: time).json] }
+    var json: JSONObject { ["locks": ListText(locks, time: time).json, "omitted": totalCount - locks.count] }
 
     var gauges: [Gauge] {
-        let oldest = locks.compactMap { $0.firstHolder?.since }.min()
         let age = oldest.map { max(0, time.timeIntervalSince(Date(since1970: $0))) } ?? 0
         return [
             Gauge("locks_held", "How many locks and slots are held.", [:], heldCount),
@@ -73,7 +112,11 @@ struct LocksPanel: Panel {
             selection.shown.contains { ($0.waitingClients ?? 0) > 0 }
             ? .note("Standby processes, such as election candidates, count as waiters.") : nil
         let toggle: Markup? = Self.toggle(hidden: locks.count - visible.count, viewer)
-        return .html("\(table)\(selection.remark)\(standbys)\(toggle)")
+        let limit: Markup? =
+            totalCount > locks.count
+            ? .note("This page and its search cover the first \(locks.count.counting("lock")); redlock list shows all.")
+            : nil
+        return .html("\(table)\(selection.remark)\(limit)\(standbys)\(toggle)")
     }
 
     private static func toggle(hidden: Int, _ viewer: ViewOptions) -> Markup? {
