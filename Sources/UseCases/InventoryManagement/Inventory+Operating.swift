@@ -14,7 +14,7 @@ package struct RoomOccupancy: Hashable, Sendable {
 extension Inventory {
     package static let schema = Schema(
         "stock",
-        StockSchema.migrations + [.primaryKey("oldest_key_ms", of: "stock_memory")],
+        StockSchema.migrations + [.primaryKey("oldest_key_ms", of: "stock_memory"), StockSchema.importsMigration],
         privileges: [
             "stock_levels": ["INSERT", "UPDATE"], "stock_requests": ["INSERT", "DELETE"], "stock_movements": ["INSERT"],
             "stock_memory": ["UPDATE"], "stock_rooms": ["INSERT", "UPDATE"],
@@ -56,14 +56,5 @@ extension Inventory {
                 try $0.row("SELECT location FROM stock_levels WHERE location <> \(location) LIMIT 1")?.get("location")
             }
         }
-    }
-
-    /// Deletes the progress records of imports without a key, so that repeating such a file starts a new import.
-    ///
-    /// Callers purge the records after a day, and whenever an import finishes.
-    func purgeInterruptedImports(before time: UnixTime) async throws {
-        let statement: SQL =
-            "DELETE FROM stock_requests WHERE name > '(import) ' AND name < '(import)!' AND key_ms < \(time)"
-        _ = try await StockError.translating { try await database.run(statement) }
     }
 }

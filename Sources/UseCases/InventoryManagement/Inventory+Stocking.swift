@@ -126,6 +126,20 @@ extension Inventory {
             try state.define(place, backorderLimit: backorderLimit, safetyStock: safetyStock, incoming: incoming)
         }
     }
+
+    /// Deletes a SKU that has no units; its history stays, and a return creates it again.
+    ///
+    /// - Parameters:
+    ///   - sku: The SKU.
+    ///   - location: The location of the level to delete, or `nil` for all.
+    /// - Returns: The number of deleted levels.
+    /// - Throws: ``StockError`` with `stillStocked` if units are on hand, held, backordered or incoming.
+    @discardableResult
+    public func remove(_ sku: String, at location: String? = nil) async throws -> Int {
+        try await batcher.decide(StockNeeds(skus: [Name(sku)])) { state throws(StockError) in
+            try state.remove(Name(sku), at: location.map { Name($0) })
+        }
+    }
 }
 
 // MARK: - Queries

@@ -28,7 +28,7 @@ extension Inventory: Service {
             // Every decision releases expired holds.
             if try await hasExpiredHolds() { try await batcher.decide(StockNeeds()) { _ in } }
             try await fillBackorders()
-            await retention.runIfDue(purgeOldKeys)
+            await retention.runIfDue { try await purgeKeys(olderThan: configuration.keyLife) }
         }
     }
 
@@ -55,44 +55,5 @@ extension Inventory: Service {
         let skus = Set(try rows.map { Name(try $0.get("sku")) })
         guard !skus.isEmpty else { return }
         _ = try await batcher.decide(StockNeeds(skus: skus, backordersOf: skus)) { $0.fillBackorders(of: skus) }
-    }
-
-    /// Purges keys and holds that are past their retention period, and rejects those keys from then on.
-    private func purgeOldKeys() async throws {
-        // Use the earlier of the two clocks, because an order whose key is purged too early could be sold again.
-        let wallTime = runtime.wallTime().milliseconds
-        let retention = configuration.keyLife.milliseconds
-        try await StockError.translating { [database] in
-            let now = min(wallTime, try await database.read { try $0.clockMilliseconds() })
-            let oldest = now - retention
-            // Another process may have advanced the cutoff further.
-            try await database.write {
-                try $0.run("UPDATE stock_memory SET oldest_key_ms = \(oldest) WHERE oldest_key_ms < \(oldest)")
-            }
-            try await Self.delete(from: "stock_requests", "key_ms < \(oldest)", locking: "", in: database)
-            try await Self.delete(
-                from: "stock_holds",
-                "ended_ms < \(oldest) AND key_ms < \(oldest) AND backordered = 0",
-                locking: database.dialect.forUpdateSkippingLocked,
-                in: database
-            )
-        }
-    }
-
-    /// Deletes the matching rows in batches.
-    ///
-    /// - Parameter locking: A clause that skips locked rows, or nothing. The clause needs the UPDATE privilege.
-    private static func delete(from table: String, _ condition: SQL, locking: SQL, in database: any SQLDatabase)
-        async throws
-    {
-        try await inBatches { limit in
-            let statement: SQL = """
-                DELETE FROM \(identifier: table) WHERE name IN (
-                    SELECT name FROM \(identifier: table) WHERE \(sql: condition) LIMIT \(limit)
-                    \(sql: locking)
-                )
-                """
-            return try await database.write { try $0.run(statement) }
-        }
     }
 }

@@ -28,7 +28,8 @@ public final class Inventory: Sendable {
         /// The retention of idempotency keys and ended holds, which is also the return period.
         ///
         /// Defaults to 30 days; must exceed ``longestHold``, and be the same in all processes. Older keys throw
-        /// `keyTooOld`. A higher value keeps more rows. Open backorders and movements are never purged.
+        /// `keyTooOld`. A higher value keeps more rows. Open backorders stay, and movements have
+        /// ``Inventory/purgeMovements(olderThan:)``.
         public var keyLife: Duration = .seconds(30 * 86_400)
 
         /// The TTL of a count's lock, for which a crashed count blocks the next one.

@@ -34,6 +34,8 @@ public struct StockError: CodedError, Hashable {
         public static let countOutdated = Code("countOutdated")
         /// Another count of this SKU and location is in progress: retry later.
         public static let countUnderWay = Code("countUnderWay")
+        /// The SKU still has units on hand, held, backordered or incoming: sell, release or write them off first.
+        public static let stillStocked: Code = Code("stillStocked")
         /// The database is unavailable: retry with the same key.
         public static let storeUnavailable = Code("storeUnavailable")
         /// The database rejected the request, and a retry cannot help: fix the constraint, encoding, privilege or disk.
@@ -67,6 +69,8 @@ public struct StockError: CodedError, Hashable {
     public let shortfalls: [Shortfall]
     /// The reasons for which an import was refused before its first write; empty for other errors.
     package private(set) var reasons: [String] = []
+    /// The plan of that import, if its entries were valid.
+    package private(set) var plan: StockImport?
 
     init(_ code: Code, _ message: String, shortfalls: [Shortfall] = []) {
         self.code = code
@@ -74,9 +78,10 @@ public struct StockError: CodedError, Hashable {
         self.shortfalls = shortfalls
     }
 
-    init(_ code: Code, reasons: [String], shortfalls: [Shortfall] = []) {
+    init(_ code: Code, reasons: [String], shortfalls: [Shortfall] = [], plan: StockImport? = nil) {
         self.init(code, reasons.joined(separator: "\n"), shortfalls: shortfalls)
         self.reasons = reasons
+        self.plan = plan
     }
 }
 

@@ -3,7 +3,7 @@
 public import FoundationSubset
 import Redlock
 
-/// An entry in the append-only history of stock changes, which is never purged.
+/// An entry in the history of stock changes.
 public struct StockMovement: Hashable, Sendable {
     /// The cause of a movement.
     @nonexhaustive public enum Kind: String, Hashable, Sendable, Codable {
@@ -21,6 +21,8 @@ public struct StockMovement: Hashable, Sendable {
         case counted
         /// A repair reconciled the history with the units on hand.
         case repaired
+        /// The sum of all earlier movements, which a purge has deleted.
+        case purged
     }
 
     /// The SKU.

@@ -119,7 +119,10 @@ extension StockState {
     {
         let sent: Int = min(limit, line.quantity - line.returned - line.backordered)
         line.returned += sent
-        if reason != .sentBackDamaged { move(sent, at: line.place, .returned, key: key) }
+        guard sent > 0, reason != .sentBackDamaged else { return sent }
+        // The SKU may have been removed since the sale.
+        if levels[line.place] == nil { levels[line.place] = newLevel(at: line.place) }
+        move(sent, at: line.place, .returned, key: key)
         return sent
     }
 

@@ -22,15 +22,33 @@ extension StockState {
     ) throws(StockError) -> [Hold] {
         let request = "receive \(location)\n\(lines.text)"
         try applyOnce(key, request) { state throws(StockError) in
-            for line in lines {
-                let place = StockPlace(sku: line.sku, location: location)
-                var level = state.levels[place] ?? state.newLevel(at: place)
-                level.incoming = max(0, level.incoming - line.quantity)
-                state.levels[place] = level
-                state.move(line.quantity, at: place, .received, key: key.name, note: note)
-            }
+            for line in lines { state.add(StockQuantity(line.sku, at: location, line.quantity), key, note: note) }
         }
         return fillBackorders(of: Set(lines.map(\.skuName)))
+    }
+
+    /// Adds delivered units to a level, which is created if necessary.
+    mutating func add(_ delivery: StockQuantity, _ key: IdempotencyKey, note: String?) {
+        var level: StockLevel = levels[delivery.place] ?? newLevel(at: delivery.place)
+        level.incoming = max(0, level.incoming - delivery.quantity)
+        levels[delivery.place] = level
+        move(delivery.quantity, at: delivery.place, .received, key: key.name, note: note)
+    }
+
+    /// Deletes the levels of a SKU, at one location or all, and returns their number.
+    mutating func remove(_ sku: Name, at location: Name?) throws(StockError) -> Int {
+        let chosen: [StockLevel] = levels(of: [sku]).filter {
+            $0.place.locationName == location ?? $0.place.locationName
+        }
+        if let level = chosen.first(where: { $0.onHand != 0 || $0.held != 0 || $0.backordered != 0 || $0.incoming != 0 }
+        ) {
+            throw StockError(
+                .stillStocked,
+                "\(sku) cannot be removed: \(level.location) has \(level.onHand) on hand, \(level.held) held, \(level.backordered) backordered and \(level.incoming) incoming"
+            )
+        }
+        for level in chosen { levels[level.place] = nil }
+        return chosen.count
     }
 
     /// Moves available units to another location.
@@ -61,7 +79,7 @@ extension StockState {
     }
 
     /// Returns an empty level for a SKU that has none at the location.
-    private func newLevel(at place: StockPlace) -> StockLevel {
+    func newLevel(at place: StockPlace) -> StockLevel {
         var level = StockLevel(sku: place.sku, location: place.location)
         // The version must exceed those of a deleted level, whose movements remain in the history.
         level.version = now.milliseconds

@@ -17,6 +17,8 @@ struct StockState: Sendable {
     var holds: [Name: Hold] = [:]
     /// The deliveries, corrections and returns that were already applied, by key name.
     var appliedRequests: [Name: AppliedRequest] = [:]
+    /// The loaded batches of imports, by name.
+    var imports: [Name: ImportBatch] = [:]
     /// Whether more expired holds may exist than this transaction has loaded.
     var hasMoreExpiredHolds = false
     private(set) var movements: [StockMovement] = []

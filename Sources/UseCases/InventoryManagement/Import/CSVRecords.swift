@@ -6,6 +6,8 @@ struct CSVRecords {
     private static let lineFeed: UInt8 = 10
     private static let carriageReturn: UInt8 = 13
     private static let space: UInt8 = 32
+    /// The number of columns that a spreadsheet can have.
+    private static let maximumCellCount: Int = 16_384
 
     private let bytes: [UInt8]
     private let delimiter: UInt8
@@ -31,7 +33,12 @@ struct CSVRecords {
         isMalformed = false
         quotedDelimiterCount = 0
         var cells: [String] = []
-        repeat { cells.append(try cell()) } while skip(delimiter)
+        repeat {
+            guard cells.count < Self.maximumCellCount else {
+                throw .invalid("row \(row) has more than \(Self.maximumCellCount) columns")
+            }
+            cells.append(try cell())
+        } while skip(delimiter)
         _ = skip(Self.carriageReturn)
         _ = skip(Self.lineFeed)
         return cells

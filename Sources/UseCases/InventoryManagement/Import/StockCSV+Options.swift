@@ -23,6 +23,8 @@ extension StockCSV {
         public var duplicates: DuplicateRule = .refuse
         /// Whether to skip invalid rows with a warning instead of refusing the file; defaults to `false`.
         public var skipsInvalidRows: Bool = false
+        /// Whether the quantities are added to the stock, so that a plus sign is not ambiguous.
+        package var isDelivery: Bool = false
 
         /// Creates options that refuse every ambiguity.
         public init(location: String? = nil) { self.location = location }

@@ -18,6 +18,8 @@ public struct StockCSV: Sendable {
     package let usesDefaultLocation: Bool
     /// Messages that list the invalid rows and the remedy; empty if all rows are valid.
     package let rejectionMessages: [String]
+    /// The rows whose quantity is unknown, so that only their names can be checked.
+    package let unreadEntries: [StockQuantity]
 
     /// Reads a file in UTF-8 or UTF-16, with commas, semicolons, tabs or bars, and any title rows.
     ///
@@ -42,12 +44,14 @@ public struct StockCSV: Sendable {
         var (records, columns): (CSVRecords, StockColumns) = try Self.findHeader(in: TextDecoder.utf8(bytes), options)
         var rows = StockRows(columns, options)
         while let cells = try records.next() { try rows.read(cells, from: records) }
-        quantities = rows.quantities
+        quantities = columns.problems.isEmpty ? rows.quantities : []
+        unreadEntries = rows.unreadEntries + (columns.problems.isEmpty ? [] : rows.quantities)
         warnings = rows.warnings
         columnSummary = columns.summary(fixedLocation: options.location ?? Self.defaultLocation)
         usesDefaultLocation = options.location == nil && !columns.hasLocations
         let advice = "correct the file, or pass " + rows.remedies.sorted().joined(separator: ", and ")
-        rejectionMessages = rows.problems.isEmpty ? [] : rows.problems.truncatedForDisplay + [advice]
+        rejectionMessages =
+            columns.problems + (rows.problems.isEmpty ? [] : rows.problems.truncatedForDisplay + [advice])
         guard quantities.isEmpty, rows.hasRows, rejectionMessages.isEmpty else { return }
         throw .invalid(
             (warnings.truncatedForDisplay + ["no row has stock to import (\(columnSummary))"]).joined(separator: "\n")
@@ -64,22 +68,45 @@ public struct StockCSV: Sendable {
     private static func findHeader(in bytes: [UInt8], _ options: Options) throws(StockError) -> (
         CSVRecords, StockColumns
     ) {
+        var doubtful: (CSVRecords, StockColumns)?
+        var widest: [String] = []
         var refusal: StockError?
         for delimiter in ",;\t|".utf8 {
             var records: CSVRecords = CSVRecords(bytes, delimiter: delimiter)
-            while records.row < 100, let cells = try? records.next() {
-                do {
-                    if let columns = try StockColumns(StockHeader(cells), options) { return (records, columns) }
-                } catch {
+            do {
+                while records.row < 100, let cells = try records.next() {
+                    if cells.count(where: { !$0.isEmpty }) > widest.count(where: { !$0.isEmpty }) { widest = cells }
+                    guard let columns = StockColumns(StockHeader(cells), options) else { continue }
+                    if columns.problems.isEmpty { return (records, columns) }
                     // A title row can mention SKUs too.
-                    refusal = refusal ?? error
+                    doubtful = doubtful ?? (records, columns)
                 }
+            } catch {
+                // The file may have another delimiter.
+                refusal = refusal ?? error
             }
         }
+        if let doubtful { return doubtful }
         guard !bytes.starts(with: [0x50, 0x4B, 3, 4]) else {
             throw .invalid("this is a workbook or a ZIP file; save it as CSV")
         }
-        let title = options.skuColumn ?? "SKU"
-        throw refusal ?? .invalid("none of the first 100 rows has the title \"\(title)\": pass --sku-column NAME")
+        if let refusal, widest.count(where: { !$0.isEmpty }) < 2 { throw refusal }
+        throw missingSKUColumn(in: StockHeader(widest), options)
+    }
+
+    /// Returns the error for a file without a SKU column, with all the options that its likely header needs.
+    private static func missingSKUColumn(in header: StockHeader, _ options: Options) -> StockError {
+        let title: String = options.skuColumn ?? "SKU"
+        let quantities: [Int] =
+            options.quantityColumn.map(header.find(title:)) ?? StockFormat.plain.quantityColumns(in: header)
+        let hasLocation: Bool =
+            options.location != nil || options.locationColumn != nil || !header.find("location", "sourcecode").isEmpty
+        let reasons: [String?] = [
+            "none of the first 100 rows has the title \"\(title)\": pass --sku-column NAME",
+            header.titles.count < 2 ? nil : header.problem(with: quantities, for: "quantity"),
+            header.titles.count < 2 || hasLocation
+                ? nil : "if the store has locations, also pass --at LOCATION or --location-column NAME",
+        ]
+        return StockError(.invalidArgument, reasons: reasons.compactMap(\.self))
     }
 }

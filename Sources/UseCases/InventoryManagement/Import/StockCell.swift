@@ -4,13 +4,15 @@ import RedlockSupport
 
 /// Parsing and escaping of the numbers and names in spreadsheet cells.
 enum StockCell {
+    static let decimalMarkRemedy: String = "--decimal-mark point or comma"
+
     /// Parses a whole number; without a decimal mark, it rejects text whose value depends on the mark.
     static func number(_ text: String, _ decimalMark: StockCSV.DecimalMark?) throws(StockError) -> Int {
         if let number = Int(text) { return try number.validatedQuantity() }
         let marks: [StockCSV.DecimalMark] = decimalMark.map { [$0] } ?? [.point, .comma]
         let values = Set(marks.compactMap { value(of: text, decimalMark: $0 == .point ? "." : ",") })
         guard values.count < 2 else {
-            throw .invalid("the quantity \(text) is ambiguous: pass --decimal-mark point or comma")
+            throw .invalid("the quantity \(text) is ambiguous: pass \(decimalMarkRemedy)")
         }
         guard let number = values.first.flatMap(Int.init(exactly:)) else {
             throw .invalid("the quantity \"\(text.printable(limit: 40))\" is not a whole number")

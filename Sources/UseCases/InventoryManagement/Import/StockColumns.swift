@@ -27,28 +27,41 @@ struct StockColumns {
     /// The columns that can mark a row as not for sale, each with the values that mean so.
     private(set) var notForSaleColumns: [(column: Int, values: Set<String>)] = []
 
+    /// The columns that the user must name; the file is read with a guess, only to find its other problems.
+    private(set) var problems: [String] = []
+
     /// Detects the columns from a candidate header row, or returns `nil` if it has no SKU column.
-    init?(_ header: StockHeader, _ options: StockCSV.Options) throws(StockError) {
+    init?(_ header: StockHeader, _ options: StockCSV.Options) {
         let skus = options.skuColumn.map(header.find(title:)) ?? header.find("sku", "variantsku")
-        guard !skus.isEmpty else { return nil }
+        guard let sku = skus.first else { return nil }
         self.header = header
-        format = StockFormat(header)
-        sku = try header.requireSingleColumn(skus, for: "sku")
+        self.sku = sku
+        // What a shop records about its sales, such as a product's status, does not change what was delivered.
+        format = options.isDelivery ? .plain : StockFormat(header)
         let trackers = header.find("variantinventorytracker", "inventorytracker")
-        trackingColumn = (format == .wooCommerce ? header.find("managestock") : trackers).first
+        trackingColumn =
+            options.isDelivery ? nil : (format == .wooCommerce ? header.find("managestock") : trackers).first
         version = header.find("stockversion").first
         let places = options.locationColumn.map(header.find(title:)) ?? header.find("location", "sourcecode")
         let hasPlaces = options.locationColumn.map { $0 != "none" } ?? !places.isEmpty
-        location = hasPlaces ? try header.requireSingleColumn(places, for: "location") : nil
+        location = hasPlaces ? places.first : nil
 
         var quantities = options.quantityColumn.map(header.find(title:)) ?? format.quantityColumns(in: header)
         if options.quantityColumn == nil { quantities.removeAll { [version] in $0 == version } }
-        if format == .shopifyLocations, !quantities.isEmpty, options.quantityColumn == nil || options.location == nil {
-            sources = quantities.map { Source(columns: [$0], location: header.titles[$0]) }
-        } else {
-            sources = [Source(columns: [try header.requireSingleColumn(quantities, for: "quantity")])]
-        }
-        if format == .shopifyStates, options.quantityColumn == nil, header.keys[quantities[0]].hasPrefix("onhand") {
+        let isByLocation: Bool =
+            format == .shopifyLocations && !quantities.isEmpty
+            && (options.quantityColumn == nil || options.location == nil)
+        sources =
+            isByLocation
+            ? quantities.map { Source(columns: [$0], location: header.titles[$0]) }
+            : [Source(columns: Array(quantities.prefix(1)))]
+        problems = [
+            header.problem(with: skus, for: "sku"), hasPlaces ? header.problem(with: places, for: "location") : nil,
+            isByLocation ? nil : header.problem(with: quantities, for: "quantity"),
+        ].compactMap(\.self)
+        if format == .shopifyStates, options.quantityColumn == nil, quantities.count == 1,
+            header.keys[quantities[0]].hasPrefix("onhand")
+        {
             sources[0].columns = header.find("onhandnew").filter { $0 != quantities[0] } + quantities
             unsellableColumns = header.find(
                 "committed",
@@ -57,10 +70,11 @@ struct StockColumns {
                 "unavailablenoteditable"
             )
         }
-        guard Set(usedColumns).count == usedColumns.count else {
-            throw .invalid("the SKU, the quantity and the location need different columns")
+        if Set(usedColumns).count != usedColumns.count {
+            problems.append("the SKU, the quantity and the location need different columns")
         }
-        notForSaleColumns = header.keys.indices.filter { !usedColumns.contains($0) }.compactMap { column in
+        notForSaleColumns = header.keys.indices.filter { !options.isDelivery && !usedColumns.contains($0) }.compactMap {
+            column in
             format.notForSaleValues[header.keys[column]].map { (column, $0) }
         }
         let added = header.titles.firstIndex { format == .wooCommerce && $0.contains(/^(Attribute|Download) 1|^Meta:/) }

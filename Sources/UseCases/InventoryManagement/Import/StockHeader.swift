@@ -38,12 +38,13 @@ struct StockHeader {
         return (names + (columns.count > 30 ? ["…"] : [])).joined(separator: separator)
     }
 
-    func requireSingleColumn(_ columns: [Int], for role: String) throws(StockError) -> Int {
-        guard columns.count != 1 else { return columns[0] }
-        let problem =
+    /// Returns why the candidates for a role do not settle its column; nil if there is exactly one.
+    func problem(with columns: [Int], for role: String) -> String? {
+        guard columns.count != 1 else { return nil }
+        let problem: String =
             columns.isEmpty
             ? "no \(role) column is among \(quoted(titles.indices))"
             : "the \(role) can be \(quoted(columns, separator: " or "))"
-        throw .invalid("\(problem): pass --\(role)-column NAME")
+        return "\(problem): pass --\(role)-column NAME"
     }
 }

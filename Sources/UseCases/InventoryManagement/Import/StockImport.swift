@@ -28,14 +28,43 @@ public struct StockQuantity: Hashable, Sendable {
     }
 }
 
-/// A summary of an import, relative to the levels at its start.
+/// The plan of an import, relative to the levels at its start.
 public struct StockImport: Hashable, Sendable {
-    /// The number of new levels.
-    public internal(set) var createdCount: Int = 0
-    /// The number of levels whose quantity changes.
-    public internal(set) var changedCount: Int = 0
-    /// The number of levels that need no change, or were already imported under the same key.
-    public internal(set) var unchangedCount: Int = 0
+    /// What an import does with an entry.
+    @nonexhaustive public enum Outcome: String, Hashable, Sendable {
+        /// The level is new.
+        case created
+        /// The level gets the entry's quantity.
+        case changed
+        /// The level already has the entry's quantity.
+        case unchanged
+        /// The level differs from the entry, and stays as it is.
+        case notApplied
+    }
+
+    /// An entry, and what the import does with it.
+    public struct Row: Hashable, Sendable {
+        /// The entry.
+        public let entry: StockQuantity
+        /// The units on hand before the import; `nil` for a new level.
+        public internal(set) var onHand: Int?
+        /// What the import does with the entry.
+        public internal(set) var outcome: Outcome = .created
+
+        var needsWrite: Bool { outcome == .created || outcome == .changed }
+    }
+
+    /// The entries, ordered by SKU and location.
+    public internal(set) var rows: [Row] = []
     /// Human-readable warnings about the import.
     public internal(set) var warnings: [String] = []
+
+    /// The number of new levels.
+    public var createdCount: Int { rows.count { $0.outcome == .created } }
+    /// The number of levels whose quantity changes.
+    public var changedCount: Int { rows.count { $0.outcome == .changed } }
+    /// The number of levels that already have their entry's quantity.
+    public var unchangedCount: Int { rows.count { $0.outcome == .unchanged } }
+    /// The number of levels that differ from their entry, because they have moved since its export or its import.
+    public var notAppliedCount: Int { rows.count { $0.outcome == .notApplied } }
 }

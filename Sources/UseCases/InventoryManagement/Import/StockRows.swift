@@ -14,6 +14,8 @@ struct StockRows {
     private var skipped: [String] = []
     /// The handles of the Shopify products that are not for sale; only the first row of a product has its status.
     private var notForSaleHandles: Set<String> = []
+    /// The SKUs and locations of the rows whose quantity cannot be read, each with a quantity of 0.
+    private(set) var unreadEntries: [StockQuantity] = []
     private(set) var problems: [String] = []
     /// The options that would resolve the problems.
     private(set) var remedies: Set<String> = []
@@ -48,7 +50,8 @@ struct StockRows {
         let isForSale = isForSale(cells)
         if columns.format != .plain, sku.isEmpty {
             // Each further image of a Shopify product has a row without a quantity.
-            return cells[columns.sources[0].columns[0]].isEmpty ? () : addWarning("skipped, as it has no SKU")
+            let hasQuantity: Bool = columns.sources[0].columns.first.map { !cells[$0].isEmpty } == true
+            return hasQuantity ? addWarning("skipped, as it has no SKU") : ()
         }
         if isForSale, let tracker = columns.trackingColumn, ["", "no", "false"].contains(cells[tracker].lowercased()) {
             return addWarning("skipped, as its stock is not tracked")
@@ -85,7 +88,9 @@ struct StockRows {
         throws(StockError)
     {
         let text = source.columns.map { StockCell.unescaped(cells[$0]) }.first { !$0.isEmpty } ?? ""
-        if columns.format != .plain, isForSale, ["", "not stocked", "parent", "n/a"].contains(text.lowercased()) {
+        if columns.format != .plain, isForSale, !source.columns.isEmpty,
+            ["", "not stocked", "parent", "n/a"].contains(text.lowercased())
+        {
             return addWarning("skipped, as its quantity is \(text.isEmpty ? "blank" : "\"\(text.lowercased())\"")")
         }
         let named = source.location ?? columns.location.map { StockCell.unescaped(cells[$0]) }
@@ -95,13 +100,15 @@ struct StockRows {
         guard options.location ?? entry.location == entry.location else {
             throw .invalid("its location is \(entry.location), not \(options.location ?? "")")
         }
-        if isForSale {
-            entry.quantity = try StockCell.number(text, options.decimalMark)
-            for column in columns.unsellableColumns where !["", "not stocked"].contains(cells[column]) {
-                entry.quantity -= try StockCell.number(cells[column], options.decimalMark)
-            }
-        } else {
+        if !isForSale {
             addWarning("imported as 0, because the shop marks it as not for sale")
+        } else if !source.columns.isEmpty {
+            do {
+                entry.quantity = try sellableQuantity(text, cells)
+            } catch {
+                if !options.skipsInvalidRows { unreadEntries.append(entry) }
+                throw error
+            }
         }
         if columns.format != .plain, entry.quantity < 0 {
             entry.quantity = 0
@@ -112,6 +119,26 @@ struct StockRows {
             entry.exportedVersion = text.isEmpty ? .absent : try StockVersion(text, of: entry.place)
         }
         try add(entry)
+    }
+
+    private mutating func sellableQuantity(_ text: String, _ cells: [String]) throws(StockError) -> Int {
+        guard options.isDelivery || !text.hasPrefix("+") else {
+            throw .invalid(
+                "the quantity \(text.printable(limit: 40)) has a plus sign, and an import would replace the stock with it; "
+                    + "add deliveries with `redlock stock receive --file`"
+            )
+        }
+        do {
+            var quantity: Int = try StockCell.number(text, options.decimalMark)
+            for column in columns.unsellableColumns where !["", "not stocked"].contains(cells[column]) {
+                quantity -= try StockCell.number(cells[column], options.decimalMark)
+            }
+            return quantity
+        } catch {
+            // The list of problems is cut short, so the remedy must not depend on it.
+            if error.message.hasSuffix(StockCell.decimalMarkRemedy) { remedies.insert(StockCell.decimalMarkRemedy) }
+            throw error
+        }
     }
 
     private mutating func add(_ entry: StockQuantity) throws(StockError) {

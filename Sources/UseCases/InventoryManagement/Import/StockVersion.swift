@@ -13,7 +13,7 @@ struct StockVersion: Hashable, Sendable {
     func conflict(with level: StockLevel) -> String? {
         guard self != StockVersion(level) else { return nil }
         let change = self == .absent ? "has no version, but exists with" : "has moved since the export, to"
-        return "\(level.sku) at \(level.location) \(change) \(level.onHand): export it again"
+        return "\(level.sku) at \(level.location) \(change) \(level.onHand)"
     }
 
     /// Returns the text of the version column in an export.

@@ -6,6 +6,8 @@ struct StockNeeds: Sendable {
     var holds: Set<Name> = []
     /// The keys of deliveries, corrections and returns.
     var requests: Set<Name> = []
+    /// The names of batches of imports.
+    var imports: Set<Name> = []
     /// The SKUs whose levels are needed, at all locations.
     var skus: Set<Name> = []
     /// The SKUs whose active holds are all needed.
@@ -32,6 +34,7 @@ struct StockNeeds: Sendable {
         StockNeeds(
             holds: holds.union(other.holds),
             requests: requests.union(other.requests),
+            imports: imports.union(other.imports),
             skus: skus.union(other.skus),
             activeHoldsOf: activeHoldsOf.union(other.activeHoldsOf),
             backordersOf: backordersOf.union(other.backordersOf)

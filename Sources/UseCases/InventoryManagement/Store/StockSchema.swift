@@ -94,4 +94,31 @@ enum StockSchema {
             )
         }
     ]
+
+    /// Moves the progress of imports to a table of its own, and stores the retention of keys for the command.
+    static let importsMigration: Migration = Migration { transaction in
+        let text: SQL = transaction.dialect.textType
+        let integer: SQL = transaction.dialect.integerType
+        // A row is a committed batch, and has the name IMPORT/FIRST_ROW.
+        let statements: [SQL] = [
+            """
+            CREATE TABLE stock_imports (
+                name \(sql: text) NOT NULL PRIMARY KEY,
+                digest \(sql: text) NOT NULL,
+                applied_ms \(sql: integer) NOT NULL,
+                key_ms \(sql: integer) NOT NULL
+            )
+            """,
+            """
+            INSERT INTO stock_imports (name, digest, applied_ms, key_ms)
+            SELECT name, replace(replace(request, 'import ', ''), ' sorted', ''), key_ms, key_ms
+            FROM stock_requests WHERE request LIKE 'import %'
+            """,
+            "DELETE FROM stock_requests WHERE request LIKE 'import %'",
+            "ALTER TABLE stock_memory ADD COLUMN key_life_ms \(sql: integer)",
+            // The age of the cutoff is at least the retention of the service that set it.
+            "UPDATE stock_memory SET key_life_ms = \(sql: transaction.dialect.clock) - oldest_key_ms WHERE oldest_key_ms > 0",
+        ]
+        for statement in statements { try transaction.run(statement) }
+    }
 }

@@ -68,6 +68,12 @@ extension StockState {
                 keyTime: try request.get("key_ms")
             )
         }
+        if !needs.imports.isEmpty {
+            let isNeededImport: SQL = try dialect.isOne("name", of: needs.imports.map(\.text))
+            for row in try transaction.rows("SELECT * FROM stock_imports WHERE \(sql: isNeededImport)") {
+                imports[Name(try row.get("name"))] = try ImportBatch(row)
+            }
+        }
         let canExpire = expired.contains { $0.lines.allSatisfy { self.levels[$0.place] != nil } }
         hasMoreExpiredHolds = expired.count == Self.maximumExpiredHolds && canExpire
     }

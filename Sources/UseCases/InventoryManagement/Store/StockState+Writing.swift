@@ -12,15 +12,24 @@ extension StockState {
             .map { [.text($0.key.text), .text($0.value.text), $0.value.keyTime.sqlValue] }
         var writes: [StockWrite] = try StockTable.holds.writes(holds, changedSince: original.holds) { try $0.row() }
         writes += StockTable.levels.writes(levels, changedSince: original.levels, row: \.row)
+        writes += StockTable.imports.writes(imports, changedSince: original.imports, row: \.row)
         writes.append(StockWrite(table: .requests, rows: requests))
         writes.append(StockWrite(table: .movements, rows: movements.map(\.row)))
         writes.removeAll(where: \.rows.isEmpty)
-        let counts: [Int] =
-            transaction.dialect == .sqlite
-            ? try writes.map { try transaction.run(forEach: $0.rows, $0.statement(forRow:)) }
-            : try transaction.run(each: writes.map { $0.statement(for: transaction.dialect) })
+        let counts: [Int]
+        do {
+            counts =
+                transaction.dialect == .sqlite
+                ? try writes.map { try transaction.run(forEach: $0.rows, $0.statement(forRow:)) }
+                : try transaction.run(each: writes.map { $0.statement(for: transaction.dialect) })
+        } catch let error as StorageError where error.sqlState == "23505" {
+            throw StorageError(.conflict, "another process created a level concurrently: \(error.message)")
+        }
         for (write, count) in zip(writes, counts) where count != write.rows.count {
             throw StorageError(.conflict, "another process wrote to \(write.table.name) concurrently")
+        }
+        for place in original.levels.keys where levels[place] == nil {
+            try transaction.run("DELETE FROM stock_levels WHERE sku = \(place.sku) AND location = \(place.location)")
         }
     }
 }
@@ -34,6 +43,8 @@ private struct StockTable {
     let columns: KeyValuePairs<String, String>
     /// The columns of the primary key.
     let key: [String]
+    /// Whether processes ordinarily race to insert a row, which must then not be logged by the server as an error.
+    var hasRacingInserts: Bool = true
 
     static let levels = StockTable(
         name: "stock_levels",
@@ -42,7 +53,8 @@ private struct StockTable {
             "incoming": "bigint", "backorder_limit": "bigint", "safety_stock": "bigint", "version": "bigint",
             "count_token": "bigint",
         ],
-        key: ["sku", "location"]
+        key: ["sku", "location"],
+        hasRacingInserts: false
     )
 
     static let holds = StockTable(
@@ -61,13 +73,20 @@ private struct StockTable {
         key: ["name"]
     )
 
+    static let imports: StockTable = StockTable(
+        name: "stock_imports",
+        columns: ["name": "text", "digest": "text", "applied_ms": "bigint", "key_ms": "bigint"],
+        key: ["name"]
+    )
+
     static let movements = StockTable(
         name: "stock_movements",
         columns: [
             "sku": "text", "location": "text", "version": "bigint", "kind": "text", "quantity": "bigint",
             "cause": "text", "note": "text", "moved_ms": "bigint",
         ],
-        key: ["sku", "location", "version"]
+        key: ["sku", "location", "version"],
+        hasRacingInserts: false
     )
 
     /// Returns an insert for the new values and an update for the changed ones.
@@ -101,19 +120,21 @@ private struct StockWrite {
         let input: JSONTable = JSONTable(rows: rows, as: "input", table.columns, for: dialect)
         // Inserting in primary key order prevents deadlocks.
         let order: SQL = isUpdate ? "" : "WHERE true ORDER BY \(sql: table.key.list { input[$0] })"
-        return statement(from: "FROM \(sql: input.source) \(sql: order)") { input[$0] }
+        // In PostgreSQL, skipping conflicts nearly doubles the time of an insert.
+        let conflict: SQL = isUpdate || !table.hasRacingInserts ? "" : "ON CONFLICT DO NOTHING"
+        return statement(from: "FROM \(sql: input.source) \(sql: order) \(sql: conflict)") { input[$0] }
     }
 
     func statement(forRow values: [SQL]) -> SQL {
         let byColumn: [String: SQL] = Dictionary(uniqueKeysWithValues: zip(columns, values))
-        return statement(from: isUpdate ? "" : "WHERE true") { byColumn[$0] ?? "NULL" }
+        return statement(from: isUpdate ? "" : "WHERE true ON CONFLICT DO NOTHING") { byColumn[$0] ?? "NULL" }
     }
 
     private func statement(from source: SQL, _ value: (String) -> SQL) -> SQL {
         guard isUpdate else {
             return """
                 INSERT INTO \(identifier: table.name) (\(sql: columns.list { "\(identifier: $0)" }))
-                SELECT \(sql: columns.list(value)) \(sql: source) ON CONFLICT DO NOTHING
+                SELECT \(sql: columns.list(value)) \(sql: source)
                 """
         }
         let changes: SQL = columns.filter { !table.key.contains($0) }.list { "\(identifier: $0) = \(sql: value($0))" }

@@ -28,7 +28,7 @@ struct OpenStock: Sendable {
     ) async throws {
         var configuration = Inventory.Configuration()
         configuration.lockTTL = settings.values.ttl(usually: configuration.lockTTL)
-        let url = try StoreURL(required: settings.values.stock, of: .stock)
+        let url = try StoreURL(required: settings.values.store(of: .stock), of: .stock)
         stock = try await url.open(
             isNew: isNew,
             sql: { try await Inventory($0, redlock: redlock, name: name, configuration: configuration) }

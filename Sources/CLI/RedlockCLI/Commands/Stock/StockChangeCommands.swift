@@ -4,62 +4,6 @@ import ArgumentParser
 import CommandSupport
 import InventoryManagement
 
-/// `redlock stock receive`: adds a delivery.
-struct StockReceiveCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "receive",
-        abstract: "Add a delivery to the stock.",
-        discussion: """
-            Backorders are filled first. Use one command and key for each SKU.
-
-            The command is idempotent: after a failure, retry it with the same --key. Another quantity with that \
-            key exits with 1.
-
-            With --json prints {"sku", "location", "change", "onHand", "complete", "ended"}. change is 0 for a \
-            repeat; complete lists the backorders that are now filled.
-
-            EXAMPLES
-              redlock stock receive mug 40 --at berlin --key delivery-1174 --created \\
-                2026-12-18
-            """
-    )
-
-    @OptionGroup var common: StockCommandOptions
-    @OptionGroup var key: StockKeyOptions
-    @OptionGroup var reason: NoteOption
-
-    @Option(
-        name: .customLong("at"),
-        parsing: .unconditional,
-        help: ArgumentHelp("The location.", valueName: "location")
-    )
-    var location: String
-
-    @Argument(help: ArgumentHelp("The SKU; it is created if needed.", valueName: "sku"))
-    var sku: String
-
-    @Argument(help: ArgumentHelp("The quantity.", valueName: "number"), transform: QuantityArgument.option)
-    var quantity: Int
-
-    func run() throws {
-        let sku = sku
-        let location = location
-        let quantity = quantity
-        let key = key.requestKey
-        let note = reason.note
-        // A quantity of zero only creates the SKU.
-        if quantity == 0 { try common.changeLevels(of: [sku]) { try await $0.define(sku, at: location) } }
-        try common.run { stock in
-            try await stock.change(sku, at: location, by: quantity, key: key.name) {
-                let (isRepeat, complete) = try await stock.withInventory {
-                    try await $0.receiveOnce([StockLine(sku, quantity)], at: location, key: key, note: note)
-                }
-                return (isRepeat, complete, [])
-            }
-        }
-    }
-}
-
 /// `redlock stock adjust`: adds found units, or removes lost ones.
 struct StockAdjustCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -34,8 +34,8 @@ struct StockCommand: ParsableCommand {
             StockAuditCommand.self,
             StockCountCommand.self, StockReceiveCommand.self, StockAdjustCommand.self, StockReserveCommand.self,
             StockCommitCommand.self, StockReleaseCommand.self, StockExtendCommand.self, StockSplitCommand.self,
-            StockRefundCommand.self, StockTransferCommand.self, StockDefineCommand.self, StockImportCommand.self,
-            StockExportCommand.self,
+            StockRefundCommand.self, StockTransferCommand.self, StockDefineCommand.self, StockRemoveCommand.self,
+            StockImportCommand.self, StockExportCommand.self,
         ]
     )
 }
@@ -55,7 +55,7 @@ struct StockInitCommand: ParsableCommand {
     @OptionGroup var common: StockCommandOptions
 
     func run() throws {
-        try common.run(isNew: true) { _ in Message("the stock is ready", ["ready": true]) }
+        try common.run(isNew: true, isReadOnly: true) { _ in Message("the stock is ready", ["ready": true]) }
     }
 }
 
@@ -131,7 +131,7 @@ struct StockHoldsCommand: ParsableCommand {
     }
 
     func run() throws {
-        try common.run { stock in
+        try common.run(isReadOnly: true) { stock in
             let holds: [Hold] = try await stock.withInventory { inventory in
                 let last: Hold? = if let after { try await inventory.hold(after) } else { nil }
                 return try await inventory.activeHolds(after: last, limit: limit + 1)
@@ -156,8 +156,8 @@ struct StockHistoryCommand: ParsableCommand {
             Newest first: time, quantity, kind, location, key and note. Exits with 1 for an unknown SKU.
 
             With --json prints {"sku", "movements": [{"timeMilliseconds", "location", "quantity", "kind": \
-            "received" | "transferred" | "sold" | "returned" | "adjusted" | "counted" | "repaired", "key", \
-            "note"}]}.
+            "received" | "transferred" | "sold" | "returned" | "adjusted" | "counted" | "repaired" | \
+            "purged", "key", "note"}]}.
             """
     )
 
@@ -170,7 +170,7 @@ struct StockHistoryCommand: ParsableCommand {
     func run() throws {
         let sku = sku
         let limit = history.limit
-        try common.run { stock in
+        try common.run(isReadOnly: true) { stock in
             let text = StockHistoryText(
                 movements: try await stock.withInventory { try await $0.history(of: sku, limit: limit) }
             )

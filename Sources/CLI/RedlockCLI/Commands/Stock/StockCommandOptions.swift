@@ -13,7 +13,7 @@ struct StockStoreOptions: ParsableArguments {
         help: ArgumentHelp(
             "The stock database: postgresql://… or sqlite:PATH.",
             discussion: """
-                Default: REDLOCK_STOCK, then "stock" in the configuration file. Put a URL with a password there, and not on the command line.
+                Default: REDLOCK_STOCK, then "stock" in the configuration file, then REDLOCK_STORE. Put a URL with a password there, and not on the command line.
                 """,
             valueName: "url"
         )
@@ -37,12 +37,24 @@ struct StockCommandOptions: ParsableArguments {
     ///
     /// - Parameters:
     ///   - isNew: whether to create missing tables.
+    ///   - isReadOnly: whether the body adds no keys or holds; otherwise old ones are purged, as a service would.
     ///   - body: returns the result, which is printed as text or JSON.
     func run(
         isNew: Bool = false,
+        isReadOnly: Bool = false,
         _ body: @escaping @Sendable (OpenStock) async throws -> any View
     ) throws -> Never {
-        try command.printResult(with: stock.partialSettings) { try await body(try await OpenStock($0, isNew: isNew)) }
+        try command.printResult(with: stock.partialSettings) { settings in
+            let stock: OpenStock = try await OpenStock(settings, isNew: isNew)
+            let result: any View = try await body(stock)
+            do {
+                if !isReadOnly { try await stock.withInventory { try await $0.purgeKeysIfOverdue() } }
+            } catch {
+                // The request itself has succeeded.
+                command.output.reporter(resource: nil).report(.warning("old keys were not purged: \(error)"))
+            }
+            return result
+        }
     }
 }
 

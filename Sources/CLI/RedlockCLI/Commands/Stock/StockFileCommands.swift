@@ -15,13 +15,16 @@ struct StockImportCommand: ParsableCommand {
             the units on hand, fills backorders, and leaves other SKUs alone. Of a file from `redlock stock export`, only \
             the edited rows are applied.
 
-            Nothing is written if a row is invalid or a location is unknown (exit code 64), or if a quantity is below the held \
-            units or its level has moved since the export (1). After an interruption, repeat the command.
+            Nothing is written if a row is invalid, or a location or SKU is unknown (exit code 64). Nor is it if a quantity is \
+            below the held units, if an edited row's level has moved since the export, or if another row's level was corrected \
+            since then (1). After an interruption, repeat the command.
 
-            With --json prints {"created", "changed", "unchanged", "dryRun", "warnings", "columns"}.
+            With --json prints {"created", "changed", "unchanged", "notApplied", "dryRun", "warnings", "columns"}. A dry run adds \
+            "rows": [{"sku", "location", "quantity", "onHand", "outcome"}].
 
             EXAMPLES
               redlock stock import stock.csv --dry-run
+              redlock stock import yesterday.csv --restore
               redlock stock import wc-product-export.csv --at berlin --key launch
               redlock stock import count.csv --quantity-column Counted --location-column \\
                 Warehouse --duplicates sum
@@ -44,152 +47,72 @@ struct StockImportCommand: ParsableCommand {
     )
     var key: String?
 
-    @Option(name: .long, parsing: .unconditional, help: ArgumentHelp("The column of the SKUs.", valueName: "header"))
-    var skuColumn: String?
+    @Flag(help: "Apply the rows whose level has been set since, too; for an export, this undoes later sales.")
+    var restore: Bool = false
 
-    @Option(
-        name: .long,
-        parsing: .unconditional,
-        help: ArgumentHelp("The column of the units on hand.", valueName: "header")
-    )
-    var quantityColumn: String?
-
-    @Option(
-        name: .long,
-        parsing: .unconditional,
-        help: ArgumentHelp("The column of the locations, or none.", valueName: "header")
-    )
-    var locationColumn: String?
-
-    @Option(
-        name: .long,
-        help: ArgumentHelp(
-            "For a SKU with several rows: refuse, sum, first, last or skip. (default: refuse)",
-            valueName: "rule"
-        ),
-        transform: choice(of: [
-            "refuse": StockCSV.DuplicateRule.refuse, "sum": .sum, "first": .first, "last": .last, "skip": .skip,
-        ])
-    )
-    var duplicates: StockCSV.DuplicateRule?
-
-    @Option(
-        name: .long,
-        parsing: .unconditionalSingleValue,
-        help: ArgumentHelp("Create this location; repeat it for several.", valueName: "location")
-    )
-    var newLocation: [String] = []
-
-    @Option(
-        name: .long,
-        help: ArgumentHelp("point reads 1,250 as 1250; comma reads 1.250 so.", valueName: "mark"),
-        transform: choice(of: ["point": StockCSV.DecimalMark.point, "comma": .comma])
-    )
-    var decimalMark: StockCSV.DecimalMark?
-
-    @Flag(help: "Create SKUs that differ from others only in case, normalisation or leading zeros.")
-    var allowSimilarSkus: Bool = false
-
-    @Flag(help: "Skip invalid rows with a warning.")
-    var skipInvalid: Bool = false
-
-    @Flag(help: "Validate and summarise, and change nothing.")
+    @Flag(help: "Validate the file, list what happens to each row, and change nothing.")
     var dryRun: Bool = false
+
+    @OptionGroup(title: StockFileOptions.title) var declarations: StockFileOptions
 
     @Argument(help: ArgumentHelp("The file; - for standard input.", valueName: "file"), completion: .file())
     var file: String
 
-    private func read(_ progress: ProgressLine) throws -> StockCSV {
-        var options: StockCSV.Options = StockCSV.Options(location: at)
-        options.skuColumn = skuColumn
-        options.quantityColumn = quantityColumn
-        options.locationColumn = locationColumn
-        options.duplicates = duplicates ?? .refuse
-        options.skipsInvalidRows = skipInvalid
-        options.decimalMark = decimalMark
+    private func apply(_ file: StockFile, to inventory: Inventory) async throws -> StockImport {
+        let problems: [String] = try await file.problems(beside: inventory)
+        let entries: [StockQuantity] = file.table.quantities
+        guard problems.isEmpty else {
+            throw file.failure(
+                try await problems + file.undeclaredNames(in: inventory) + conflicts(of: entries, inventory)
+            )
+        }
+        let progress: ProgressLine = ProgressLine(common.command.output)
         do {
-            // Read before showing progress: the writer of a pipe may prompt on the terminal, and the progress line
-            // would erase its prompt.
-            let bytes: [UInt8] = try SettingsFile.contents(path: file == "-" ? "/dev/stdin" : file, mebibytes: 256)
-            return try waitForResult { [options] in
-                try await progress.during("reading the rows") { try StockCSV(validRowsOf: bytes, options: options) }
-            }
-        } catch {
-            throw importFailure(["\(error)"])
-        }
-    }
-
-    /// Returns the error for a rejected import.
-    ///
-    /// In text output, every reason except the last is first printed on its own line.
-    private func importFailure(_ reasons: [String], conflict: StockError.Code? = nil) -> CommandFailure {
-        let exitCode: Int32 = conflict.map(ExitStatus.code(for:)) ?? ExitStatus.usage
-        var lines: [String] = reasons.flatMap { $0.split(separator: "\n").map(String.init) }
-        if !common.command.output.json {
-            let reporter: Reporter = common.command.output.reporter(resource: nil)
-            for line in lines.dropLast() { reporter.report(.error(CommandFailure(exitCode: exitCode, line))) }
-            lines = lines.suffix(1)
-        }
-        return CommandFailure(
-            exitCode: exitCode,
-            code: conflict?.description,
-            "\(file) was not imported: \(lines.joined(separator: "; "))"
-        )
-    }
-
-    /// Imports the table.
-    ///
-    /// A table with invalid rows is still checked against the store in a dry run, so that one error lists every
-    /// problem.
-    private func apply(_ table: StockCSV, to inventory: Inventory, _ progress: ProgressLine) async throws -> StockImport
-    {
-        if table.usesDefaultLocation, let other = try await inventory.location(otherThan: StockCSV.defaultLocation) {
-            let problem: String =
-                "it names no location, and the store has \(other): pass --at LOCATION or --location-column NAME"
-            throw importFailure(table.rejectionMessages + [problem])
-        }
-        let isValid: Bool = table.rejectionMessages.isEmpty
-        do {
-            let key: IdempotencyKey? = key.map { IdempotencyKey($0, created: Date()) }
-            let summary: StockImport = try await progress.during(
-                "comparing \(table.quantities.count) rows with the stock"
-            ) {
+            return try await progress.during("comparing \(entries.count) rows with the stock") {
                 try await inventory.importQuantities(
-                    table.quantities,
-                    key: key,
-                    newLocations: newLocation,
-                    allowsSimilarSKUs: allowSimilarSkus,
-                    isDryRun: dryRun || !isValid
+                    entries,
+                    key: key.map { IdempotencyKey($0, created: Date()) },
+                    newLocations: declarations.newLocation,
+                    allowsNewSKUs: declarations.newSkus,
+                    restoresQuantities: restore,
+                    isDryRun: dryRun
                 ) {
-                    progress.show("imported \($0) of \(table.quantities.count) rows")
+                    progress.show("imported \($0) of \(entries.count) rows")
                 }
             }
-            if isValid { return summary }
-        } catch let error as StockError where !isValid || !error.reasons.isEmpty {
-            let isConflict: Bool = isValid && error.code != .invalidArgument
-            throw importFailure(table.rejectionMessages + [error.message], conflict: isConflict ? error.code : nil)
+        } catch let error as StockError where !error.reasons.isEmpty {
+            if dryRun, !common.command.output.json, let plan = error.plan {
+                try StandardOutput.writeResult(StockImportText.table(of: plan).joined(separator: "\n"))
+            }
+            throw file.failure(error.reasons, conflict: error.code == .invalidArgument ? nil : error.code)
         }
-        throw importFailure(table.rejectionMessages)
+    }
+
+    /// Returns the reasons, other than their names, for which the store would refuse the valid rows of an invalid file.
+    private func conflicts(of entries: [StockQuantity], _ inventory: Inventory) async throws -> [String] {
+        do {
+            try await inventory.importQuantities(
+                entries,
+                newLocations: Array(Set(entries.map(\.location))),
+                allowsNewSKUs: true,
+                restoresQuantities: restore,
+                isDryRun: true
+            )
+            return []
+        } catch let error as StockError where !error.reasons.isEmpty {
+            return error.reasons
+        }
     }
 
     func run() throws {
-        let progress: ProgressLine = ProgressLine(common.command.output)
-        let reporter: Reporter = common.command.output.reporter(resource: nil)
-        let table: StockCSV = try read(progress)
-        try common.run { stock in
-            let summary: StockImport = try await stock.withInventory { try await apply(table, to: $0, progress) }
-            let warnings: [String] = table.warnings + summary.warnings
-            for warning in warnings.prefix(20) { reporter.report(.warning(warning)) }
-            if warnings.count > 20 { reporter.report(.warning("\(warnings.count - 20) more; --json lists all")) }
-            return Message(
-                (dryRun ? "dry run: " : "")
-                    + "\(summary.createdCount) created, \(summary.changedCount) changed, \(summary.unchangedCount) unchanged\n"
-                    + table.columnSummary,
-                [
-                    "created": summary.createdCount, "changed": summary.changedCount,
-                    "unchanged": summary.unchangedCount,
-                    "dryRun": dryRun, "warnings": warnings, "columns": table.columnSummary,
-                ]
+        let file: StockFile = try StockFile(file, at: at, declarations, isDelivery: false, common.command.output)
+        try common.run(isReadOnly: dryRun) { stock in
+            let plan: StockImport = try await stock.withInventory { try await apply(file, to: $0) }
+            return StockImportText(
+                plan: plan,
+                columns: file.table.columnSummary,
+                warnings: file.reportWarnings(and: plan.warnings),
+                isDryRun: dryRun
             )
         }
     }

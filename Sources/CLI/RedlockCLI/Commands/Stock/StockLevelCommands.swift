@@ -96,6 +96,49 @@ struct StockDefineCommand: ParsableCommand {
     }
 }
 
+/// `redlock stock remove`: deletes a SKU without units.
+struct StockRemoveCommand: ParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "remove",
+        abstract: "Delete a SKU that has no units.",
+        discussion: """
+            Exits with 1 if the SKU is unknown, or if units are on hand, held, backordered or incoming. Its history stays.
+
+            With --json prints {"sku", "removed"}, with the number of deleted levels.
+
+            EXAMPLES
+              redlock stock remove Total
+            """
+    )
+
+    @OptionGroup var common: StockCommandOptions
+
+    @Option(
+        name: .customLong("at"),
+        parsing: .unconditional,
+        help: ArgumentHelp("The location. (default: all)", valueName: "location")
+    )
+    var location: String?
+
+    @Argument(help: ArgumentHelp("The SKU.", valueName: "sku"))
+    var sku: String
+
+    func run() throws {
+        try common.run { stock in
+            let count: Int = try await stock.withInventory { try await $0.remove(sku, at: location) }
+            let subject: String = "\"\(sku)\"" + (location.map { " at \($0)" } ?? "")
+            guard count > 0 else {
+                throw CommandFailure(
+                    exitCode: ExitStatus.conflict,
+                    code: "unknownArticle",
+                    "there is no SKU \(subject)"
+                )
+            }
+            return Message(Reporter.sanitized("\(subject) is removed"), ["sku": sku, "removed": count])
+        }
+    }
+}
+
 extension StockCommandOptions {
     func changeLevels(of skus: [String], _ body: @escaping @Sendable (Inventory) async throws -> Void) throws -> Never {
         try run { stock in
