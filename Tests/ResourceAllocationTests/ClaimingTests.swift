@@ -3,6 +3,7 @@
 #if SQLite && PostgreSQL
 
     import FencedStorage
+    import LocalRedis
     import Redlock
     import ResourceAllocation
     import TestSupport
@@ -250,6 +251,34 @@
                 if readsFirst { _ = try await site.pool.units() }
                 #expect((try? await site.pool.tryClaim(UnitRequest("board"))) == nil)
                 #expect(try await site.otherPool.tryClaim(UnitRequest("board")) == nil)
+            }
+        }
+
+        @Test(arguments: [true, false])
+        func aProcessThatStartsAfterARestoreFindsItOutOnce(isRestored: Bool) async throws {
+            try await withPool(boards: 1) { site in
+                for table: SQL in ["pools", "pool_records"] {
+                    try await site.database.run("CREATE TABLE \(sql: table)_copy AS SELECT * FROM \(sql: table)")
+                }
+                try await site.pool.distrust("board-0", because: "it smokes")
+                if isRestored {
+                    for table: SQL in ["pools", "pool_records"] {
+                        try await site.database.run("DELETE FROM \(sql: table)")
+                        try await site.database.run("INSERT INTO \(sql: table) SELECT * FROM \(sql: table)_copy")
+                    }
+                } else {
+                    for node in 0..<3 {
+                        let key = try #require(try await site.redis[node].send("KEYS", "redlock:store:pool/lab/*"))
+                        #expect(try await site.redis[node].send("DEL", key) == "1")
+                    }
+                }
+                let first = try await ResourcePool.quick("lab", in: site.database, site.clients[1])
+                let result = await Result(awaiting: { try await first.tryClaim(UnitRequest("board")) == nil })
+                #expect((try? result.get()) == (isRestored ? nil : true))
+                #expect(try await first.state(of: "board-0") != .free)
+                try await first.markClean("board-0")
+                let second = try await ResourcePool.quick("lab", in: site.database, site.clients[1])
+                try await second.withClaim(UnitRequest("board"), wait: .atMost(.seconds(10))) { _ in }
             }
         }
 

@@ -143,6 +143,9 @@ extension ResourcePool {
         try await database.read { try $0.rows("SELECT name FROM pools ORDER BY name").map { try $0.get("name") } }
     }
 
+    /// Returns the number of units, without asking the lock servers.
+    package func unitCount() async throws -> Int { try await read().units.all.count { !$0.isRemoved } }
+
     /// Returns the inconsistencies in the pool's records; there are none unless another program has changed them.
     package func inconsistencies() async throws -> [String] { try await read().inconsistencies }
 

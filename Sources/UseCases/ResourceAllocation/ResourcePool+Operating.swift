@@ -78,11 +78,15 @@ extension ResourcePool {
     /// A unit in use stays unclean even if its holder returns it clean.
     ///
     /// - Parameters:
-    ///   - unit: The name of the unit, or `nil` for all, as required before reopening a restored database.
+    ///   - unit: The name of the unit, or `nil` for all.
     ///   - reason: A human-readable reason.
     public func distrust(_ unit: String? = nil, because reason: String) async throws {
-        guard let unit else { return try await store.transact { $0.forceAllUnclean(because: reason) } }
-        try await operate(on: unit) { $0.forceUnclean(because: reason) }
+        do {
+            guard let unit else { return try await store.transact { $0.forceAllUnclean(because: reason) } }
+            try await operate(on: unit) { $0.forceUnclean(because: reason) }
+        } catch let error as PoolError where error.code == .databaseRestored {
+            // The detection of the restore has marked all units.
+        }
     }
 
     /// Reserves a unit for a person until a future date; a running claim keeps it until it ends.

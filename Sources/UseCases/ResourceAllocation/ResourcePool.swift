@@ -104,6 +104,7 @@ public final class ResourcePool: Sendable {
             database,
             redlock.runtime,
             retryTimeout: configuration.patience,
+            witness: PoolWitness(of: name, on: redlock),
             logger: logger,
             notify: registry.notify,
             wake: { other in ClientIdentifier(String(other.drop { $0 != "@" }.dropFirst())).map(redlock.notify) }

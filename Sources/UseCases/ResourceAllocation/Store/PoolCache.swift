@@ -8,6 +8,8 @@ struct PoolCache: Sendable {
     var poolState = PoolState()
     /// A random identifier that distinguishes this pool from pools with the same name in other databases.
     private(set) var identity = ""
+    /// The name of the database or the path of its file, which tells a copy from the original.
+    private var location: String = ""
     private(set) var version: Int64 = 0
     /// The random ID of the last commit up to `version`.
     ///
@@ -29,6 +31,14 @@ struct PoolCache: Sendable {
 
     private enum Kind: String { case unit, claim, client }
 
+    /// The identity of the pool in this copy of its database; empty before the first read.
+    var copyIdentity: String { identity.isEmpty ? "" : "\(identity)-\(String(StableHash(identity, location).state, radix: 36))" }
+
+    private static func location(_ dialect: SQLDialect) -> SQL {
+        dialect == .sqlite
+            ? "(SELECT file FROM pragma_database_list WHERE seq = 0)" : "CAST(current_database() AS text)"
+    }
+
     /// Returns whether this cache is more recent or more complete than another.
     func isNewer(than other: PoolCache) -> Bool {
         (restoreCount, poolState.isPartial ? 0 : 1, version, readTime) > (
@@ -46,7 +56,7 @@ struct PoolCache: Sendable {
         let row = try transaction.row(
             """
             SELECT identity, version, \(sql: clock) AS now, \(sql: Self.commit(of: pool, upTo: version)) AS known,
-                \(sql: Self.commit(of: pool, upTo: .max)) AS latest
+                \(sql: Self.commit(of: pool, upTo: .max)) AS latest, \(sql: Self.location(transaction.dialect)) AS location
             FROM pools WHERE name = \(pool)
             """
         )
@@ -71,7 +81,7 @@ struct PoolCache: Sendable {
     }
 
     private mutating func resetIfRestored(_ row: SQLRow?, lowestVersion: Int64) throws {
-        guard version > 0 else { return }
+        guard version > 0 || lowestVersion > 1 else { return }
         if let row, try row.get("identity") == identity, try row.get("version") >= lowestVersion {
             // If there is no commit ID up to the cached version, it was purged, which does not indicate a restore.
             let known: String? = try row.get("known")
@@ -86,16 +96,21 @@ struct PoolCache: Sendable {
 
     /// Locks the pool until the transaction ends, and reads the changes that other processes have committed.
     ///
-    /// - Returns: Whether the database was restored to an older state since this process last read it.
-    mutating func lock(_ pool: String, isWhole: Bool, newIdentity: String, in transaction: any SQLTransaction) throws
-        -> Bool
-    {
+    /// - Parameter knownVersion: A version that the pool with this cache's identity is known to have reached.
+    /// - Returns: Whether the database was restored to an older state.
+    mutating func lock(
+        _ pool: String,
+        isWhole: Bool,
+        newIdentity: String,
+        knownVersion: Int64,
+        in transaction: any SQLTransaction
+    ) throws -> Bool {
         let clock = transaction.dialect.clock
 
         // The returned values, including the time, are evaluated after any wait for the row's lock.
         let statement: SQL = """
             UPDATE pools SET version = version + 1 WHERE name = \(pool) RETURNING identity, version, \(sql: clock) AS now,
-                \(sql: Self.commit(of: pool, upTo: version)) AS known
+                \(sql: Self.commit(of: pool, upTo: version)) AS known, \(sql: Self.location(transaction.dialect)) AS location
             """
         var row = try transaction.row(statement)
         if row == nil {
@@ -104,8 +119,13 @@ struct PoolCache: Sendable {
             )
             row = try transaction.row(statement)
         }
-        guard let row else { throw StorageError(.rowMissing, "the table pools has lost its row of \(pool)") }
-        try resetIfRestored(row, lowestVersion: version + 1)
+        guard var row else { throw StorageError(.rowMissing, "the table pools has lost its row of \(pool)") }
+        try resetIfRestored(row, lowestVersion: max(version, knownVersion) + 1)
+        if try row.get("identity") == identity, try row.get("version") <= knownVersion {
+            // The pool continues beyond its lost versions, so that no other process handles the same restore again.
+            try transaction.run("UPDATE pools SET version = \(knownVersion) WHERE name = \(pool)")
+            row = try transaction.row(statement) ?? row
+        }
         try load(pool, upTo: row, isWhole: isWhole, in: transaction)
         commit = "\(version) \(newIdentity)"
         return exchange(&hasUnhandledRestore, with: false)
@@ -138,6 +158,7 @@ struct PoolCache: Sendable {
             for record in records { try load(record, at: now) }
         }
         identity = try row.get("identity")
+        location = try row.get("location")
         version = newest
         readTime = now
         poolState.now = now

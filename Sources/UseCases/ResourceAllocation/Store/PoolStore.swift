@@ -11,6 +11,7 @@ import Synchronization
 /// Changes submitted while a transaction is open are batched into the next one, and each gets its own result.
 final class PoolStore: Sendable {
     private typealias Request = (scope: PoolScope, decision: any StateChange<PoolState>)
+    private typealias Commit = (cache: PoolCache, isRestored: Bool, withholdsUnits: Bool, clientsToWake: Set<String>)
 
     /// The error that rolls back a transaction on a partial state, so that it is repeated with the whole pool.
     private struct WholePoolRequired: Error {}
@@ -59,6 +60,7 @@ final class PoolStore: Sendable {
         _ database: any SQLDatabase,
         _ runtime: Runtime,
         retryTimeout: Duration,
+        witness: PoolWitness? = nil,
         logger: Logger = .silent,
         notify: @escaping @Sendable (PoolState) -> Void,
         wake: @escaping @Sendable (_ client: String) -> Void = { _ in }
@@ -72,7 +74,7 @@ final class PoolStore: Sendable {
         self.logger = logger
         topic = "pool/\(pool)"
         commits = GroupCommit(runtime) { [cached, topic] decisions in
-            func commit(isWhole: Bool) async throws -> (PoolCache, isRestored: Bool, clientsToWake: Set<String>) {
+            func commit(isWhole: Bool) async throws -> Commit {
                 // A full load is slow, so it runs before taking the write lock, where it would block all others.
                 var previous: PoolCache = cached.state.withLock { $0 }
                 if previous.needsLoad(isWhole: isWhole) {
@@ -82,12 +84,14 @@ final class PoolStore: Sendable {
                 }
                 if previous.poolState.isPartial, !previous.poolState.queue.isEmpty { throw WholePoolRequired() }
                 let newIdentity = String(runtime.randomBits(), radix: 36)
+                let knownVersion: Int64 = await witness?.knownVersion(of: previous.copyIdentity) ?? 0
                 return try await database.write { [previous] transaction in
                     var cache: PoolCache = previous
                     let isRestored: Bool = try cache.lock(
                         pool,
                         isWhole: isWhole,
                         newIdentity: newIdentity,
+                        knownVersion: knownVersion,
                         in: transaction
                     )
                     try cache.loadFreeUnits(for: decisions.flatMap { $0.scope.needs ?? [] }, of: pool, in: transaction)
@@ -100,23 +104,23 @@ final class PoolStore: Sendable {
                     guard cache.poolState.isSufficient(since: before) else { throw WholePoolRequired() }
                     let concernsOthers = cache.poolState.hasChanges(forOthersThan: client)
                     let clientsToWake: Set<String> = cache.poolState.clientsToWake(since: before)
+                    let withholdsUnits: Bool = cache.poolState.withholdsChangedUnits
                     try cache.write(to: pool, in: transaction)
                     if concernsOthers { try transaction.announceChange(of: topic) }
-                    return (cache, isRestored, clientsToWake)
+                    return (cache, isRestored, withholdsUnits, clientsToWake)
                 }
             }
-            let (cache, isRestored, clientsToWake): (PoolCache, Bool, Set<String>)
+            let result: Commit
             do {
-                (cache, isRestored, clientsToWake) = try await commit(
-                    isWhole: decisions.contains { $0.scope.needs == nil }
-                )
+                result = try await commit(isWhole: decisions.contains { $0.scope.needs == nil })
             } catch is WholePoolRequired {
-                (cache, isRestored, clientsToWake) = try await commit(isWhole: true)
+                result = try await commit(isWhole: true)
             }
-            cached.state.withLock { $0 = cache }
-            for other in clientsToWake.sorted() where other != client { wake(other) }
-            notify(cache.poolState)
-            return decisions.map { _ in isRestored ? .failure(PoolError.databaseRestored(pool)) : .success(()) }
+            cached.state.withLock { $0 = result.cache }
+            for other in result.clientsToWake.sorted() where other != client { wake(other) }
+            await witness?.record(result.cache.version, of: result.cache.copyIdentity, isUrgent: result.withholdsUnits)
+            notify(result.cache.poolState)
+            return decisions.map { _ in result.isRestored ? .failure(PoolError.databaseRestored(pool)) : .success(()) }
         }
     }
 
@@ -193,12 +197,19 @@ extension PoolError {
         PoolError(
             .databaseRestored,
             "the database of the pool \(pool) was restored to an older state, so all its units are "
-                + "unclean: run the cleaners, or check each unit and run `redlock pool clean`"
+                + "unclean: run the cleaners, or check each unit and run `redlock pool clean`; then repeat this request"
         )
     }
 }
 
 extension PoolState {
+    /// Whether the pending changes leave a unit unclean or out of service, which a restore must not undo in silence.
+    fileprivate var withholdsChangedUnits: Bool {
+        units.changedNames.contains { name in
+            units[name].map { !$0.isInService || $0.isMarkedUnclean && $0.claim == nil } ?? false
+        }
+    }
+
     /// Returns whether the pending changes include any that other processes may be waiting for.
     fileprivate func hasChanges(forOthersThan client: String) -> Bool {
         claims.changedNames.contains { name in
