@@ -76,7 +76,7 @@ export SWIFT_DETERMINISTIC_HASHING = 1
 
 .NOTPARALLEL:
 .PHONY: help build release install uninstall deb dist alerts endurance test test-only test-full lint check format docs examples demo shop report
-.PHONY: benchmarks bench trials trial simulator simulate mutated-simulator mutants mutant-controls quickstart necessity model deploys soak sanitize maintenance failovers terminations late-kills gates cron-comparison clean
+.PHONY: benchmarks bench trials trial simulator simulate mutated-simulator mutants mutant-controls quickstart necessity model deploys soak sanitize maintenance failovers terminations growth late-kills gates cron-comparison clean
 .PHONY: upgrade previous-release requirements python-packages requirements-for-simulator requirements-for-tests
 
 ##@ Build and install
@@ -267,6 +267,11 @@ maintenance: release ## Runs jobs through restarts, rotations, outages and chang
 terminations: release ## Stops a service with all six modules at 200 random moments (five minutes)
 	swift build $(RELEASE_FLAGS) --product AllModulesService
 	Tests/Trials/terminations.py $(COMMAND) 200
+
+OPERATIONS ?= 1000000
+growth: requirements ## Checks that no store grows through a million operations in virtual time, with purges (half an hour)
+	swift build $(RELEASE_FLAGS) --product StoreGrowth
+	"$$(swift build $(RELEASE_FLAGS) --show-bin-path)/StoreGrowth" $(OPERATIONS) tokens stock sagas pools sessions schedule
 
 late-kills: release ## Measures how long before the expiry a guardian stops large jobs (seven minutes; Linux)
 	Tests/Trials/late_kills.py $(COMMAND)

@@ -354,6 +354,13 @@ let testPrograms: [Target] = [
             "ResourceAllocation", "SessionManagement", "TaskScheduling", logging, serviceLifecycle, unixSignals,
         ]
     ),
+    executable(
+        "Tests/Support/StoreGrowth",
+        [
+            "FencedStorage", "InventoryManagement", "MicroservicesCoordination", "Redlock", "RedlockTesting",
+            "ResourceAllocation", "SessionManagement", "TaskScheduling",
+        ]
+    ),
     executable("Tests/Support/FencedWriter", ["FencedStorage", "Redlock", grdb]),
 ]
 

@@ -39,7 +39,7 @@
                     ["doctor", "--stores"],
                     environment: ["REDLOCK_STOCK": server.address]
                 ).output
-                #expect(text.contains(", with stock") && text.contains("stock 2"))
+                #expect(text.contains(", with stock") && text.contains("stock 3"))
 
                 try await database.run("ALTER TABLE stock_holds SET UNLOGGED")
                 #expect(try await problems(of: server.address) == ["durability fail"])

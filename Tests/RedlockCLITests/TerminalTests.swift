@@ -2,6 +2,7 @@
 
 import Foundation
 import LocalRedis
+import TestSupport
 import Testing
 
 /// `redlock run` in an interactive shell, on a terminal of its own (made by Python's pty module).
@@ -109,6 +110,23 @@ struct TerminalTests {
             [command, question], ["y\n", "code 0"],
             ["\(Executable.path) init --update --yes; echo code $?\n", "code 0"],
         ])
+    }
+
+    @Test
+    func aDefinitionAsksBeforeItRemovesUnits() async throws {
+        try await withFolder { folder in
+            for (name, units) in [("two", "a\nb"), ("one", "a")] {
+                try Data("[board] isolation\n\(units)\n".utf8).write(to: folder.appending(path: name))
+            }
+            func define(_ file: String) -> String {
+                "\(Executable.path) pool define \(folder.path)/\(file) --store sqlite:\(folder.path)/db; echo code $?\n"
+            }
+            try await Self.play([
+                [define("two"), "added a, b[^$]*code 0"],
+                [define("one"), "Remove b from the pool default. .y/N. "], ["\n", "not confirmed[^$]*code 1"],
+                [define("one"), ".y/N. "], ["y\n", "removed b[^$]*code 0"],
+            ])
+        }
     }
 
     @Test

@@ -60,8 +60,7 @@
             try await withStore(store, "\(version)/ledger") { url, folder in
                 try await withEnrolledRedis(nodes: 1) { (redis) async throws in
                     let environment = ["REDLOCK_LEDGER": url, "REDLOCK_REDIS": redis[0].url]
-                    // The records are converted once the heartbeat of the fixture's worker has expired.
-                    try await eventually { try await run("schedule list", environment).exitCode == 0 }
+                    #expect(try await run("store migrate --check", environment).exitCode == 0)
                     let list = try await run("schedule list", environment).output
                     #expect(
                         list.contains("succeeded") && list.contains("exit code 1") && list.contains("\"broken\""),
@@ -400,9 +399,9 @@
             _ body: (_ url: String, _ folder: URL) async throws -> Void
         ) async throws {
             try await withFolder { folder in
-                // The upgrade step for ledgers and pools, and for the other stores of releases before 0.3.0.
+                // The upgrade step for ledgers, pools and stock, and for the other stores of releases before 0.3.0.
                 func migrated(_ url: String) async throws -> String {
-                    if name.contains(/^(\.|0\.2\.0)\/|\/(ledger|rename|rollout|pools)$/) {
+                    if name.contains(/^(\.|0\.2\.0)\/|\/(ledger|rename|rollout|pools|stock|binding)$/) {
                         #expect(try await run("store migrate --store \(url)").exitCode == 0)
                     }
                     return url
@@ -421,7 +420,7 @@
                     try await withLocalRedis(nodes: 1, options: LocalRedisOptions(persistence: .appendOnlyAlways)) {
                         redis in
                         try Fixture("\(name).redis.json").load(into: redis[0])
-                        try await body(redis[0].url, folder)
+                        try await body(migrated(redis[0].url), folder)
                     }
                 }
             }

@@ -235,28 +235,30 @@ class RecipeTests(unittest.TestCase):
         work()
         site.run(backup)
         work()
+        site.run("redlock claim unit --store $STORE -- true")
         site.run(restore + steps)
         work()
+        site.run("! redlock claim -n unit --store $STORE -- true")
         self.assertIn("not clean", site.run("redlock pool list --store $STORE"))
         runs = site.text("ran").split()
         return len(runs) > len(set(runs))
 
     def test_a_restore_of_postgresql(self):
         self.site.start_postgresql()
-        blocks = [recipe("stores.md", m) for m in ("pg_dump", "pg_restore", "distrust")]
+        marks = ("pg_dump", "pg_restore", "after-restore")
+        blocks = [recipe("stores.md", mark) for mark in marks]
         self.assertFalse(self.restore(self.site.store(), *blocks))
 
-    def restore_sqlite(self, without="NOTHING"):
-        blocks = [recipe("stores.md", m) for m in (".backup", "cp copy", "distrust")]
-        blocks[2] = blocks[2].replace('psql "$STORE" -c', "sqlite3 store.db")
-        blocks[2] = blocks[2].replace(without, "#")
-        return self.restore("sqlite:store.db", *blocks)
+    def restore_sqlite(self, has_step=True):
+        blocks = [recipe("stores.md", mark) for mark in (".backup", "cp copy")]
+        step = recipe("stores.md", "after-restore") if has_step else ""
+        return self.restore("sqlite:store.db", *blocks, step)
 
     def test_a_restore_of_sqlite(self):
         self.assertFalse(self.restore_sqlite())
 
-    def test_a_worker_notices_a_restore_without_its_step(self):
-        self.assertFalse(self.restore_sqlite(without="redlock schedule after-restore"))
+    def test_clients_notice_a_restore_without_its_step(self):
+        self.assertFalse(self.restore_sqlite(has_step=False))
 
     def test_a_restored_node_has_no_vote(self):
         site = self.site

@@ -33,13 +33,20 @@ package enum ChildEnvironment {
         }
     }
 
+    /// Returns the variable that replaces a store's, so that a job's commands do not fall back to another store.
+    package static func marker(forWithheld variable: String) -> String {
+        variable.replacing("REDLOCK_", with: "REDLOCK_WITHHELD_")
+    }
+
     package static func withoutSecrets(_ environment: [[UInt8]]) -> [[UInt8]] {
         environment.compactMap { entry in
             switch name(of: entry) {
             case let name where secretVariables.contains(name): nil
             case "REDLOCK_REDIS": withoutUserInformation(entry)
-            case "REDLOCK_LEDGER", "REDLOCK_SESSIONS", "REDLOCK_STOCK", "REDLOCK_POOL_STORE", "REDLOCK_SAGAS":
-                StoreAddress.hasPassword(value(of: entry)) ? nil : entry
+            case "REDLOCK_STORE", "REDLOCK_LEDGER", "REDLOCK_SESSIONS", "REDLOCK_STOCK", "REDLOCK_POOL_STORE",
+                "REDLOCK_SAGAS":
+                StoreAddress.hasPassword(value(of: entry))
+                    ? Array("\(marker(forWithheld: name(of: entry)))=1".utf8) : entry
             default: entry
             }
         }

@@ -85,7 +85,7 @@
                     )
                     #expect(!pending.contains("ALTER TABLE \(names.table) ADD COLUMN \(names.column) "))
                 }
-                #expect(try await migrate(server.url, "--check").exitCode == (fixture == "stock" ? 0 : 1))
+                #expect(try await migrate(server.url, "--check").exitCode == 1)
                 #expect(try await migrate(server.url).exitCode == 0)
                 #expect(try await migrate(server.url, "--check").exitCode == 0)
             }

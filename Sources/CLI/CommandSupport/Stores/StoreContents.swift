@@ -86,6 +86,35 @@ package enum StoreContents: String, CaseIterable, Sendable {
 }
 
 extension StoreConnection {
+    /// Opens the ledger, which must exist.
+    func ledger() async throws -> ScheduleLedger {
+        switch self {
+        case .sql(let database): try await .sql(database)
+        case .redis(_, let url): try await .redis(url)
+        }
+    }
+
+    /// Returns whether the user may read the main table of the contents.
+    func mayRead(_ contents: StoreContents) async throws -> Bool {
+        guard case .sql(let database) = self, database.dialect == .postgreSQL else { return true }
+        let query: SQL =
+            "SELECT 1 WHERE coalesce(has_table_privilege(to_regclass(\(contents.schema.tables[0].name)), 'SELECT'), true)"
+        return try await database.read { try $0.row(query) } != nil
+    }
+
+    /// Opens existing contents as their clients do, which fails if they cannot.
+    func open(_ contents: StoreContents) async throws {
+        switch (self, contents) {
+        case (_, .ledger): _ = try await ledger()
+        case (.sql(let database), .pools): _ = try await ResourcePool.names(in: database)
+        case (.sql(let database), .sagas): _ = try await SagaLog(database)
+        case (.sql(let database), .barrier): _ = try await SagaBarrier(database)
+        case (.sql(let database), .stock): _ = try await Inventory(database).activeHolds(limit: 1)
+        case (.sql(let database), .sessions): _ = try await SessionStore.sql(database)
+        case (.redis(_, let url), _): _ = try await SessionStore.redis(url)
+        }
+    }
+
     /// Returns whether the store has the contents, in any schema version, without writing to it.
     package func has(_ contents: StoreContents) async throws -> Bool {
         switch (self, contents) {

@@ -47,6 +47,55 @@ extension StoreDiagnosis {
         }
     }
 
+    /// Checks a store like `init(of:beside:connect:)`, and also opens its modules and reports its size.
+    ///
+    /// These checks read much of the store, so they are too slow to be polled.
+    package static func thorough(of url: StoreURL, beside nodes: LockNodes) async -> StoreDiagnosis {
+        var connection: StoreConnection?
+        var diagnosis: StoreDiagnosis = await StoreDiagnosis(of: url, beside: nodes) {
+            let opened: StoreConnection = try await url.connect()
+            connection = opened
+            return opened
+        }
+        guard let connection, !diagnosis.findings.contains(where: \.stopsWork) else { return diagnosis }
+        let modules: [StoreContents] = diagnosis.contents.compactMap(StoreContents.init)
+        if let failure = await firstFailure(toOpen: modules, in: connection) {
+            diagnosis.findings = diagnosis.findings.filter { $0.need != .schemas } + [failure]
+        }
+        do {
+            diagnosis.findings.append(try await size(of: connection, schemas: modules.map(\.schema)))
+        } catch {
+            diagnosis.findings.append(.unknown(.size, CommandFailure.text(of: error)))
+        }
+        return diagnosis
+    }
+
+    private static func firstFailure(toOpen modules: [StoreContents], in connection: StoreConnection) async -> Finding?
+    {
+        for module in modules {
+            do {
+                // A user needs no access to the modules of others, and the check of its privileges reports gaps.
+                guard try await connection.mayRead(module) else { continue }
+                try await connection.open(module)
+                guard module == .ledger, let name = try await connection.ledger().outdatedSchedulers().first else {
+                    continue
+                }
+                return .fail(
+                    .schemas,
+                    "the tasks of the scheduler \"\(name)\" have an earlier format, so no worker of this release runs them",
+                    "stop the workers of the earlier release, and run `redlock store migrate`"
+                )
+            } catch {
+                return .fail(
+                    .schemas,
+                    "\(module.rawValue) cannot be opened: \(CommandFailure.text(of: error))",
+                    "correct that cause, or restore the whole store from a backup"
+                )
+            }
+        }
+        return nil
+    }
+
     /// Checks that this version can read a Redis ledger; other errors are left to the other checks.
     private static func schemaFindings(ofLedger url: String) async -> [Finding] {
         do {

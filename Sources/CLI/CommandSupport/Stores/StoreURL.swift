@@ -40,7 +40,7 @@ package struct StoreURL: Sendable, CustomStringConvertible {
         guard let text, !text.isEmpty else {
             let (option, variable, _) = contents.settingNames
             throw UsageError(
-                "no \(contents.storeNoun) is configured: set \(option) or \(variable) to \(contents.supportedURLFormats); SQLite works on one machine only"
+                "no \(contents.storeNoun) is configured: set \(option), \(variable) or REDLOCK_STORE to \(contents.supportedURLFormats); SQLite works on one machine only"
             )
         }
         try self.init(text, of: contents)

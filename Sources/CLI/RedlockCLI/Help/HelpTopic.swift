@@ -60,6 +60,7 @@ enum HelpTopic: String, CaseIterable {
                "ttl": "10s", "wait": "1m", "conflict-exit-code": 1, "label": "…",
                "note": "…", "signal": "TERM", "kill-after": "5s", "max-hold": "1h",
                "min-hold": "30s", "record": 32,
+               "store": "postgresql://…",
                "ledger": "postgresql://…", "scheduler": "default",
                "sessions": "redis://…", "stock": "postgresql://…",
                "pool-store": "postgresql://…", "pool": "default",
@@ -84,6 +85,7 @@ enum HelpTopic: String, CaseIterable {
               REDLOCK_NEW_SERVERS         1 makes `redlock init` imply --new, for tests
               REDLOCK_TOKEN               the owner token, for extend and release
               REDLOCK_JOB_CONNECTION      set for a job; unset it to use other defaults
+              REDLOCK_STORE               the store of modules without their own
               REDLOCK_LEDGER              the schedule ledger
               REDLOCK_SCHEDULER           the scheduler name
               REDLOCK_SESSIONS            the session store

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CommandSupport
+import ProcessSupervision
 import Redlock
 
 /// The settings from one source (options, environment or file), in which unset values are nil.
@@ -37,6 +38,8 @@ struct PartialSettings: Equatable, Sendable {
     var passwordFile: String?
     var tlsServerName: String?
     var pinnedCertificateFile: String?
+    /// The store of the modules that have none of their own.
+    var store: String?
     var ledger: String?
     var scheduler: String?
     var sessions: String?
@@ -44,12 +47,15 @@ struct PartialSettings: Equatable, Sendable {
     var poolStore: String?
     var pool: String?
     var sagas: String?
+    /// The modules whose own store an enclosing job has not inherited, because its URL has a password.
+    var withheldStores: Set<StoreContents> = []
 
     /// Returns these settings, with unset values taken from a source of lower precedence.
     func or(_ weaker: PartialSettings) -> PartialSettings {
         var merged: PartialSettings = self
         for setting in Setting.all { setting.inherit(weaker, &merged) }
         if password != nil { merged.passwordFile = passwordFile }
+        merged.withheldStores.formUnion(weaker.withheldStores)
         return merged
     }
 }
@@ -66,6 +72,24 @@ extension PartialSettings {
             // Every setting with a variable accepts any string.
             try? setting.assign(.string(text), &self)
         }
+        withheldStores = Set(
+            StoreContents.allCases.filter {
+                environment[ChildEnvironment.marker(forWithheld: $0.settingNames.variable)] != nil
+            }
+        )
+    }
+
+    /// Returns the URL of a module's store.
+    func store(of module: StoreContents) -> String? {
+        let own: String? =
+            switch module {
+            case .ledger: ledger
+            case .pools: poolStore
+            case .sagas, .barrier: sagas
+            case .stock: stock
+            case .sessions: sessions
+            }
+        return own ?? (withheldStores.contains(module) ? nil : store)
     }
 
     /// Returns the quorum: a majority of the nodes, unless another size is configured.

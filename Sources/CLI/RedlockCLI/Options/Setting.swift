@@ -20,6 +20,7 @@ struct Setting: Sendable {
         text("prefix", \.keyPrefix),
         text("label", \.label),
         text("note", \.note),
+        text("store", \.store, variable: "REDLOCK_STORE"),
         text("ledger", \.ledger, variable: "REDLOCK_LEDGER"),
         text("scheduler", \.scheduler, variable: "REDLOCK_SCHEDULER"),
         text("sessions", \.sessions, variable: "REDLOCK_SESSIONS"),

@@ -13,7 +13,7 @@ struct StoresOption: ParsableArguments {
         help: ArgumentHelp(
             "A store: sqlite:PATH, postgresql://… or redis://…; repeatable.",
             discussion:
-                "Put a URL with a password in a variable such as REDLOCK_LEDGER, or in the configuration file.",
+                "Put a URL with a password in a variable such as REDLOCK_STORE, or in the configuration file.",
             valueName: "url"
         )
     )
@@ -42,12 +42,18 @@ extension StoreURL {
     }
 }
 
+extension UsageError {
+    static let noStore: UsageError = UsageError(
+        "no store is configured in the environment or the configuration file: pass --store"
+    )
+}
+
 extension Settings {
     /// Returns the distinct stores that are configured for any module.
     ///
     /// - Parameter more: the URLs of additional stores, which come first.
     func stores(and more: [String]) throws(UsageError) -> [StoreURL] {
-        let named = [values.ledger, values.poolStore, values.sagas, values.stock, values.sessions].compactMap(\.self)
+        let named: [String] = StoreContents.allCases.compactMap(values.store(of:))
         var known: Set<String> = []
         return try (more + named).filter { known.insert($0).inserted }.map { text throws(UsageError) in
             try StoreURL(text)

@@ -19,6 +19,7 @@ package struct StoreDiagnosis: Sendable {
         case schemas
         case clock
         case connections
+        case size
 
         package var title: String {
             switch self {
@@ -33,6 +34,7 @@ package struct StoreDiagnosis: Sendable {
             case .schemas: "schema versions"
             case .clock: "clock"
             case .connections: "connections"
+            case .size: "size"
             }
         }
     }
@@ -128,13 +130,10 @@ package struct StoreDiagnosis: Sendable {
             return .fail(.schemas, list(found), "a newer version created these tables: update this program")
         }
         guard pending.isEmpty else {
-            return Finding(
-                need: .schemas,
-                verdict: .unknown,
-                reason:
-                    "\(list(found)); migrations are pending for \(pending.joined(separator: ", "))",
-                remedy: "run `redlock store migrate`",
-                stopsWork: true
+            return .fail(
+                .schemas,
+                "\(list(found)); migrations are pending for \(pending.joined(separator: ", "))",
+                "run `redlock store migrate`"
             )
         }
         return .pass(.schemas, found.isEmpty ? "no tables of this package" : list(found))

@@ -113,7 +113,9 @@ public final class RedisGuard: FencedStore {
         try grant.validate()
         try write.validate()
         let resources = grant.fencedResources
-        let reply = try await connection.sendCommand(write.fenced(by: resources.map(tokenKey(of:)), grant.fencingToken))
+        let reply = try await connection.sendCommand(
+            write.fenced(by: resources.map(tokenKey(of:)), floorKey, grant.fencingToken)
+        )
         guard let error = reply.error else { return reply }
         if let stale = StaleGrantError(error, resources: resources, token: grant.fencingToken) { throw stale }
         throw StorageError(.refused, "\(connection.endpoint) refused the write: \(error.printable())")
@@ -133,6 +135,69 @@ public final class RedisGuard: FencedStore {
         }
         return token
     }
+
+    /// Deletes old fencing tokens, and rejects them from then on, like ``SQLDatabase/purgeTokens(olderThan:)``.
+    ///
+    /// The user needs `SCAN`, `TIME` and `DEL`.
+    ///
+    /// - Returns: The number of tokens deleted.
+    /// - Throws: ``StorageError``, with `invalidArgument` for an age below 15 days or an empty token prefix.
+    @discardableResult
+    public func purgeTokens(olderThan age: Duration) async throws -> Int {
+        try FencingToken.requirePurgeable(age: age)
+        guard !tokenPrefix.isEmpty else { throw StorageError(.invalidArgument, "a purge needs a token prefix") }
+        var count: Int = 0
+        try await forEachPageOfTokenKeys { keys in
+            let command: [String] =
+                ["EVAL", Self.purgeScript, "\(keys.count + 1)", floorKey] + keys + ["\(age.milliseconds)"]
+            count += Int(try await send(command, isRead: false).integer ?? 0)
+            return true
+        }
+        return count
+    }
+
+    /// Returns whether the server has any token.
+    package func hasTokens() async throws -> Bool {
+        var isFound: Bool = false
+        try await forEachPageOfTokenKeys { _ in
+            isFound = true
+            return false
+        }
+        return isFound
+    }
+
+    /// Passes the keys of the tokens to the body, until it returns false; no page is empty.
+    private func forEachPageOfTokenKeys(_ body: ([String]) async throws -> Bool) async throws {
+        let pattern: String = tokenPrefix.replacing(/[\\*?\[]/) { "\\" + $0.output } + "*"
+        var cursor: String = "0"
+        repeat {
+            let page: [RESPValue] = try await send(["SCAN", cursor, "MATCH", pattern, "COUNT", "1000"], isRead: true)
+                .parts(count: 2)
+            cursor = try page[0].text ?? "0"
+            let keys: [String] = try page[1].texts.filter { $0 != floorKey }
+            if !keys.isEmpty, try await !body(keys) { return }
+        } while cursor != "0"
+    }
+
+    private func send(_ command: [String], isRead: Bool) async throws -> RESPValue {
+        let reply: RESPValue = try await connection.sendCommand(command, isRead: isRead)
+        guard let error = reply.error else { return reply }
+        throw StorageError(.refused, "\(connection.endpoint) refused the purge: \(error.printable())")
+    }
+
+    /// Raises the floor in `KEYS[1]` to the age in `ARGV[1]`, and deletes those of the other keys that it covers.
+    private static let purgeScript: String =
+        RedisDataServer.clockPreamble + """
+            local floor, count = math.max((now - ARGV[1]) * 1000, tonumber(redis.call('GET', KEYS[1]) or 0)), 0
+            redis.call('SET', KEYS[1], string.format('%.0f', floor))
+            for i = 2, #KEYS do
+                local token = tonumber(redis.pcall('GET', KEYS[i]))
+                if token and token <= floor then count = count + redis.call('DEL', KEYS[i]) end
+            end
+            return count
+            """
+
+    private var floorKey: String { tokenPrefix + FencingToken.purgeFloorKey }
 
     private func tokenKey(of resource: FencedResource) -> String { tokenPrefix + resource.storageKey }
 
@@ -172,15 +237,17 @@ public final class RedisGuard: FencedStore {
     private static let maximumWordCount = 7_000
 
     /// Returns an `EVAL` command that checks and stores the token, and then performs this write.
-    func fenced(by tokenKeys: [String], _ token: FencingToken) -> [String] {
-        switch self {
-        case .command(let words):
-            let script = Self.tokenCheckScript + "return redis.pcall(unpack(ARGV))"
-            return ["EVAL", script, "\(tokenKeys.count)"] + tokenKeys + ["\(tokenKeys.count)", "\(token)"] + words
-        case .script(let text, let keys, let arguments):
-            return ["EVAL", Self.tokenCheckScript + text, "\(tokenKeys.count + keys.count)"] + tokenKeys + keys
-                + ["\(tokenKeys.count)", "\(token)"] + arguments
-        }
+    func fenced(by tokenKeys: [String], _ floorKey: String, _ token: FencingToken) -> [String] {
+        let (script, keys, arguments): (String, [String], [String]) =
+            switch self {
+            case .command(let words): ("return redis.pcall(unpack(ARGV))", [], words)
+            case .script(let text, let keys, let arguments): (text, keys, arguments)
+            }
+        let allKeys: [String] = tokenKeys + [floorKey] + keys
+        return ["EVAL", Self.tokenCheckScript + script, "\(allKeys.count)"] + allKeys + [
+            "\(tokenKeys.count)", "\(token)",
+        ]
+            + arguments
     }
 
     /// The prefix of the error reply for a stale token, followed by the resource's 1-based index and the highest token.
@@ -198,9 +265,13 @@ public final class RedisGuard: FencedStore {
                 if kept and tonumber(kept) > tonumber(token) then
                     return redis.error_reply('\(staleCode) ' .. i .. ' ' .. kept)
                 end
+                local floor = not kept and redis.call('GET', KEYS[count + 1])
+                if floor and tonumber(floor) >= tonumber(token) then
+                    return redis.error_reply('\(staleCode) ' .. i .. ' ' .. floor)
+                end
             end
             for i = 1, count do redis.call('SET', KEYS[i], token) end
-            for i = 1, count do table.remove(KEYS, 1) end
+            for i = 0, count do table.remove(KEYS, 1) end
             table.remove(ARGV, 1)
             table.remove(ARGV, 1)
         end

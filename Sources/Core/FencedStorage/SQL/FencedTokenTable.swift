@@ -72,7 +72,7 @@ public struct FencedTokenTable: Hashable, Sendable {
             """
         // The check runs after the write, because the write may have waited for a concurrent purge.
         let check: SQL = """
-            SELECT token, (SELECT token FROM \(sql: name) WHERE resource = \(Self.purgedKey)) AS purged
+            SELECT token, (SELECT token FROM \(sql: name) WHERE resource = \(FencingToken.purgeFloorKey)) AS purged
             \(sql: stored) \(sql: dialect.forShare)
             """
         return dialect.locksRows ? [queue, raise, check] : [raise, check]
@@ -94,9 +94,6 @@ public struct FencedTokenTable: Hashable, Sendable {
 
     // MARK: Purging
 
-    /// The key of the row that stores the purge floor; no valid resource has this key.
-    private static let purgedKey = "\u{1F}purged"
-
     /// Deletes all tokens up to `token`, except those that a running write has locked.
     ///
     /// `token` is stored as the purge floor, which replaces the deleted tokens in later checks.
@@ -105,14 +102,14 @@ public struct FencedTokenTable: Hashable, Sendable {
     func purge(upTo token: FencingToken, in transaction: any SQLTransaction) throws(StorageError) -> Int {
         try transaction.run(
             """
-            INSERT INTO \(sql: name) AS kept (resource, token) VALUES (\(Self.purgedKey), \(token))
+            INSERT INTO \(sql: name) AS kept (resource, token) VALUES (\(FencingToken.purgeFloorKey), \(token))
             ON CONFLICT (resource) DO UPDATE SET token = excluded.token WHERE kept.token <= excluded.token
             """
         )
         return try transaction.run(
             """
             DELETE FROM \(sql: name) WHERE resource IN (
-                SELECT resource FROM \(sql: name) WHERE token <= \(token) AND resource <> \(Self.purgedKey)
+                SELECT resource FROM \(sql: name) WHERE token <= \(token) AND resource <> \(FencingToken.purgeFloorKey)
                 \(sql: transaction.dialect.forUpdateSkippingLocked)
             )
             """

@@ -168,12 +168,7 @@ extension SQLDatabase {
     /// - Throws: ``StorageError``, with `invalidArgument` for a shorter age.
     @discardableResult
     public func purgeTokens(olderThan age: Duration) async throws -> Int {
-        guard age >= .seconds(15 * 86_400) else {
-            throw StorageError(
-                .invalidArgument,
-                "tokens of the last 15 days may be in use and cannot be purged"
-            )
-        }
+        try FencingToken.requirePurgeable(age: age)
         let table = tokenTable
         return try await write { transaction in
             let oldest = try transaction.clockMilliseconds() - age.milliseconds

@@ -61,6 +61,14 @@ extension SQLDatabase {
         try await state(of: schema).version != nil
     }
 
+    /// Whether the default token table exists and has a row.
+    package func hasTokens() async throws -> Bool {
+        try await read {
+            try SchemaCatalog($0, schema: nil).hasTable("fencing_tokens")
+                && $0.row("SELECT 1 FROM fencing_tokens LIMIT 1") != nil
+        }
+    }
+
     package func state(of schema: Schema) async throws -> SchemaState {
         try await read { try SchemaCatalog($0, schema: nil).state(of: schema) }
     }

@@ -130,6 +130,13 @@ public final class RedisSagaBarrier: Sendable {
         }
     }
 
+    /// Returns the shards whose coordinators have called this participant.
+    package func shards() async throws -> [String] {
+        try await SagaError.translating {
+            try await server.run("return redis.call('HKEYS', KEYS[1])", keys: [barrierKeys[0]], [], isRead: true).texts
+        }
+    }
+
     /// Wraps a user's script in the Lua equivalent of the checks in ``BarrierState``.
     ///
     /// The user's script comes first, so that errors report its own line numbers.

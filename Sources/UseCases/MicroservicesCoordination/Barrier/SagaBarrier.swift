@@ -182,6 +182,13 @@ public struct SagaBarrier: Sendable {
 }
 
 extension SagaBarrier {
+    /// Returns the shards whose coordinators have called this participant.
+    package func shards() async throws -> [String] {
+        try await database.readSagas {
+            try $0.rows("SELECT shard FROM saga_barrier_shards").map { try $0.get("shard") }
+        }
+    }
+
     package static let schema = Schema(
         "saga_barrier",
         BarrierRow.migrations + [.primaryKey("refuse_before_ms", of: "saga_barrier_epoch")],

@@ -7,7 +7,7 @@ import Redlock
 /// The storage for sessions, shared by all servers of a service.
 ///
 /// Use it also to list and end sessions. Services that share a store accept each other's cookies, so give each its own.
-/// Empty a restored store before use, because old data can undo a sign-out.
+/// Run `redlock store after-restore` on a restored store before use, because old data can undo a sign-out.
 public struct SessionStore: Sendable {
     package static let schema = Schema("session", SQLSessionStorage.migrations)
 
@@ -17,6 +17,26 @@ public struct SessionStore: Sendable {
     /// Returns whether a server holds any session, without writing to it.
     package static func exists(in server: RedisDataServer) async throws -> Bool {
         try await !server.keys(matching: RedisSessionStorage.sessionKeyPrefix + "*", limit: 1).isEmpty
+    }
+
+    /// Deletes all sessions of a store, and returns their number.
+    package static func deleteAll(in connection: StoreConnection) async throws -> Int {
+        switch connection {
+        case .sql(let database):
+            return try await inBatches { limit in
+                try await database.write {
+                    try $0.run("DELETE FROM sessions WHERE digest IN (SELECT digest FROM sessions LIMIT \(limit))")
+                }
+            }
+        case .redis(let server, _):
+            let keys: [String] = Array(try await server.keys(matching: RedisSessionStorage.sessionKeyPrefix + "*"))
+            // The documented user of the store may expire keys, but not delete them.
+            let script: String = "for _, key in ipairs(KEYS) do redis.call('PEXPIRE', key, 0) end"
+            for start in stride(from: 0, to: keys.count, by: 500) {
+                _ = try await server.run(script, keys: Array(keys[start...].prefix(500)), [])
+            }
+            return keys.count
+        }
     }
 
     private let storage: any SessionStorage

@@ -91,7 +91,7 @@ extension TaskRecord {
         by timetable: Timetable
     ) {
         guard let progress = former.progress else { return }
-        // What a line with the same times has handled is no miss, unless this may be the job of one that had stopped.
+        // What a line with the same times has handled is no miss, unless this may be the job of a stopped line.
         if keepsSchedule, let cursor = former.sameSchedule?.cursor {
             supersede(through: min(cursor, former.firstRetirement ?? cursor), by: timetable)
         }

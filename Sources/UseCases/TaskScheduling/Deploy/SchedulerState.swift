@@ -20,6 +20,8 @@ package struct SchedulerState: Hashable, Sendable, Codable {
     var firstOffers: [String: [String: FirstOffer]] = [:]
     /// The worker that starts the lines of each crontab, by ``TaskRecord/homeKey``.
     var homes: [String: String]?
+    /// The time since which no worker has had a task that is defined in code, by task ID.
+    var unofferedSince: [String: UnixTime]?
     /// The pause of the whole scheduler, which every task copies.
     var pause: TaskRecord.Pause?
     /// The incidents about files, hosts and the ledger.

@@ -31,7 +31,8 @@ extension ScheduleLedger {
 
     /// Deletes history older than the given age, and unpaused tasks that were retired before then.
     ///
-    /// Nothing runs again as a result. Workers purge automatically; see ``SchedulerConfiguration/accountLife``.
+    /// A task that is defined in code is retired once purges have found no worker with it for that long. Nothing runs
+    /// again as a result. Workers purge automatically; see ``SchedulerConfiguration/accountLife``.
     ///
     /// - Returns: The number of history entries deleted.
     /// - Throws: `StorageError`, with `invalidArgument` unless the age is positive.
@@ -43,6 +44,7 @@ extension ScheduleLedger {
         for id in (Array(tasks.records.keys) + tasks.problems.keys).sorted() {
             count += try await storage.purge(TaskKey(scheduler: scheduler, task: id), endedBefore: tasks.now - age)
         }
+        try await retireUnofferedTasks(among: tasks, of: scheduler, after: max(age, LedgerWorkers.heartbeatRetention))
         // A crontab line that is still being rolled out needs the tasks that were retired since its first offer.
         let offers: [UnixTime] = tasks.state.firstOffers.values.flatMap { $0.values.map(\.time) }
         let limit: UnixTime = offers.reduce(tasks.now - max(age, LedgerWorkers.heartbeatRetention), min)
@@ -54,6 +56,41 @@ extension ScheduleLedger {
             deployment.deletions = Set(deployment.records.filter { $1.isPurgeable(before: limit) }.keys)
         }
         return count
+    }
+
+    /// Notes which tasks of code no worker has, and retires those that have been without one for the given time.
+    private func retireUnofferedTasks(among tasks: LedgerTasks, of scheduler: String, after age: Duration) async throws
+    {
+        let offers: [Offer] = try await storage.workers(of: scheduler, within: LedgerWorkers.heartbeatRetention)
+            .reports.compactMap(\.offer)
+        // Without workers, nothing tells which tasks the code has.
+        guard !offers.isEmpty else { return }
+        let since: [String: UnixTime] = tasks.records.reduce(into: [:]) { since, entry in
+            let record: TaskRecord = entry.value
+            guard record.source == nil, !record.isRetired, !offers.contains(where: { $0.tasks[record.name] != nil })
+            else { return }
+            since[entry.key] = tasks.state.unofferedSince?[entry.key] ?? tasks.now
+        }
+        let expired: Set<String> = Set(since.filter { tasks.now - $0.value >= age }.keys)
+        guard !expired.isEmpty || since != tasks.state.unofferedSince ?? [:] else { return }
+        try await storage.decide(in: scheduler, about: expired) { [timetables] deployment in
+            guard deployment.state.version == tasks.state.version else { return }
+            let remaining: [String: UnixTime] = since.filter { !expired.contains($0.key) }
+            deployment.state.unofferedSince = remaining.isEmpty ? nil : remaining
+            if !expired.isEmpty { deployment.state.version += 1 }
+            for (id, var record) in deployment.records {
+                // A run that is still open has had no worker to end it for just as long.
+                for run in record.open where run.state == .running { record.end(run, as: .lost, at: deployment.now) }
+                record.retire(
+                    in: deployment.state.version,
+                    removal: record.cursor.time,
+                    at: deployment.now,
+                    by: try? timetables.timetable(of: id, record)
+                )
+                deployment.records[id] = record
+            }
+            deployment.completeUpdates(of: Array(expired), by: timetables)
+        }
     }
 
     func clearHistory(of task: TaskKey) async throws {

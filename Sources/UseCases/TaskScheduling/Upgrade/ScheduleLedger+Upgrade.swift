@@ -11,10 +11,19 @@ private protocol UpgradableLedger {
 }
 
 extension ScheduleLedger {
+    /// Returns the schedulers that have records in an earlier format, without converting any.
+    package func outdatedSchedulers() async throws -> [String] {
+        var names: [String] = []
+        for name in try await schedulers() where try await !storage.tasks(of: name, .all).outdatedRecords.isEmpty {
+            names.append(name)
+        }
+        return names
+    }
+
     /// Converts all records of a scheduler in one transaction.
     ///
     /// - Throws: `StorageError` with `unreachable` while a worker that uses an earlier format is alive.
-    func upgrade(_ scheduler: String) async throws {
+    package func upgrade(_ scheduler: String) async throws {
         let tasks: LedgerTasks = try await storage.tasks(of: scheduler, .all)
         let workers: [WorkerHeartbeat] = try await storage.workers(
             of: scheduler,

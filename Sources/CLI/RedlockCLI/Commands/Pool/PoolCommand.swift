@@ -42,8 +42,8 @@ struct PoolDefineCommand: ParsableCommand {
         commandName: "define",
         abstract: "Set the units of the pool from a file.",
         discussion: """
-            Creates the tables if needed. Units that are missing from the file are removed; if one is in use, \
-            nothing changes and the exit code is 1.
+            Creates the tables if needed. Units that are missing from the file are removed, on a terminal after a \
+            confirmation; if one is in use, nothing changes and the exit code is 1.
 
             The file has a line for each kind, followed by its units:
               [imx8] isolation rack=a
@@ -67,6 +67,9 @@ struct PoolDefineCommand: ParsableCommand {
 
     @OptionGroup var common: PoolCommandOptions
 
+    @Flag(name: .long, help: "Do not ask before removing units.")
+    var yes: Bool = false
+
     @Argument(help: ArgumentHelp("The file; - for standard input.", valueName: "file"), completion: .file())
     var file: String
 
@@ -75,6 +78,7 @@ struct PoolDefineCommand: ParsableCommand {
         // A file without units is almost always truncated.
         guard !units.isEmpty else { throw UsageError("\(file) defines no unit: the pool is unchanged") }
         try common.run(isNew: true) { pool in
+            if !yes, Confirmation.isPossible { try await Self.confirmRemovals(by: units, from: pool) }
             let change = try await pool.withPool { try await $0.define(units) }
             let parts = [("added", change.added), ("changed", change.changed), ("removed", change.removed)]
             let texts = parts.filter { !$0.1.isEmpty }.map { "\($0.0) \($0.1.joined(separator: ", "))" }
@@ -83,6 +87,23 @@ struct PoolDefineCommand: ParsableCommand {
                 ["added": change.added, "changed": change.changed, "removed": change.removed]
             )
         }
+    }
+
+    private static func confirmRemovals(by units: [UnitDefinition], from pool: OpenPool) async throws {
+        let kept: Set<String> = Set(units.map(\.name))
+        let removed: [String] = try await pool.withPool { try await $0.units() }.map(\.definition.name).filter {
+            !kept.contains($0)
+        }
+        let list: String =
+            removed.prefix(10).joined(separator: ", ") + (removed.count > 10 ? " and \(removed.count - 10) more" : "")
+        guard removed.isEmpty || Confirmation.isGiven(for: "Remove \(list) from the pool \(pool.name)?") else {
+            throw CommandFailure(
+                exitCode: ExitStatus.conflict,
+                code: "notConfirmed",
+                "the pool is unchanged: not confirmed"
+            )
+        }
+        try Task.checkCancellation()
     }
 
     private static func contents(of file: String) throws -> String {

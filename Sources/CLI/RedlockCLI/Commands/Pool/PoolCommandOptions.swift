@@ -15,7 +15,7 @@ struct PoolOptions: ParsableArguments {
         help: ArgumentHelp(
             "The database that all users of the pool share: postgresql://…, or sqlite:PATH on one machine.",
             discussion: """
-                Default: REDLOCK_POOL_STORE, then "pool-store" in the configuration file. Put a URL with a password there, and \
+                Default: REDLOCK_POOL_STORE, then "pool-store" in the configuration file, then REDLOCK_STORE. Put a URL with a password there, and \
                 not on the command line.
                 """,
             valueName: "url"
@@ -108,7 +108,7 @@ struct OpenPool: Sendable {
         isNew: Bool = false,
         retryingFor timeout: Duration = .zero
     ) async throws {
-        let url = try StoreURL(required: settings.values.poolStore, of: .pools)
+        let url = try StoreURL(required: settings.values.store(of: .pools), of: .pools)
         var retry: Retry = Retry(.system, for: timeout)
         pool = try await url.open(
             isNew: isNew,

@@ -12,7 +12,7 @@ struct SagaCommandOptions: ParsableArguments {
         help: ArgumentHelp(
             "The saga log: postgresql://… or sqlite:PATH.",
             discussion:
-                "Default: REDLOCK_SAGAS, then \"sagas\" in the configuration file. Put a URL with a password there.",
+                "Default: REDLOCK_SAGAS, then \"sagas\" in the configuration file, then REDLOCK_STORE. Put a URL with a password there.",
             valueName: "url"
         )
     )
@@ -36,7 +36,7 @@ struct SagaCommandOptions: ParsableArguments {
     }
 
     private static func openLog(_ settings: Settings) async throws -> SagaLog {
-        let url = try StoreURL(required: settings.values.sagas, of: .sagas)
+        let url = try StoreURL(required: settings.values.store(of: .sagas), of: .sagas)
         return try await url.open(
             isNew: false,
             sql: { try await SagaLog($0) }

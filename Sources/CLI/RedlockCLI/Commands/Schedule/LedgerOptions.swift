@@ -10,12 +10,12 @@ import TaskScheduling
 /// The options that select a ledger and a scheduler in it.
 struct LedgerOptions: ParsableArguments {
     @Option(
-        name: .long,
+        name: [.customLong("store"), .long],
         parsing: .unconditional,
         help: ArgumentHelp(
             "The ledger: sqlite:PATH for one machine, postgresql://… or redis://… for several.",
             discussion: """
-                Default: REDLOCK_LEDGER, then "ledger" in the configuration file. Put a URL with a password there. \
+                Default: REDLOCK_LEDGER, then "ledger" in the configuration file, then REDLOCK_STORE. Put a URL with a password there. \
                 Redis must be persistent, and not a lock node.
                 """,
             valueName: "url"
@@ -43,6 +43,6 @@ struct LedgerOptions: ParsableArguments {
 
 extension OpenLedger {
     init(_ settings: Settings) async throws {
-        try await self.init(url: settings.values.ledger, scheduler: settings.values.scheduler)
+        try await self.init(url: settings.values.store(of: .ledger), scheduler: settings.values.scheduler)
     }
 }

@@ -11,7 +11,7 @@ extension OpenLedger {
     func confirmedName(of text: String) async throws -> String {
         if let task = try await status(of: text) { return task.name }
         let name: String = try await completion(of: text)
-        guard name != text, isatty(STDIN_FILENO) != 1 || !Confirmation.isGiven(for: "Do you mean \"\(name)\"?") else {
+        guard name != text, !Confirmation.isPossible || !Confirmation.isGiven(for: "Do you mean \"\(name)\"?") else {
             return name
         }
         throw CommandFailure(

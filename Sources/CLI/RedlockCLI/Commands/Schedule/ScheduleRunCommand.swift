@@ -217,7 +217,7 @@ struct ScheduleRunCommand: ParsableCommand {
             + crontabs.rejected.compactMap(\.message).map({ "\($0); none of its tasks runs" })
         { reporter.report(.warning(warning)) }
         let options: WorkerOptions = WorkerOptions(
-            ledger: settings.values.ledger,
+            ledger: settings.values.store(of: .ledger),
             scheduler: settings.values.scheduler,
             lockTTL: settings.values.ttl(usually: RunTiming.defaultTTL),
             signal: settings.values.signal ?? SignalName(number: SIGTERM),

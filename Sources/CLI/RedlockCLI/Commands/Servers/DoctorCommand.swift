@@ -21,8 +21,8 @@ struct DoctorCommand: ParsableCommand {
             "availability"}]}], "client": \
             [assumptions]}, with null for unknown values; a node that cannot be reached has no assumptions.
 
-            --store and --stores check the stores instead: reachability, durability, eviction, replication, schema \
-            version and clock skew. With --json prints {"stores": [{"store", "server", "contents", "checks": \
+            --store and --stores check the stores instead: reachability, durability, eviction, replication, pending \
+            migrations, clock skew and size. With --json prints {"stores": [{"store", "server", "contents", "checks": \
             [{"check", "verdict", "reason", "remedy"}]}]}.
 
             EXIT CODES
@@ -79,12 +79,10 @@ struct DoctorCommand: ParsableCommand {
     }
 
     private static func check(_ stores: [StoreURL], beside settings: Settings, printsJSON: Bool) async throws -> Int32 {
-        guard !stores.isEmpty else {
-            throw UsageError("no store is configured in the environment or the configuration file: pass --store")
-        }
+        guard !stores.isEmpty else { throw UsageError.noStore }
         var diagnoses: [StoreDiagnosis] = []
         for url in stores {
-            diagnoses.append(await StoreDiagnosis(of: url, beside: settings.lockNodes) { try await url.connect() })
+            diagnoses.append(await .thorough(of: url, beside: settings.lockNodes))
         }
         let texts = diagnoses.map(StoreDiagnosisText.init)
         try StandardOutput.writeResult(

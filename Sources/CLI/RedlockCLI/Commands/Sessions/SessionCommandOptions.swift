@@ -13,7 +13,7 @@ struct SessionCommandOptions: ParsableArguments {
         help: ArgumentHelp(
             "The session store: redis://…, postgresql://… or sqlite:PATH.",
             discussion: """
-                Default: REDLOCK_SESSIONS, then "sessions" in the configuration file. Put a URL with a password there.
+                Default: REDLOCK_SESSIONS, then "sessions" in the configuration file, then REDLOCK_STORE. Put a URL with a password there.
                 """,
             valueName: "url"
         )
@@ -45,7 +45,7 @@ struct OpenSessionStore: Sendable {
 
     /// - Throws: `UsageError` if no store is configured; `CommandFailure` if it cannot be opened.
     init(_ settings: Settings) async throws {
-        url = try StoreURL(required: settings.values.sessions, of: .sessions)
+        url = try StoreURL(required: settings.values.store(of: .sessions), of: .sessions)
         store = try await url.open(
             isNew: false,
             sql: { try await SessionStore.sql($0) },

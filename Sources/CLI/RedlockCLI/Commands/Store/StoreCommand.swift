@@ -7,8 +7,8 @@ import Redlock
 struct StoreCommand: ParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "store",
-        abstract: "Create and upgrade the SQL tables.",
-        subcommands: [Migrate.self]
+        abstract: "Migrate, purge and recover stores.",
+        subcommands: [Migrate.self, StorePurgeCommand.self, StoreAfterRestoreCommand.self]
     )
 
     struct Migrate: ParsableCommand {
@@ -25,7 +25,7 @@ struct StoreCommand: ParsableCommand {
                   0   the tables are current, or the SQL was printed
                   1   --check found pending migrations
                   64  usage error
-                  69  the store is unavailable, or rejected a statement
+                  69  the store is unavailable, or a live client is in the way
 
                 EXAMPLES
                   redlock store migrate stock sagas --store postgresql://dba@db/shop
@@ -93,15 +93,13 @@ struct StoreCommand: ParsableCommand {
 extension Settings {
     /// Returns the configured stores of the given modules, or of all modules if the list is empty.
     fileprivate func stores(of modules: [StoreContents]) throws -> [(String, [StoreContents])] {
-        let urls: [StoreContents: String] = [
-            .ledger: values.ledger, .pools: values.poolStore, .sagas: values.sagas, .barrier: values.sagas,
-            .stock: values.stock, .sessions: values.sessions,
-        ].compactMapValues(\.self)
-        for module in modules { _ = try StoreURL(required: urls[module], of: module) }
-        guard !urls.isEmpty else {
-            throw UsageError("no store is configured in the environment or the configuration file: pass --store")
-        }
+        for module in modules { _ = try StoreURL(required: values.store(of: module), of: module) }
         let chosen: [StoreContents] = modules.isEmpty ? StoreContents.allCases : modules
-        return Set(chosen.compactMap { urls[$0] }).sorted().map { url in (url, chosen.filter { urls[$0] == url }) }
+        let urls: Set<String> = Set(chosen.compactMap(values.store(of:)))
+        guard !urls.isEmpty else { throw UsageError.noStore }
+        return urls.sorted().map { url in
+            // As with --store, a store for all modules gets no tables that it does not use.
+            (url, modules.isEmpty && url == values.store ? [] : chosen.filter { values.store(of: $0) == url })
+        }
     }
 }
