@@ -49,6 +49,20 @@
         }
 
         @Test
+        func anExportDoesNotBringBackTheUnitsOfARemovedLevel() async throws {
+            let backup = try await export()
+            for _ in 0..<5 { try await sell("mug") }
+            try await stock.remove("mug")
+            let error = await #expect(throws: StockError.self) {
+                try await stock.importQuantities(backup, allowsNewSKUs: true)
+            }
+            #expect(error?.message.contains("mug at berlin was removed") == true)
+            #expect(try await Inventory(SQLiteDatabase.inMemory()).importQuantities(backup).createdCount == 3)
+            try await stock.importQuantities(backup, allowsNewSKUs: true, restoresQuantities: true)
+            #expect(try await onHand("mug") == 5)
+        }
+
+        @Test
         func anExportThatUndoesAMistakeNeedsARestore() async throws {
             let backup = try await export()
             try await stock.importQuantities([StockQuantity("mug", at: "berlin", 500)])

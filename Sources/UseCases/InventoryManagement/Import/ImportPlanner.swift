@@ -24,6 +24,7 @@ struct ImportPlanner {
     private var nextRow: Int = 0
     private var conflicts: [String] = []
     private var shortfalls: [Shortfall] = []
+    private var hasLevels: Bool = false
 
     init(_ entries: [StockQuantity], after earlier: ImportProgress) throws(StockError) {
         self.earlier = earlier
@@ -48,6 +49,7 @@ struct ImportPlanner {
     /// Takes the next level of the store, in the order of their SKUs and locations.
     mutating func compare(with level: StockLevel) {
         names.remove(namesOf: level)
+        hasLevels = true
         while nextRow < plan.rows.count, plan.rows[nextRow].entry.place < level.place { nextRow += 1 }
         guard nextRow < plan.rows.count, plan.rows[nextRow].entry.place == level.place else { return }
         let outcome: StockImport.Outcome = outcome(of: plan.rows[nextRow].entry, at: level)
@@ -96,15 +98,25 @@ struct ImportPlanner {
         return .notApplied
     }
 
+    /// The conflicts of exported rows whose level is gone; only an empty store takes the rows of another store.
+    private var removals: [String] {
+        guard hasLevels, earlier.applied.isEmpty else { return [] }
+        return plan.rows.filter { $0.outcome == .created && ($0.entry.exportedVersion ?? .absent) != .absent }.map {
+            "\($0.entry.sku) at \($0.entry.location) was removed since the export, or is from another store"
+        }
+    }
+
     /// Returns the plan, or throws an error that lists everything that the caller must declare or correct.
     ///
     /// - Parameter unexplained: The drifts that sales and deliveries do not account for.
     func result(unexplained: [Drift], newLocations: [String], allowsNewSKUs: Bool) throws(StockError) -> StockImport {
         let undeclared: [String] = names.problems(newLocations: newLocations, allowsNewSKUs: allowsNewSKUs)
-        let corrections: [String] = unexplained.map {
-            "\($0.level.sku) at \($0.level.location) has \($0.level.onHand), not \($0.exported.onHand), and sales and deliveries "
-                + "since the export do not explain that"
-        }
+        let corrections: [String] =
+            removals
+            + unexplained.map {
+                "\($0.level.sku) at \($0.level.location) has \($0.level.onHand), not \($0.exported.onHand), and sales and deliveries "
+                    + "since the export do not explain that"
+            }
         var reasons: [String] = (conflicts + corrections).truncatedForDisplay
         if conflicts.count + corrections.count > shortfalls.count {
             reasons.append(
