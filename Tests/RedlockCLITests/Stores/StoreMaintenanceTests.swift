@@ -160,19 +160,22 @@
             }
         }
 
-        @Test
-        func aJobWithoutItsModulesPasswordUsesNoOtherStore() async throws {
+        @Test(arguments: [
+            ("REDLOCK_STOCK", "stock levels"), ("REDLOCK_STORE", "stock levels"),
+            ("REDLOCK_STOCK", "store purge --older-than 90d"), ("REDLOCK_STOCK", "store migrate --check"),
+        ])
+        func aJobWithoutAStoresPasswordUsesNoOtherStore(variable: String, command: String) async throws {
             try await withEnrolledRedis(nodes: 1) { redis in
-                try await StockCommandTests.Kind.sqlite.withShop { (shop) async throws in
-                    try await run("stock init", shop.url)
+                try await withFolder { (folder) async throws in
+                    let (other, file) = ("sqlite:\(folder.path)/other.db", folder.path + "/settings.json")
+                    try await run("stock init", other)
+                    try #"{"store": "\#(other)"}"#.write(toFile: file, atomically: false, encoding: .utf8)
                     let result = try await Executable.run(
-                        ["run", "job", "--", Executable.path, "stock", "levels"],
+                        ["run", "job", "--", Executable.path] + command.split(separator: " ").map(String.init),
                         redis: redis.urls,
-                        environment: [
-                            "REDLOCK_STORE": shop.url, "REDLOCK_STOCK": "postgresql://app:secret@127.0.0.1:1/shop",
-                        ]
+                        environment: ["REDLOCK_CONFIG": file, variable: "postgresql://app:secret@127.0.0.1:1/shop"]
                     )
-                    #expect(result.exitCode == 64 && result.errors.contains("no store is configured"), "\(result)")
+                    #expect(result.exitCode == 64 && result.errors.contains("inherit \(variable)"), "\(result)")
                 }
             }
         }

@@ -8,6 +8,8 @@ import Redlock
 ///
 /// The password never appears in user-visible text.
 package struct StoreURL: Sendable, CustomStringConvertible {
+    /// The start of the placeholder for a URL that a job has not inherited; the name of its variable follows.
+    package static let withheldPrefix: String = "withheld:"
 
     private let address: StoreAddress
     /// The kind of data that the store should contain, or nil for any kind.
@@ -21,6 +23,11 @@ package struct StoreURL: Sendable, CustomStringConvertible {
 
     /// - Throws: `UsageError` if the text is not a store URL.
     package init(_ text: String, of contents: StoreContents? = nil) throws(UsageError) {
+        if text.hasPrefix(Self.withheldPrefix) {
+            throw UsageError(
+                "a job does not inherit \(text.dropFirst(Self.withheldPrefix.count)), because its URL has a password: set it in the job, pass --config, or move the password to PGPASSFILE"
+            )
+        }
         guard let address = StoreAddress(text) else {
             let problem: String =
                 StoreAddress.path(text) == nil

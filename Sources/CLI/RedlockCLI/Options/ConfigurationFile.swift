@@ -72,7 +72,7 @@ struct ConfigurationFile: Sendable {
         let holdsSecret =
             settings.password != nil || settings.keyPassphrase != nil
             || (settings.redis ?? []).contains { RedisURLText($0).hasPassword }
-            || [settings.ledger, settings.sessions, settings.stock, settings.poolStore, settings.sagas]
+            || [settings.store, settings.ledger, settings.sessions, settings.stock, settings.poolStore, settings.sagas]
                 .contains { $0.map(StoreAddress.hasPassword) == true }
         var information = stat()
         guard holdsSecret, stat(path, &information) == 0, information.st_mode & 0o044 != 0 else { return [] }

@@ -47,15 +47,12 @@ struct PartialSettings: Equatable, Sendable {
     var poolStore: String?
     var pool: String?
     var sagas: String?
-    /// The modules whose own store an enclosing job has not inherited, because its URL has a password.
-    var withheldStores: Set<StoreContents> = []
 
     /// Returns these settings, with unset values taken from a source of lower precedence.
     func or(_ weaker: PartialSettings) -> PartialSettings {
         var merged: PartialSettings = self
         for setting in Setting.all { setting.inherit(weaker, &merged) }
         if password != nil { merged.passwordFile = passwordFile }
-        merged.withheldStores.formUnion(weaker.withheldStores)
         return merged
     }
 }
@@ -67,16 +64,15 @@ extension PartialSettings {
     init(environment: [String: String]) {
         self.init()
         for setting in Setting.all {
-            guard let text = setting.variable.flatMap({ environment[$0] }), !text.isEmpty || setting.key == "redis"
+            guard let variable = setting.variable else { continue }
+            // A withheld variable keeps its precedence, so that no other source selects another store.
+            let isWithheld: Bool = environment[ChildEnvironment.marker(forWithheld: variable)] != nil
+            let placeholder: String? = isWithheld ? StoreURL.withheldPrefix + variable : nil
+            guard let text = environment[variable] ?? placeholder, !text.isEmpty || setting.key == "redis"
             else { continue }
             // Every setting with a variable accepts any string.
             try? setting.assign(.string(text), &self)
         }
-        withheldStores = Set(
-            StoreContents.allCases.filter {
-                environment[ChildEnvironment.marker(forWithheld: $0.settingNames.variable)] != nil
-            }
-        )
     }
 
     /// Returns the URL of a module's store.
@@ -89,7 +85,7 @@ extension PartialSettings {
             case .stock: stock
             case .sessions: sessions
             }
-        return own ?? (withheldStores.contains(module) ? nil : store)
+        return own ?? store
     }
 
     /// Returns the quorum: a majority of the nodes, unless another size is configured.
