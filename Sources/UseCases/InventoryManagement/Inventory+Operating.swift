@@ -18,7 +18,8 @@ extension Inventory {
         privileges: [
             "stock_levels": ["INSERT", "UPDATE"], "stock_requests": ["INSERT", "DELETE"], "stock_movements": ["INSERT"],
             "stock_memory": ["UPDATE"], "stock_rooms": ["INSERT", "UPDATE"],
-        ]
+        ],
+        optionalTables: ["stock_imports"]
     )
 
     /// Returns the occupied waiting rooms, sorted by name, or `nil` if the database user may not read them.

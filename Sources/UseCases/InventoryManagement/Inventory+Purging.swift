@@ -26,7 +26,6 @@ extension Inventory {
                     "stock_holds", "ended_ms < \(oldest) AND key_ms < \(oldest) AND backordered = 0",
                     database.dialect.forUpdateSkippingLocked
                 ),
-                ("stock_imports", "key_ms < \(oldest)", ""),
             ]
             for (table, condition, locking) in tables {
                 var remaining: Int = maximumCount

@@ -46,6 +46,26 @@
             }
         }
 
+        @Test func aUserThatCouldImportStillCanAfterTheMigration() async throws {
+            try await withPostgreSQL { (server) async throws in
+                try server.run(
+                    file: URL(filePath: #filePath).deletingLastPathComponent().path
+                        + "/../../Support/Fixtures/0.2.0/stock.postgresql.sql"
+                )
+                let admin = try await PostgreSQLDatabase(server.url)
+                try await admin.run(#"CREATE ROLE "Shop Clerk" LOGIN"#)
+                try await admin.run(
+                    #"GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO "Shop Clerk""#
+                )
+                #expect(try await migrate(server.url).exitCode == 0)
+                let result = try await Executable.shell(
+                    "printf 'sku,quantity\\nnew,1\\n' | $REDLOCK stock import - --new-skus --at berlin --new-location berlin"
+                        + #" --store "\#(server.url) user='Shop Clerk'""#
+                )
+                #expect(result.output.hasPrefix("1 created"), "\(result)")
+            }
+        }
+
         @Test(arguments: ["stock", "sagas"]) func releasedTablesGetPrimaryKeys(_ fixture: String)
             async throws
         {

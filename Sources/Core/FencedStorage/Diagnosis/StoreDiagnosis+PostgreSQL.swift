@@ -171,7 +171,7 @@ extension StoreDiagnosis {
             let (canWrite, missing): (Bool, [String]) = try await database.read { transaction in
                 var canWrite: Bool = false
                 var missing: [String] = []
-                for table in schema.tables {
+                for table in schema.tables where !schema.optionalTables.contains(table.name) {
                     for privilege in ["SELECT"] + table.privileges {
                         // The result is NULL for a table that a pending migration has yet to create.
                         let granted: SQLValue? = try transaction.row(

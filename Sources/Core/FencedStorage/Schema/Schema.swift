@@ -7,14 +7,22 @@ package struct Schema: Sendable {
     private let migrations: [Migration]
     /// The module's tables, each with the privileges that a service needs in addition to SELECT.
     package private(set) var tables: [(name: String, privileges: [String])] = []
+    /// The tables that only an occasional task uses, so that a service works without privileges on them.
+    private(set) var optionalTables: Set<String> = []
 
     package var version: Int { migrations.count }
     /// The name of the separate row in which releases up to 0.4.0 recorded the second migration.
     var legacyAdditionsComponent: String { component + "+additions" }
 
     /// - Parameter privileges: The write privileges of those tables that do not need all of INSERT, UPDATE and DELETE.
-    package init(_ component: String, _ migrations: [Migration], privileges: [String: [String]] = [:]) {
+    package init(
+        _ component: String,
+        _ migrations: [Migration],
+        privileges: [String: [String]] = [:],
+        optionalTables: Set<String> = []
+    ) {
         self.init(component, applicationMigrations: migrations)
+        self.optionalTables = optionalTables
         let script: SQLScript = SQLScript(.postgreSQL)
         // Errors can be ignored, because recording a module's migration cannot fail.
         for migration in migrations { try? migration.body(script) }

@@ -52,6 +52,10 @@ extension Inventory {
             allowsNewSKUs: allowsNewSKUs
         )
         guard !isDryRun else { return plan }
+        // Imports purge their own table, so that a user that only sells needs no privilege on it.
+        _ = try await StockError.translating {
+            try await database.run("DELETE FROM stock_imports WHERE \(sql: Self.isExpiredBatch)")
+        }
         try await apply(plan.rows, after: earlier, progress: progress)
         // Only keys remain of a finished import, so that the same file can be a later count.
         let cleanup: SQL = "DELETE FROM stock_imports WHERE \(sql: Self.isBatch(of: unkeyedName))"
@@ -59,11 +63,16 @@ extension Inventory {
         return plan
     }
 
+    private static let isExpiredBatch: SQL = "key_ms < (SELECT oldest_key_ms FROM stock_memory)"
+
     /// A condition that includes all batches of an import; it also matches those of a key such as `NAME/other`.
     private static func isBatch(of name: String) -> SQL { "name > \(name + "/") AND name < \(name + "0")" }
 
     private func earlierProgress(of count: Int, digest: String, key: IdempotencyKey) async throws -> ImportProgress {
-        let query: SQL = "SELECT * FROM stock_imports WHERE \(sql: Self.isBatch(of: key.name)) OR digest = \(digest)"
+        let query: SQL = """
+            SELECT * FROM stock_imports
+            WHERE (\(sql: Self.isBatch(of: key.name)) OR digest = \(digest)) AND NOT \(sql: Self.isExpiredBatch)
+            """
         let batches: [ImportBatch] = try await StockError.translating { [database] in
             try await database.read { try $0.rows(query).map(ImportBatch.init) }
         }.filter { $0.digest == digest || Name($0.importName) == Name(key.name) }

@@ -120,5 +120,16 @@ enum StockSchema {
             "UPDATE stock_memory SET key_life_ms = \(sql: transaction.dialect.clock) - oldest_key_ms WHERE oldest_key_ms > 0",
         ]
         for statement in statements { try transaction.run(statement) }
+        if transaction.dialect == .postgreSQL { try transaction.run(grantsForImports) }
     }
+
+    /// Gives the users that could import before the migration their privileges on the new table.
+    private static let grantsForImports: SQL = """
+        DO $$ DECLARE granted record; BEGIN
+            FOR granted IN SELECT grantee, privilege_type FROM pg_class, aclexplode(relacl) WHERE oid = 'stock_holds'::regclass LOOP
+                EXECUTE format('GRANT %s ON stock_imports TO %s', granted.privilege_type,
+                    CASE granted.grantee WHEN 0 THEN 'PUBLIC' ELSE granted.grantee::regrole::text END);
+            END LOOP;
+        END $$
+        """
 }
