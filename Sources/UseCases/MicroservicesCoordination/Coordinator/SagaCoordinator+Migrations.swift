@@ -11,9 +11,12 @@ extension SagaCoordinator {
         // This counts the consecutive polls in which a version had no coordinator. One poll is not enough: after an
         // outage of the log, or when all processes start together, a running coordinator may not have reported yet.
         var orphanedPollCounts: [SagaVersion: Int] = [:]
+        var openCount: Int = 0
         repeat {
             do {
-                for backlog in try await log.backlogs() {
+                let backlogs: [SagaLog.Backlog] = try await log.backlogs()
+                openCount = backlogs.reduce(0) { $0 + $1.openCount }
+                for backlog in backlogs {
                     SagaMetrics.recordBacklog(backlog)
                     let count = backlog.hasCoordinator ? 0 : orphanedPollCounts[backlog.version, default: 0] + 1
                     orphanedPollCounts[backlog.version] = count
@@ -27,8 +30,11 @@ extension SagaCoordinator {
                 orphanedPollCounts = [:]
                 logOutage.failed(error)
             }
-        } while await pause(for: configuration.lockTTL)
+        } while await pause(for: max(configuration.lockTTL, Self.pollIntervalPerSaga * openCount))
     }
+
+    /// A poll counts all open sagas, so its interval grows with their number, which keeps its share of time constant.
+    private static let pollIntervalPerSaga: Duration = .microseconds(200)
 
     /// Migrates the sagas of a version, and returns the number that were moved or became stuck because they cannot be.
     private func migrate(_ version: SagaVersion) async throws -> Int {

@@ -83,6 +83,13 @@ public struct SagaDefinition<Input: Codable & Equatable & Sendable>: SagaDefinin
         }
     }
 
+    func markedAsJob() -> SagaDefinition {
+        var definition: SagaDefinition = self
+        definition.erased.plan.isJob = true
+        definition.erased.planText = try? StoredJSON.text(of: definition.erased.plan)
+        return definition
+    }
+
     /// Returns a definition that takes over the open sagas of an older version.
     ///
     /// Sagas move irreversibly, once no coordinator has run that version for one lock TTL; a stuck saga moves when it

@@ -5,13 +5,17 @@ import Redlock
 
 /// A request to start a saga.
 struct SagaStart: Sendable {
-    private let id: SagaID
+    let id: SagaID
     private let key: String?
     private let plan: SagaPlan
     private let planText: String?
     private let input: String
     private let deadline: Duration
     private let trace: String?
+    /// The initial progress as JSON; nil to begin with the first stage.
+    var progress: String?
+    /// The time before which the saga needs no coordinator, and its deadline does not begin.
+    var wakeTime: UnixTime?
     /// Compares a stored input by value, because equal values, such as sets, can have different JSON.
     private let isSameInput: @Sendable (String) -> Bool
 
@@ -60,6 +64,7 @@ struct SagaStart: Sendable {
 
         var seen: Set<SagaID> = []
         let admitted = zip(starts, errors).filter { $1 == nil && seen.insert($0.id).inserted }.map(\.0)
+        try freeKeysOfCancelledJobs(for: admitted, transaction)
         var inserted = try insertRows(admitted, at: now, transaction)
         if !inserted.isEmpty { try transaction.announceChange(of: SagaLogSchema.workTopic) }
 
@@ -67,6 +72,17 @@ struct SagaStart: Sendable {
             if error == nil, inserted.remove(start.id) != nil { return .success(nil) }
             return try start.resultOfRepeat(transaction) ?? .failure(error ?? .tooOld(start.id))
         }
+    }
+
+    private static func freeKeysOfCancelledJobs(for starts: [SagaStart], _ transaction: any SQLTransaction) throws {
+        let keys: [String] = starts.filter { $0.plan.isJob == true }.compactMap(\.key)
+        guard !keys.isEmpty else { return }
+        try transaction.run(
+            """
+            UPDATE sagas SET business_key = NULL
+            WHERE \(sql: transaction.dialect.isOne("business_key", of: keys)) AND state IN ('compensating', 'compensated')
+            """
+        )
     }
 
     private func clockSkewError(at now: UnixTime) -> SagaError? {
@@ -145,21 +161,24 @@ struct SagaStart: Sendable {
         let given: JSONTable = dialect.inputTable(
             [
                 "id": "text", "version": "text", "shard": "text", "input": "text", "business_key": "text",
-                "trace": "text", "timeout": "bigint",
+                "trace": "text", "progress": "text", "timeout": "bigint", "wake": "bigint",
                 "created": "bigint", "plan": "text",
             ],
             // A fixed order prevents a deadlock between processes that insert the same IDs or keys.
             starts.sorted { ($0.key ?? "", $0.id) < ($1.key ?? "", $1.id) }.map { start in
                 [
                     start.id.sqlValue, .text(start.plan.version.description), .text(start.plan.shard(of: start.id)),
-                    .text(start.input), start.key.sqlValue, start.trace.sqlValue, .integer(start.deadline.milliseconds),
+                    .text(start.input), start.key.sqlValue, start.trace.sqlValue, start.progress.sqlValue,
+                    .integer(start.deadline.milliseconds), start.wakeTime.sqlValue,
                     start.id.time.sqlValue, start.planText.sqlValue,
                 ]
             }
         )
+        let due: SQL = "CASE WHEN \(sql: given["wake"]) > clock.now THEN \(sql: given["wake"]) ELSE clock.now END"
         return """
-            INSERT INTO sagas (id, version, shard, input, business_key, trace, deadline_ms, state, started_ms, due_ms)
-            SELECT \(sql: given.columns(through: "trace")), clock.now + \(sql: given["timeout"]), \(SagaState.running.rawValue), clock.now, clock.now
+            INSERT INTO sagas (id, version, shard, input, business_key, trace, progress, deadline_ms, state, started_ms, due_ms)
+            SELECT \(sql: given.columns(through: "progress")), \(sql: due) + \(sql: given["timeout"]), \(SagaState.running.rawValue),
+                clock.now, \(sql: due)
             FROM \(sql: given.source), (SELECT \(sql: now) AS now) AS clock WHERE \(sql: condition(given))
             ON CONFLICT DO NOTHING RETURNING id
             """

@@ -49,6 +49,8 @@ package struct SagaPlan: Hashable, Sendable, Codable {
     package let stages: [Stage]
     let shardCount: Int
     let compensationOrder: CompensationOrder
+    /// True for the plan of a ``DelayedJob``, and otherwise absent.
+    var isJob: Bool?
 
     package var version: SagaVersion { SagaVersion(name: name, number: number) }
 
@@ -65,7 +67,7 @@ package struct SagaPlan: Hashable, Sendable, Codable {
         stages.map { "\($0.steps.joined(separator: " + ")) (\($0.wait?.rawValue ?? $0.role.rawValue))" }.joined(
             separator: ", "
         )
-            + "; \(shardCount) shards; compensation order \(compensationOrder)"
+            + "; \(shardCount) shards; compensation order \(compensationOrder)" + (isJob == true ? "; a job" : "")
     }
 
     func validate() throws(SagaError) {
