@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Crypto
 import FoundationSubset
 
 /// The value of a session cookie: 192 random bits, encoded as 32 characters.
@@ -33,13 +32,13 @@ struct SessionSecret: Hashable, Sendable {
     }
 
     private init(hashOf text: String) {
-        self.text = Base64URL.text(of: Array(SHA256.hash(data: Data(text.utf8)).prefix(24)))
+        self.text = Base64URL.text(of: Array(SHA256.hash(text).prefix(24)))
     }
 
     /// The session's key in the store: the first half of the secret's SHA-256 hash.
     var digest: SessionDigest {
         let digits = Array("0123456789abcdef".utf8)
-        let bytes = Array(SHA256.hash(data: Data(text.utf8)).prefix(16))
+        let bytes = Array(SHA256.hash(text).prefix(16))
         return SessionDigest(
             text: String(decoding: bytes.flatMap { [digits[Int($0 >> 4)], digits[Int($0 & 15)]] }, as: UTF8.self)
         )
