@@ -37,9 +37,9 @@ FULL_BUILD = $(FULL) swift build $(FULL_FLAGS)
 
 # The benchmarks and the C program that they compare with, beside each other. They measure no TLS, and build without it, as
 # that would take longer than all the rest; so they have a folder of their own. Only some need the scheduler.
-BENCHMARK_TRAITS = $(if $(traits.$(NAME)),--traits $(traits.$(NAME)),--disable-default-traits)
-$(foreach name,timetables schedule stock pool saga,$(eval traits.$(name) = PostgreSQL,SQLite))
-traits.session = Hummingbird
+BENCHMARK_TRAITS = --traits Command$(traits.$(NAME))
+$(foreach name,timetables schedule stock pool saga,$(eval traits.$(name) = ,PostgreSQL,SQLite))
+traits.session = ,Hummingbird
 BENCHMARK_FLAGS = --configuration release --scratch-path .build/benchmarks -debug-info-format none $(BENCHMARK_TRAITS) $(SWIFT_FLAGS)
 BENCHMARKS = "$$(swift build $(BENCHMARK_FLAGS) --show-bin-path)/RedlockBenchmarks"
 benchmarks bench trial: export REDLOCK_TOOLS = 1
@@ -120,8 +120,9 @@ examples: requirements
 	swift build $(RELEASE_FLAGS) --product SagaDemo
 	swift build $(RELEASE_FLAGS) --product ExampleShop
 
-# Unoptimised, and without TLS, databases and the web server.
-QUICK_FLAGS = --scratch-path .build/quickstart --disable-default-traits --disable-index-store -debug-info-format none $(SWIFT_FLAGS)
+# Unoptimised, and without TLS, databases and the web server. The release configuration compiles whole modules, which is faster.
+QUICK_FLAGS = --scratch-path .build/quickstart --traits Command --disable-index-store -debug-info-format none \
+	--configuration release -Xswiftc -Onone -Xcc -O0 $(SWIFT_FLAGS)
 
 quickstart: requirements ## Builds a minimal command, and runs jobs under a lock while a private server is killed
 	swift build $(QUICK_FLAGS) --product redlock
@@ -229,7 +230,7 @@ bench.session = $(call measure,sessions --peers Tests/Benchmarks/Peers/session-p
 bench.saga = $(call measure,sagas --peers Tests/Benchmarks/Peers/saga-peers $(BENCH_OPTIONS)) && $(call measure,waiting-sagas)
 $(foreach name,stock pool,$(eval bench.$(name) = $$(call measure,$(name) $$(BENCH_OPTIONS))))
 $(foreach name,instructions timetables,$(eval bench.$(name) = $$(call measure,$(name))))
-$(foreach name,acknowledged claims cluster contention crontab scale,$(eval bench.$(name) = Tests/Benchmarks/$(name).py $$(COMMAND)))
+$(foreach name,acknowledged claims cluster contention crontab jobs scale,$(eval bench.$(name) = Tests/Benchmarks/$(name).py $$(COMMAND)))
 
 # The entry of the current target's table for NAME, or for the given default.
 entry = $(or $($@.$(or $(NAME),$(1))),$(error NAME must be one of: $(sort $(patsubst $@.%,%,$(filter $@.%,$(.VARIABLES))))))
@@ -237,6 +238,7 @@ entry = $(or $($@.$(or $(NAME),$(1))),$(error NAME must be one of: $(sort $(pats
 bench: ## Measures locks (a quarter of an hour; two minutes with SHORT=1), or the benchmark NAME; see docs/performance.md
 	@env -u REDLOCK_TOOLS $(MAKE) --no-print-directory $(if $(findstring .py,$(call entry,locks)),release,benchmarks)
 	@$(if $(filter contention scale,$(NAME)),env -u REDLOCK_TOOLS swift build $(RELEASE_FLAGS) --product ModuleCalls)
+	@$(if $(filter jobs,$(NAME)),env -u REDLOCK_TOOLS swift build $(RELEASE_FLAGS) --product JobCalls)
 	@$(call entry,locks)
 	@$(if $(NAME),,$(and $(CHECK),$(filter Linux,$(shell uname -s)),$(bench.instructions)))
 

@@ -23,9 +23,13 @@ let hotPath: [SwiftSetting] =
 
 // MARK: Dependencies
 
-let argumentParser: Target.Dependency = product("ArgumentParser", of: "swift-argument-parser")
+let argumentParser: Target.Dependency = product("ArgumentParser", of: "swift-argument-parser", trait: "Command")
 let asyncHTTPClient: Target.Dependency = product("AsyncHTTPClient", of: "async-http-client", trait: "AsyncHTTPClient")
-let crypto: Target.Dependency = product("Crypto", of: "swift-crypto")
+let configuration: Target.Dependency = product(
+    "Configuration",
+    of: "swift-configuration",
+    trait: "ConfigurationSupport"
+)
 let dequeModule: Target.Dependency = product("DequeModule", of: "swift-collections")
 let grdb: Target.Dependency = product("GRDB", of: "GRDB.swift", trait: "GRDB")
 let heapModule: Target.Dependency = product("HeapModule", of: "swift-collections")
@@ -90,8 +94,8 @@ let core: [Target] = [
     library(
         "Sources/Core/Redlock",
         [
-            "Hiredis", "LockCore", "RedisTransport", "RedlockSupport", dequeModule, heapModule, logging, metrics,
-            nioCore,
+            "Hiredis", "LockCore", "RedisTransport", "RedlockSupport", configuration, dequeModule, heapModule, logging,
+            metrics, nioCore,
             nioPosix, serviceLifecycle, tracing,
         ],
         hotPath
@@ -101,7 +105,8 @@ let core: [Target] = [
         [
             "Hiredis", "LockCore", "RedisTransport", "RedlockSupport",
             .target(name: "CLibpq", condition: .when(traits: ["PostgreSQL"])),
-            .target(name: "CSQLite", condition: .when(traits: ["SQLite"])), dequeModule, grdb, heapModule, httpTypes,
+            .target(name: "CSQLite", condition: .when(traits: ["SQLite"])), configuration, dequeModule, grdb,
+            heapModule, httpTypes,
             hummingbird, logging, nioCore, nioPosix,
         ],
         optimised
@@ -124,9 +129,10 @@ let useCases: [Target] = [
     ),
     library(
         "Sources/UseCases/SessionManagement",
-        ["FencedStorage", "Hiredis", "RedisTransport", "Redlock", crypto, logging, metrics, tracing],
+        ["FencedStorage", "Hiredis", "RedisTransport", "Redlock", logging, metrics, tracing],
         optimised
     ),
+    library("Sources/UseCases/HummingbirdRedlock", ["Redlock", httpTypes, hummingbird, logging]),
     library("Sources/UseCases/HummingbirdSessionManagement", ["SessionManagement", httpTypes, hummingbird, logging]),
     library(
         "Sources/UseCases/InventoryManagement",
@@ -347,6 +353,7 @@ let testPrograms: [Target] = [
             "ResourceAllocation", "SessionManagement", "TaskScheduling",
         ]
     ),
+    executable("Tests/Benchmarks/JobCalls", ["FencedStorage", "MicroservicesCoordination", "Redlock"]),
     executable(
         "Tests/Support/AllModulesService",
         [
@@ -429,9 +436,11 @@ let integrationTests: [Target] = [
     .testTarget(
         name: "ExampleTests",
         dependencies: [
-            "FencedStorage", "HummingbirdSessionManagement", "InventoryManagement", "LeaderElection", "LocalRedis",
+            "FencedStorage", "HummingbirdRedlock", "HummingbirdSessionManagement", "InventoryManagement",
+            "LeaderElection", "LocalRedis",
             "MicroservicesCoordination", "RedisTransport", "Redlock", "RedlockTesting", "ResourceAllocation",
-            "SagaHTTP", "SagaTesting", "ServiceSupport", "SessionManagement", "TaskScheduling", "TestSupport", grdb,
+            "SagaHTTP", "SagaTesting", "ServiceSupport", "SessionManagement", "TaskScheduling", "TestSupport",
+            configuration, grdb,
             httpTypes, hummingbird, logging, nioCore, nioPosix, serviceLifecycle, unixSignals,
         ],
         packageAccess: false,
@@ -440,10 +449,12 @@ let integrationTests: [Target] = [
     tests(
         "IntegrationTests",
         [
-            "FencedStorage", "InventoryManagement", "LeaderElection", "LocalRedis", "MicroservicesCoordination",
+            "FencedStorage", "HummingbirdRedlock", "InventoryManagement", "LeaderElection", "LocalRedis",
+            "MicroservicesCoordination",
             "Redlock", "RedlockCLI", "RedlockTesting", "ResourceAllocation", "SagaHTTP", "ScriptedRedis",
             "ServiceSupport", "SessionManagement", "TaskScheduling",
-            "TestSupport", asyncHTTPClient, hummingbird, inMemoryTracing, metricsTestKit, serviceLifecycle, tracing,
+            "TestSupport", asyncHTTPClient, configuration, httpTypes, hummingbird, inMemoryTracing, metricsTestKit,
+            serviceLifecycle, tracing,
         ]
     ),
 ]
@@ -478,6 +489,27 @@ let toolTests: [Target] = [
     ),
 ]
 
+/// The programs that the manual prints, each with the modules that it imports; they need the traits of a test build.
+let manualImports: [(page: String, modules: [Target.Dependency])] = [
+    ("GettingStarted", []), ("Locks", []), ("Fencing", ["FencedStorage"]), ("LeaderElection", ["LeaderElection"]),
+    ("Scheduling", ["FencedStorage", "TaskScheduling"]), ("Jobs", ["FencedStorage", "MicroservicesCoordination"]),
+    ("Sagas", ["FencedStorage", "MicroservicesCoordination"]), ("Pools", ["FencedStorage", "ResourceAllocation"]),
+    ("Inventory", ["FencedStorage", "InventoryManagement"]), ("Sessions", ["SessionManagement"]),
+    ("Testing", ["RedlockTesting"]), ("Services", ["HummingbirdRedlock", configuration, hummingbird]),
+]
+
+let manualPrograms: [Target] =
+    manualImports.map { userProgram("\($0)Program", at: "Tests/Manual/\($0)Program", ["Redlock"] + $1) } + [
+        userProgram(
+            "Starter",
+            at: "Examples/Starter/Sources",
+            [
+                "FencedStorage", "HummingbirdRedlock", "LeaderElection", "MicroservicesCoordination", "Redlock",
+                configuration, hummingbird, logging,
+            ]
+        )
+    ]
+
 // MARK: The package
 
 let package = Package(
@@ -495,6 +527,7 @@ let package = Package(
         .library(name: "MicroservicesCoordination", targets: ["MicroservicesCoordination"]),
         .library(name: "SagaHTTP", targets: ["SagaHTTP"]),
         .library(name: "SagaTesting", targets: ["SagaTesting"]),
+        .library(name: "HummingbirdRedlock", targets: ["HummingbirdRedlock"]),
         .library(name: "HummingbirdSessionManagement", targets: ["HummingbirdSessionManagement"]),
         .library(name: "RedlockTesting", targets: ["RedlockTesting"]),
         .library(name: "LocalRedis", targets: ["LocalRedis"]),
@@ -502,7 +535,12 @@ let package = Package(
     ],
     // Users fetch the dependencies of a trait only if they enable it; our own builds enable all traits.
     traits: [
-        .default(enabledTraits: ["TLS"]),
+        .default(enabledTraits: ["TLS", "Command"]),
+        .trait(name: "Command", description: "Builds the command redlock, with swift-argument-parser"),
+        .trait(
+            name: "ConfigurationSupport",
+            description: "Reads the settings of clients and stores from swift-configuration"
+        ),
         .trait(
             name: "TLS",
             description: "Connects to servers over TLS, with swift-nio-ssl, which takes minutes to build"
@@ -515,7 +553,8 @@ let package = Package(
         ),
         .trait(
             name: "Hummingbird",
-            description: "Sessions, sagas and guards in services made with Hummingbird; the page of redlock serve"
+            description:
+                "Locks, sessions, sagas and guards in services made with Hummingbird; the page of redlock serve"
         ),
         .trait(name: "AsyncHTTPClient", description: "Calls the participants of sagas over HTTP"),
         .trait(name: "PostgreSQL", description: "Guards the data in PostgreSQL databases, through libpq"),
@@ -523,7 +562,7 @@ let package = Package(
     dependencies: [
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.5.0"),
         .package(url: "https://github.com/apple/swift-collections", from: "1.1.0"),
-        .package(url: "https://github.com/apple/swift-crypto", "3.0.0"..<"5.0.0"),
+        .package(url: "https://github.com/apple/swift-configuration", from: "1.0.2", traits: []),
         .package(url: "https://github.com/apple/swift-distributed-tracing", from: "1.2.0"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.0"),
         .package(url: "https://github.com/apple/swift-metrics", from: "2.5.0"),
@@ -540,7 +579,7 @@ let package = Package(
     )
 )
 
-if isTestBuild || hasTools { package.targets += simulator + toolTests }
+if isTestBuild || hasTools { package.targets += simulator + toolTests + manualPrograms }
 if hasTools {
     package.targets += benchmarks
     package.dependencies.append(
@@ -563,6 +602,11 @@ func library(_ path: String, _ dependencies: [Target.Dependency], _ settings: [S
 
 func executable(_ path: String, _ dependencies: [Target.Dependency], _ settings: [SwiftSetting] = strict) -> Target {
     .executableTarget(name: name(of: path), dependencies: dependencies, path: path, swiftSettings: settings)
+}
+
+/// A program that sees the package as a user's does.
+func userProgram(_ name: String, at path: String, _ dependencies: [Target.Dependency]) -> Target {
+    .executableTarget(name: name, dependencies: dependencies, path: path, packageAccess: false, swiftSettings: base)
 }
 
 func tests(_ name: String, _ dependencies: [Target.Dependency]) -> Target {

@@ -3,6 +3,7 @@
 import FencedStorage
 import InMemoryTracing
 import Instrumentation
+import LeaderElection
 import LocalRedis
 import Logging
 import Metrics
@@ -100,6 +101,36 @@ struct ObservabilityTests {
             try await client.withLock("traced") { _ in }
             let span = try #require(tracer.finishedSpans.last { $0.operationName == "redlock.withLock" })
             #expect(span.attributes.get("redlock.resource") != nil)
+        }
+    }
+
+    @Test
+    func aSpanHasTheWaitAndTheTokenAndContentionIsNoError() async throws {
+        let tracer = Self.tracer
+        try await Layout.one.withClient { client, _ in
+            let token = try await client.withLock("contended span") { lease in
+                try await client.withLockIfAvailable("contended span") { _ in }
+                return lease.fencingToken
+            }
+            let spans = tracer.finishedSpans.filter {
+                $0.attributes.get("redlock.resource") == .string("contended span")
+            }
+            #expect(spans.map { $0.attributes.get("redlock.fencing_token") } == [nil, .int64(token.rawValue)])
+            #expect(spans.allSatisfy { $0.errors.isEmpty && $0.attributes.get("redlock.wait_ms") != nil })
+            _ = try? await client.withLock("failed span") { _ in try await client.acquire("") }
+            #expect(
+                tracer.finishedSpans.last { $0.attributes.get("redlock.resource") == .string("failed span") }?.errors
+                    .count == 1
+            )
+        }
+    }
+
+    @Test
+    func aLeadersWorkStartsItsOwnTraces() async throws {
+        _ = Self.tracer
+        try await Layout.one.withClient { client, _ in
+            let elector = try LeaderElector(client, name: "traced election", identity: "one")
+            #expect(try await elector.withLeadership { _ in ServiceContext.current == nil })
         }
     }
 

@@ -3,6 +3,7 @@
 import CommandSupport
 import FencedStorage
 import Foundation
+import RedisTransport
 import Redlock
 import Synchronization
 

@@ -145,3 +145,14 @@ extension StockError: StorageErrorTranslation {
         }
     }
 }
+
+extension StockError: ClassifiedError {
+    package var failureKind: FailureKind? {
+        switch code {
+        case .countUnderWay: .busy
+        case .insufficient, .holdEnded, .keyReused, .countOutdated, .stillStocked: .conflict
+        case .outcomeUnknown: .interrupted
+        default: isTransient ? .unavailable : nil
+        }
+    }
+}

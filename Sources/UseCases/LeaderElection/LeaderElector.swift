@@ -273,8 +273,8 @@ public final class LeaderElector: Sendable {
     /// unhealthy; an ineligible candidate is healthy.
     public var isHealthy: Bool {
         switch status {
-        case .leading(let term): term.isValid
-        case .following, .notEligible: true
+        case .leading(let term): term.isValid && redlock.canExtend
+        case .following, .notEligible: redlock.canGrant
         case .idle, .outOfTouch: false
         }
     }

@@ -133,3 +133,13 @@ extension SagaError: StorageErrorTranslation {
         }
     }
 }
+
+extension SagaError: ClassifiedError {
+    package var failureKind: FailureKind? {
+        switch code {
+        case .repeatedWithOtherInput, .notCancellable, .notWaiting: .conflict
+        case .outcomeUnknown, .unanswered: .interrupted
+        default: isTransient ? .unavailable : nil
+        }
+    }
+}

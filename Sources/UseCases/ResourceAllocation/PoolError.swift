@@ -104,3 +104,14 @@ extension PoolError: StorageErrorTranslation {
         }
     }
 }
+
+extension PoolError: ClassifiedError {
+    package var failureKind: FailureKind? {
+        switch code {
+        case .timedOut: .overloaded
+        case .claimedAlready, .conflictingRequest, .unitInUse: .conflict
+        case .outcomeUnknown, .revoked: .interrupted
+        default: isTransient ? .unavailable : nil
+        }
+    }
+}

@@ -125,3 +125,14 @@ extension SessionError: StorageErrorTranslation {
         }
     }
 }
+
+extension SessionError: ClassifiedError {
+    package var failureKind: FailureKind? {
+        switch code {
+        case .busy: .busy
+        case .conflict, .ended, .stale: .conflict
+        case .outcomeUnknown: .interrupted
+        default: isTransient ? .unavailable : nil
+        }
+    }
+}

@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import CommandSupport
+import RedisTransport
 import Redlock
 
 /// The options that select the lock servers and configure the connections to them.

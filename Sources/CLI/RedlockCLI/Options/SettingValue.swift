@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CommandSupport
+import RedisTransport
 import Redlock
 
 /// A value from the configuration file or the environment.

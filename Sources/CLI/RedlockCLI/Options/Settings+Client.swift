@@ -99,25 +99,10 @@ extension Settings {
     }
 }
 
-extension PartialSettings {
+extension PartialSettings: ConnectionSettings {
     var configuration: RedlockConfiguration {
-        var configuration = RedlockConfiguration()
-        if let nodeTimeout = nodeTimeout { configuration.nodeTimeout = nodeTimeout }
-        if let connectTimeout = connectTimeout { configuration.connectTimeout = connectTimeout }
-        if let tolerance = outageTolerance {
-            configuration.outageTolerance = tolerance
-            configuration.toleratesOutageAtStart = true
-        }
+        var configuration: RedlockConfiguration = clientConfiguration
         configuration.optionNames = ("--node-timeout", "--connect-timeout")
-        if let maximumTTL = maximumTTL { configuration.maximumTTL = maximumTTL }
-        if let drift = drift { configuration.drift = drift }
-        if let keyPrefix = keyPrefix { configuration.keyPrefix = keyPrefix }
-        configuration.quorum = quorum
-        configuration.trustsServerUptime = trustsUptime ?? false
-        configuration.failoverBound = failoverBound
-        configuration.acknowledgesVotes = acknowledgesVotes
-        configuration.isBestEffort = isBestEffort ?? false
-        configuration.assumesNoEviction = assumesNoEviction ?? false
         return configuration
     }
 }

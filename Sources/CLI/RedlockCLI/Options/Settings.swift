@@ -78,7 +78,7 @@ struct Settings: Sendable {
         warnings: [String] = [],
         serversInFile: String? = nil
     ) throws -> Settings {
-        if let urls = options.redis { try checkList(urls, origin: "--redis") }
+        if let urls = options.redis { try ServerList.check(urls, origin: "--redis") }
         for url in options.redis ?? [] where RedisURLText(url).hasPassword {
             throw UsageError(
                 """
@@ -91,7 +91,10 @@ struct Settings: Sendable {
         let usesFile: Bool = options.redis == nil && file.redis != nil && (isFileNamed || environment.redis == nil)
         let origin: String = usesFile ? serversInFile.map { "\($0): " } ?? "" : ""
         if options.redis == nil, let urls = values.redis {
-            try checkList(urls, origin: usesFile ? "\(origin)\"redis\" in the configuration file" : "REDLOCK_REDIS")
+            try ServerList.check(
+                urls,
+                origin: usesFile ? "\(origin)\"redis\" in the configuration file" : "REDLOCK_REDIS"
+            )
             guard ServerList.areSame(urls, file.redis ?? urls) else {
                 throw UsageError(
                     "REDLOCK_REDIS and the file of REDLOCK_CONFIG name different servers; unset one of them, or choose "
@@ -113,58 +116,8 @@ struct Settings: Sendable {
         }
         return Settings(
             values: values,
-            endpoints: try endpoints(urls: values.redis ?? [], values: values, origin: origin),
+            endpoints: try values.endpoints(origin: origin),
             warnings: warnings
         )
-    }
-
-    /// Checks that a server list is not empty and that its entries have the required schemes.
-    ///
-    /// Errors omit the entries, because one may be part of a password that was split at a comma.
-    private static func checkList(_ urls: [String], origin: String) throws {
-        guard !urls.isEmpty else {
-            throw UsageError("\(origin) is set and names no server; name some, separated by commas, or unset it")
-        }
-        guard urls.count > 1, let index = ServerList.firstEntryNeedingScheme(urls) else { return }
-        throw UsageError(
-            "\(origin): entry \(index + 1) of \(urls.count) does not begin with redis:// or another Redis scheme;"
-                + " a comma inside a password must be written %2C"
-        )
-    }
-
-    private static func endpoints(urls: [String], values: PartialSettings, origin: String) throws -> [RedisEndpoint] {
-        let hasTLSFiles =
-            values.authorityFile != nil || values.certificateFile != nil || values.keyFile != nil
-            || values.tlsServerName != nil || values.pinnedCertificateFile != nil
-        var endpoints: [RedisEndpoint] = []
-        for (index, url) in urls.enumerated() {
-            var endpoint: RedisEndpoint
-            do {
-                endpoint = try RedisEndpoint(
-                    url: url,
-                    defaultPassword: values.passwordFile == nil ? values.password : ""
-                )
-                if let file = values.passwordFile, endpoint.password == "", endpoint.credentialsProvider == nil {
-                    endpoint.credentialsProvider = .passwordFile(file)
-                }
-            } catch {
-                throw UsageError(origin + (urls.count > 1 ? "server \(index + 1): " : "") + error.description)
-            }
-            if var tls = endpoint.tls {
-                tls.certificateAuthorityFile = tls.certificateAuthorityFile ?? values.authorityFile
-                tls.serverName = tls.serverName ?? values.tlsServerName
-                tls.pinnedCertificateFile = tls.pinnedCertificateFile ?? values.pinnedCertificateFile
-                tls.certificateFile = values.certificateFile ?? tls.certificateFile
-                tls.keyFile = values.keyFile ?? tls.keyFile
-                // The passphrase may be set globally, even for commands that use no key.
-                tls.keyPassphrase = tls.keyFile == nil ? nil : values.keyPassphrase
-                endpoint.tls = tls
-            }
-            endpoints.append(endpoint)
-        }
-        if hasTLSFiles, !endpoints.isEmpty, !endpoints.contains(where: { $0.tls != nil }) {
-            throw UsageError("the --tls options need a rediss:// URL, and there is none")
-        }
-        return endpoints
     }
 }

@@ -125,3 +125,13 @@ extension StorageErrorTranslation {
         }
     }
 }
+
+extension StorageError: ClassifiedError {
+    package var failureKind: FailureKind? {
+        switch code {
+        case .conflict: .busy
+        case .outcomeUnknown: .interrupted
+        default: isTransient ? .unavailable : nil
+        }
+    }
+}

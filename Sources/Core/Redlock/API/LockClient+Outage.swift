@@ -45,7 +45,7 @@ extension LockClient {
     /// Retries a request while no quorum is available, for up to the outage tolerance.
     ///
     /// The tolerance starts at the first failure, which can take seconds on an unresponsive connection.
-    private func retrying<Value>(_ request: () async throws -> Value) async throws -> Value {
+    func retrying<Value>(_ request: () async throws -> Value) async throws -> Value {
         var deadline: ContinuousClock.Instant?
         while true {
             do {

@@ -32,35 +32,6 @@ extension LockClient {
         try await withLock(LockKind.exclusive(named: resource), options: options, body)
     }
 
-    /// Runs the body under the lock if that is free, without waiting.
-    ///
-    /// - Parameters:
-    ///   - resource: the name of the lock, 1 to 512 bytes without control characters.
-    ///   - options: the TTL and more; `wait` is ignored.
-    ///   - isolation: the actor of the caller; keep the default.
-    ///   - body: the work, which receives the lease.
-    /// - Returns: the result of the body, or nil if the lock is held.
-    /// - Throws: as `withLock`, except for `timedOut`.
-    @discardableResult
-    public func withLockIfAvailable<Result>(
-        _ resource: String,
-        options: LockOptions = LockOptions(),
-        isolation: isolated (any Actor)? = #isolation,
-        _ body: nonisolated(nonsending) (Lease<Fencing>) async throws -> Result
-    ) async throws -> Result? {
-        var options: LockOptions = options
-        var hasBegun: Bool = false
-        options.wait = .never
-        do {
-            return try await withLock(resource, options: options) { lease in
-                hasBegun = true
-                return try await body(lease)
-            }
-        } catch let error as RedlockError where error.code == .timedOut && !hasBegun {
-            return nil
-        }
-    }
-
     /// Runs the body while holding a lock of any kind.
     ///
     /// The functions that it calls are not generic, because the runtime would look up their type metadata in every
@@ -96,7 +67,9 @@ extension LockClientCore {
         // Even without a tracer, a span adds a tenth to the time of a lock on a nearby server. Comparing the
         // instrument's type first avoids dynamic casts.
         guard type(of: InstrumentationSystem.instrument) != NoOpInstrument.self,
-            !(InstrumentationSystem.tracer is NoOpTracer)
+            !(InstrumentationSystem.tracer is NoOpTracer),
+            // A module's lock starts no trace, which would contain all the work of a term or a shard.
+            !source.operation.terms.isOfModule || ServiceContext.current != nil
         else { return try await run(body, under: source) }
         try await runInSpan(body, under: source)
     }
@@ -106,9 +79,35 @@ extension LockClientCore {
         under source: LeaseSource,
         isolation: isolated (any Actor)? = #isolation
     ) async throws {
-        try await withSpan("redlock.withLock") { span in
-            span.attributes["redlock.resource"] = source.operation.lock.resource
-            try await run(body, under: source)
+        let began: ContinuousClock.Instant = runtime.now()
+        let span: any Span = startSpan("redlock.withLock")
+        defer { span.end() }
+        span.attributes["redlock.resource"] = source.operation.lock.resource
+        var grantTime: ContinuousClock.Instant?
+        defer {
+            span.attributes["redlock.acquired"] = grantTime != nil
+            span.attributes["redlock.wait_ms"] = ((grantTime ?? runtime.now()) - began) / .milliseconds(1)
+        }
+        do {
+            try await run(
+                { lease in
+                    _ = isolation
+                    grantTime = runtime.now()
+                    span.attributes["redlock.fencing_token"] = lease.held.fencingToken?.rawValue
+                    try await ServiceContext.withValue(span.context) { try await body(lease) }
+                },
+                under: source
+            )
+        } catch {
+            let code: RedlockError.Code? = (error as? RedlockError)?.code
+            // A module reports the errors of its own body, which also ends a term in the normal way.
+            let isFailure: Bool =
+                grantTime == nil ? code != .timedOut : code == .lost || !source.operation.terms.isOfModule
+            if isFailure, !(error is CancellationError) {
+                span.recordError(error)
+                span.setStatus(SpanStatus(code: .error))
+            }
+            throw error
         }
     }
 

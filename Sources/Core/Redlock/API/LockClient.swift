@@ -53,6 +53,23 @@ extension LockClient {
         )
     }
 
+    /// Creates a client from a comma-separated list of server URLs, as `REDLOCK_REDIS` has it.
+    ///
+    /// - Throws: `RedlockError` with `invalidConfiguration` for a URL or a value that cannot be used.
+    public init(
+        nodes: String,
+        configuration: RedlockConfiguration = RedlockConfiguration(),
+        eventLoopGroup: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton,
+        logger: Logger? = nil
+    ) throws(RedlockError) {
+        try self.init(
+            endpoints: RedisEndpoint.list(nodes),
+            configuration: configuration,
+            eventLoopGroup: eventLoopGroup,
+            logger: logger
+        )
+    }
+
     /// Warnings about valid but probably unintended settings, such as an even number of nodes.
     public var configurationWarnings: [String] { core.configurationWarnings }
 
@@ -69,10 +86,29 @@ extension LockClient {
     package var label: String { engine.context.configuration.label }
 
     var engine: LockEngine { core.engine }
+
+    /// Throws `invalidArgument` unless a lock can have this name.
+    package static func validate(name: String) throws(RedlockError) { try ResourceName.validate(name) }
 }
 
 extension RedisEndpoint {
-    static func list(_ urls: [String]) throws(RedlockError) -> [RedisEndpoint] {
+    static func list(_ text: String) throws(RedlockError) -> [RedisEndpoint] {
+        try parse(ServerList.urls(in: text), wereSplit: true)
+    }
+
+    static func list(_ entries: [String]) throws(RedlockError) -> [RedisEndpoint] {
+        let urls: [String] = ServerList.urls(inEach: entries)
+        return try parse(urls, wereSplit: urls.count > entries.count)
+    }
+
+    private static func parse(_ urls: [String], wereSplit: Bool) throws(RedlockError) -> [RedisEndpoint] {
+        if wereSplit, !urls.isEmpty {
+            do throws(UsageError) {
+                try ServerList.check(urls, origin: "the list of nodes")
+            } catch {
+                throw RedlockError(.invalidConfiguration, error.description)
+            }
+        }
         var endpoints: [RedisEndpoint] = []
         for url in urls {
             do throws(RedisEndpointError) {

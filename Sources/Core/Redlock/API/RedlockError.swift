@@ -152,3 +152,15 @@ extension RedlockError {
         nodes.isEmpty ? "" : " (" + nodes.map(\.description).joined(separator: "; ") + ")"
     }
 }
+
+extension RedlockError: ClassifiedError {
+    package var failureKind: FailureKind? {
+        switch code {
+        case .timedOut, .deadlock: .busy
+        case .overloaded: .overloaded
+        case .lost, .leaseEnds: .interrupted
+        case .clientShutDown: .unavailable
+        default: isTransient ? .unavailable : nil
+        }
+    }
+}

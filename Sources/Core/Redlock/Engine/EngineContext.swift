@@ -12,6 +12,10 @@ final class EngineContext: @unchecked Sendable {
     let profile: LockProfile
     /// The quorum of the latest roster; admission updates it.
     var quorum: Quorum
+    /// Whether a quorum of nodes can grant locks; admission updates it, and any thread may read it.
+    let canGrant: Atomic<Bool> = Atomic(false)
+    /// Whether a quorum of nodes can extend leases; admission updates it, and any thread may read it.
+    let canExtend: Atomic<Bool> = Atomic(false)
     /// The reason why each node's replicas did not acknowledge its last vote; a reconnection does not clear it.
     var acknowledgementProblems: [Int: String] = [:]
     /// The message with which each disconnected node has rejected the client's password or permissions.

@@ -32,7 +32,9 @@ struct PoolCache: Sendable {
     private enum Kind: String { case unit, claim, client }
 
     /// The identity of the pool in this copy of its database; empty before the first read.
-    var copyIdentity: String { identity.isEmpty ? "" : "\(identity)-\(String(StableHash(identity, location).state, radix: 36))" }
+    var copyIdentity: String {
+        identity.isEmpty ? "" : "\(identity)-\(String(StableHash(identity, location).state, radix: 36))"
+    }
 
     private static func location(_ dialect: SQLDialect) -> SQL {
         dialect == .sqlite

@@ -7,8 +7,12 @@ extension LocalCommand {
     struct Failover: AsyncParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
             abstract: "Promote a replica of each primary.",
-            discussion:
-                "For servers from `redlock local up --topology sentinel` or `cluster`. Locks resume after the failover bound and a quarantine."
+            discussion: """
+                For servers from `redlock local up --topology sentinel` or `cluster`. Sends SENTINEL FAILOVER, or \
+                CLUSTER FAILOVER to each replica, and waits for the promotion. The old primaries become replicas. \
+                Locks resume at once if the servers prove that no lock was lost, as is usual on a cluster, and \
+                otherwise after a quarantine.
+                """
         )
 
         @OptionGroup var set: ServerSetOptions

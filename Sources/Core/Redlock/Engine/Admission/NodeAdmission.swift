@@ -3,6 +3,7 @@
 import Hiredis
 import LockCore
 import RedisTransport
+import Synchronization
 
 /// Performs the I/O of `AdmissionStateMachine`: replies and timers become events, and actions become commands.
 final class NodeAdmission {
@@ -74,6 +75,8 @@ final class NodeAdmission {
         updateEnvironment()
         let actions: [AdmissionAction] = machine.handle(event) { context.environment.randomBits() }
         context.quorum = machine.quorum
+        context.canGrant.store(machine.quorum.isReached(by: machine.votes.granting), ordering: .relaxed)
+        context.canExtend.store(machine.quorum.isReached(by: machine.votes.extending), ordering: .relaxed)
         for action in actions { perform(action) }
         return actions
     }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import RedisTransport
-import Redlock
+package import RedlockSupport
 
 /// Parses comma-separated lists of server URLs.
 package enum ServerList {
@@ -31,6 +30,20 @@ package enum ServerList {
             $0.userInformation == nil && ["", "redis", "redis+unix"].contains($0.canonicalScheme)
         }
         return entries.firstIndex { $0.scheme.isEmpty && !($0.isBareAddress && arePlain) }
+    }
+
+    /// Checks that a list is not empty and that its entries have the required schemes.
+    ///
+    /// Errors omit the entries, because one may be part of a password that was split at a comma.
+    package static func check(_ urls: [String], origin: String) throws(UsageError) {
+        guard !urls.isEmpty else {
+            throw UsageError("\(origin) is set and names no server; name some, separated by commas, or unset it")
+        }
+        guard urls.count > 1, let index = firstEntryNeedingScheme(urls) else { return }
+        throw UsageError(
+            "\(origin): entry \(index + 1) of \(urls.count) does not begin with redis:// or another Redis scheme;"
+                + " a comma inside a password must be written %2C"
+        )
     }
 
     /// Returns whether two lists name the same servers and databases, however they spell and order them.

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Redlock
-
 /// A parser for the clock drift allowance: `standard`, `strict`, or a percentage of the TTL such as `5%`.
-enum DriftArgument {
+package enum DriftArgument {
     /// - Throws: `UsageError` if the text is not a valid drift.
-    static func parse(_ text: String) throws -> DriftProfile {
+    package static func parse(_ text: String) throws -> DriftProfile {
         switch text {
         case "standard": return .standard
         case "strict": return .strict
