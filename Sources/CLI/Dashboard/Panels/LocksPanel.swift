@@ -8,7 +8,7 @@ import Redlock
 /// The panel that lists the held locks.
 struct LocksPanel: Panel {
     /// The number of locks that the panel keeps; its counts and alerts cover all.
-    private static let maximumCount: Int = 5_000
+    private static let maximumCount: Int = 10_000
 
     /// The first lock with a problem, and the number of all that have it.
     private struct Problem {
@@ -46,7 +46,7 @@ struct LocksPanel: Panel {
     init(of client: RedlockClient) async throws {
         try await client.forEachPageOfLocks(matching: "*") { page in
             for lock in page { add(lock) }
-            if locks.count >= 2 * Self.maximumCount { keepFirstLocks() }
+            if locks.count >= Self.maximumCount * 5 / 4 { keepFirstLocks() }
         }
         keepFirstLocks()
     }
