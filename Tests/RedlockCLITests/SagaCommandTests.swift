@@ -87,6 +87,20 @@
         }
 
         @Test
+        func aJobIsFoundAndCancelledByItsKey() async throws {
+            try await withFolder { folder in
+                let site = try await Site(in: folder)
+                let log = try await SagaLog(SQLiteDatabase(path: site.path))
+                let mail = try DelayedJob("mail") { (job: JobContext<Int>) in job.payload }
+                let id = try await log.enqueue(mail, key: "ann/42", 1, at: Date() + 3_600)
+                #expect(try await site.run("show mail/ann/42").output.contains("\(id)"))
+                #expect(try await site.run("show mail/bob").errors.contains("no saga or job has the key"))
+                #expect(try await site.run("cancel mail/ann/42 --note paid").exitCode == 0)
+                #expect(try await log.state(of: mail, key: "ann/42") == .cancelled(reason: "paid"))
+            }
+        }
+
+        @Test
         func sagasAreListedShownAndCounted() async throws {
             try await withFolder { folder in
                 let site = try await Site(in: folder)

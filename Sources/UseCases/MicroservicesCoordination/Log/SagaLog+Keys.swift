@@ -49,10 +49,12 @@ extension SagaLog {
     ///
     /// - Throws: ``SagaError``.
     public func id<Input>(of definition: SagaDefinition<Input>, key: String) async throws -> SagaID? {
-        let stored: String = try definition.erased.plan.storedKey(key)
-        return try await database.readSagas {
-            try $0.row("SELECT id FROM sagas WHERE business_key = \(stored)")?.get("id")
-        }
+        try await id(ofStoredKey: definition.erased.plan.storedKey(key))
+    }
+
+    /// Returns the saga with a key in its stored form, `NAME/KEY`.
+    package func id(ofStoredKey key: String) async throws -> SagaID? {
+        try await database.readSagas { try $0.row("SELECT id FROM sagas WHERE business_key = \(key)")?.get("id") }
     }
 }
 

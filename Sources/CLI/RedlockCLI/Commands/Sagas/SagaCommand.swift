@@ -18,6 +18,7 @@ struct SagaCommand: ParsableCommand {
               redlock saga stats                # is anything stuck, late or orphaned?
               redlock saga list --state stuck
               redlock saga show ID              # each call, with token and coordinator
+              redlock saga show reminder/42     # the delayed job with the key 42
               redlock saga retry ID             # after the cause is fixed
               redlock saga resolve ID --step pay --as undone --note "refunded by hand"
             """,
@@ -89,16 +90,16 @@ struct SagaShowCommand: ParsableCommand {
 
     @OptionGroup var common: SagaCommandOptions
 
-    @Argument(help: "The ID of the saga.", transform: SagaID.argument)
-    var id: SagaID
+    @Argument(help: SagaReference.help, transform: SagaReference.init(parsing:))
+    var id: SagaReference
 
     @Flag(name: .long, help: "Show its input too, which may have personal data.")
     var input = false
 
     func run() throws {
-        let id = id
         let showsInput = input
-        try common.run { log in
+        try common.run { [reference = id] log in
+            let id: SagaID = try await reference.resolve(in: log)
             let text = try await SagaTimelineText(
                 saga: log.status(of: id),
                 timeline: log.timeline(of: id),

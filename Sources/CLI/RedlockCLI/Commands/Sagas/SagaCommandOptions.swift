@@ -44,15 +44,6 @@ struct SagaCommandOptions: ParsableArguments {
     }
 }
 
-extension SagaID {
-    static func argument(_ text: String) throws -> SagaID {
-        guard let id = SagaID(text) else {
-            throw ValidationError("a saga ID is a full version 7 UUID, as `redlock saga list` shows it")
-        }
-        return id
-    }
-}
-
 extension SagaState {
     static var names: String { allCases.map(\.rawValue).joined(separator: ", ") }
 

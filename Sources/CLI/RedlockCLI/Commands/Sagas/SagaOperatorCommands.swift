@@ -32,8 +32,8 @@ struct SagaRetryCommand: ParsableCommand {
 
     @OptionGroup var common: SagaCommandOptions
 
-    @Argument(help: "The ID of the saga.", transform: SagaID.argument)
-    var id: SagaID?
+    @Argument(help: SagaReference.help, transform: SagaReference.init(parsing:))
+    var id: SagaReference?
 
     @Flag(name: .long, help: "Retry all stuck sagas.")
     var all = false
@@ -57,7 +57,10 @@ struct SagaRetryCommand: ParsableCommand {
         let note = note
         let name = person.name
         try common.run { log in
-            let ids = if let id { [id] } else { try await log.sagas(in: [.stuck], limit: .max).map(\.id) }
+            let ids =
+                if let id { [try await id.resolve(in: log)] } else {
+                    try await log.sagas(in: [.stuck], limit: .max).map(\.id)
+                }
             var retried: [SagaText] = []
             var skipped: [(id: SagaID, reason: String)] = []
             for saga in ids {
@@ -100,8 +103,8 @@ struct SagaResolveCommand: ParsableCommand {
 
     @OptionGroup var common: SagaCommandOptions
 
-    @Argument(help: "The ID of the saga.", transform: SagaID.argument)
-    var id: SagaID
+    @Argument(help: SagaReference.help, transform: SagaReference.init(parsing:))
+    var id: SagaReference
 
     @Option(name: .long, parsing: .unconditional, help: ArgumentHelp("The stuck step.", valueName: "name"))
     var step: String
@@ -148,7 +151,14 @@ struct SagaResolveCommand: ParsableCommand {
         }
         try common.run { log in
             let saga = SagaText(
-                saga: try await log.resolve(id, step: step, as: resolution, hasMarks: hasMarks, by: name, note: note)
+                saga: try await log.resolve(
+                    id.resolve(in: log),
+                    step: step,
+                    as: resolution,
+                    hasMarks: hasMarks,
+                    by: name,
+                    note: note
+                )
             )
             return ([saga.line(after: "resolved")], saga.json)
         }

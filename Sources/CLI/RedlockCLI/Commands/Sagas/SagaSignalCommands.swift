@@ -19,8 +19,8 @@ struct SagaSignalCommand: ParsableCommand {
 
     @OptionGroup var common: SagaCommandOptions
 
-    @Argument(help: "The ID of the saga.", transform: SagaID.argument)
-    var id: SagaID
+    @Argument(help: SagaReference.help, transform: SagaReference.init(parsing:))
+    var id: SagaReference
 
     @Argument(help: "The name of the event.")
     var event: String
@@ -40,7 +40,9 @@ struct SagaSignalCommand: ParsableCommand {
             throw UsageError("--payload: \(error); a JSON string needs quotes: '\"abc\"'")
         }
         try common.run { [id, event, name = person.name] log in
-            let saga: SagaText = SagaText(saga: try await log.signal(id, event: event, payload: answer, by: name))
+            let saga: SagaText = SagaText(
+                saga: try await log.signal(id.resolve(in: log), event: event, payload: answer, by: name)
+            )
             return ([saga.line(after: "signalled")], saga.json)
         }
     }
@@ -59,8 +61,8 @@ struct SagaCancelCommand: ParsableCommand {
 
     @OptionGroup var common: SagaCommandOptions
 
-    @Argument(help: "The ID of the saga.", transform: SagaID.argument)
-    var id: SagaID
+    @Argument(help: SagaReference.help, transform: SagaReference.init(parsing:))
+    var id: SagaReference
 
     @Option(name: .long, parsing: .unconditional, help: ArgumentHelp("Why, for the timeline.", valueName: "text"))
     var note: String?
@@ -69,7 +71,7 @@ struct SagaCancelCommand: ParsableCommand {
 
     func run() throws {
         try common.run { [id, note, name = person.name] log in
-            let saga: SagaText = SagaText(saga: try await log.cancel(id, reason: note, by: name))
+            let saga: SagaText = SagaText(saga: try await log.cancel(id.resolve(in: log), reason: note, by: name))
             return ([saga.line(after: "cancelled")], saga.json)
         }
     }
