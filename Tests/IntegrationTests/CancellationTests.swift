@@ -26,6 +26,7 @@
         private static let forwarding: Set = [
             "FencedStorage.handle", "FencedStorage.apply", "FencedStorage.rows", "FencedStorage.checkFence",
             "FencedStorage.execute", "FencedStorage.inMemory", "HummingbirdSessionManagement.handle", "SagaHTTP.handle",
+            "HummingbirdRedlock.handle",
             "SagaHTTP.send", "MicroservicesCoordination.enqueue", "MicroservicesCoordination.mark",
             "MicroservicesCoordination.marks", "MicroservicesCoordination.removeMarks", "InventoryManagement.set",
         ]
@@ -112,6 +113,7 @@
             let ledger = try await ScheduleLedger.sql(database)
             let (log, barrier, id) = try await (SagaLog(database), SagaBarrier(database), SagaID())
             let saga = try SagaDefinition<Int>("idle", version: 1, stages: [.event("go", timeout: .seconds(9))])
+            let job = try DelayedJob("job") { (job: JobContext<Int>) in job.payload }
             let coordinator = try await SagaCoordinator(log, redlock: client, definitions: [saga])
             let call = { @Sendable in
                 SagaCall(
@@ -136,6 +138,11 @@
                     "withLock": { try await client.withLock(["a", "z"]) { _ in } },
                     "withLockIfAvailable": { try await client.withLockIfAvailable("f") { _ in } as Any },
                     "withSlot": { try await client.withSlot(of: "gpu", limit: 2) { _ in } },
+                    "withSlotIfAvailable": {
+                        try await client.withSlotIfAvailable(of: "gpu", limit: 2) { _ in } as Any
+                    },
+                    "setUp": { try await RedlockClient.setUp(nodes: redis, logger: .tracing) },
+                    "isHealthy": { await client.isHealthy },
                     "acquire": { try await client.acquire("a") },
                     "tryAcquire": { try await client.tryAcquire("g") as Any },
                     "acquireSlot": { try await client.acquireSlot(of: "gpu", limit: 2) },
@@ -205,6 +212,9 @@
                     "define": { try await stock.define("seat", at: "hall") },
                     "levels": { try await stock.levels() },
                     "forEachPageOfLevels": { try await stock.forEachPageOfLevels { _ in } },
+                    "remove": { try await stock.remove("seat") },
+                    "purgeMovements": { try await stock.purgeMovements(olderThan: day) },
+                    "importQuantities": { try await stock.importQuantities([StockQuantity("seat", at: "hall", 1)]) },
                     "activeHolds": { try await stock.activeHolds() },
                     "history": { try await stock.history(of: "seat") },
                 ],
@@ -268,6 +278,8 @@
                     "purge": { try await log.purge(olderThan: day) },
                     "start": { try await log.start(saga, key: "k", 1) },
                     "id": { try await log.id(of: saga, key: "k") as Any },
+                    "enqueue": { try await log.enqueue(job, key: "k", 1) },
+                    "state": { try await log.state(of: job, key: "k") as Any },
                     "status": { try await log.status(of: id) },
                     "sagas": { try await log.sagas() },
                     "timeline": { try await log.timeline(of: id) },

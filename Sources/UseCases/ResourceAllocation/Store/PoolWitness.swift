@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import FencedStorage
 import Redlock
 import Synchronization
 
@@ -53,7 +54,10 @@ final class PoolWitness: Sendable {
             counter: version,
             usableUntil: UnixTime(milliseconds: 0)
         )
-        let mark: StoreMark? = try? await redlock.publish(own, as: "pool/\(pool)/\(identity)")
+        let mark: StoreMark? = try? await redlock.runtime.withTimeLimit(.seconds(10), throwing: CancellationError()) {
+            try await self.redlock.publish(own, as: "pool/\(self.pool)/\(identity)")
+        }
+        guard !Task.isCancelled else { return }
         let now: ContinuousClock.Instant = redlock.runtime.now()
         state.withLock { state in
             if state.identity != identity { state = State(identity: identity) }
