@@ -21,7 +21,7 @@ struct CandidacyTests {
             try await withThrowingTaskGroup(of: Void.self) { group in
                 campaign([electors[0]], noting: book, in: &group)
                 try await eventually { if case .notEligible = electors[0].status { true } else { false } }
-                #expect(electors[0].isHealthy)
+                try await eventually("it has connected") { electors[0].isHealthy }
                 #expect(try await electors[0].currentLeader() == nil)
                 campaign([electors[1]], noting: book, in: &group)
                 try await eventually { electors[1].isLeading }

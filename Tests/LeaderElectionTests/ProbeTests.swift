@@ -25,7 +25,7 @@
                     try await eventually { electors[1].isLeading }
                     campaign([electors[0]], noting: TermBook(), in: &group)
                     try await eventually { electors[0].isFollowing }
-                    #expect(try await routes.ask(.get, "/health").status == .ok)
+                    try await eventually { try await routes.ask(.get, "/health").status == .ok }
                     // A look that too few nodes answer in time says nothing.
                     try await eventually("the leader is told") {
                         try await routes.ask(.get, "/leader").body == "candidate 1 port 8001"

@@ -74,8 +74,8 @@
                 running.send(SIGTERM)
                 let result = try await running.result()
                 #expect(result.event("signal") == nil && result.exitCode == 0, "\(result)")
-                let warning = try #require(result.event("warning")?["message"] as? String)
-                #expect(warning.contains("TERM was not forwarded"))
+                // The warning about the other user may come first.
+                #expect(result.errors.contains("TERM was not forwarded"), "\(result)")
             }
         }
 
