@@ -13,7 +13,10 @@ struct StockHeader {
         keys = cells.map(Self.key)
     }
 
-    static func key(_ title: String) -> String { title.lowercased().filter { $0.isLetter || $0.isNumber } }
+    /// Returns the key of a title; one of over 1 kB, as a line is with the wrong delimiter, matches only exactly.
+    static func key(_ title: String) -> String {
+        title.utf8.count > 1_024 ? title : title.lowercased().filter { $0.isLetter || $0.isNumber }
+    }
 
     func find(_ wanted: String...) -> [Int] { keys.indices.filter { wanted.contains(keys[$0]) } }
 
