@@ -93,6 +93,11 @@ extension SagaLog {
     }
 }
 
+/// The initial progress of every job without a date.
+private let progressOfDueJob: Result<String, any Error> = Result {
+    try StoredJSON.text(of: Saga.Progress(jobDueAt: nil))
+}
+
 extension DelayedJob {
     /// The first second of the year 10000, which bounds the times in the log.
     private static var latestTime: TimeInterval { 253_402_300_800 }
@@ -111,7 +116,8 @@ extension DelayedJob {
             deadline: timeout + .seconds(3_600)
         )
         start.wakeTime = wakeTime
-        start.progress = try StoredJSON.text(of: Saga.Progress(jobDueAt: wakeTime))
+        start.progress =
+            try wakeTime.map { try StoredJSON.text(of: Saga.Progress(jobDueAt: $0)) } ?? progressOfDueJob.get()
         return start
     }
 }
