@@ -66,7 +66,12 @@
             }
             for task in tasks { task.cancel() }
             // The limit is below the timeouts of the stores, which would also end the calls.
-            try? await eventually(within: .seconds(8)) { running.value.isEmpty }
+            let claims = ["withClaim", "tryClaim", "withPort"].map { "ResourceAllocation.\($0)" }
+            try? await eventually(within: .seconds(8)) {
+                running.value.allSatisfy { claims.contains(where: $0.hasPrefix) }
+            }
+            // A cancelled claim also tries to leave its queue for 5 s; its pool would retry for 30 s.
+            try? await eventually(within: .seconds(5)) { running.value.isEmpty }
             #expect(running.value.sorted() == [])
         }
 
