@@ -88,6 +88,37 @@
         }
 
         @Test
+        func aRefusedJobKeepsItsKey() async throws {
+            try await Store.sqlite.withSite { site in
+                let charge = try DelayedJob("charge", in: site.account.barrier) { (_: JobContext<Int>, _) -> Int in
+                    throw SagaFailure.abort(reason: "no money")
+                }
+                try await site.coordinate(charge)
+                let id = try await site.log.enqueue(charge, key: "a", 1)
+                #expect(try await site.log.result(of: charge, key: "a") == .refused(reason: "no money"))
+                #expect(try await site.log.enqueue(charge, key: "a", 1) == id)
+                #expect(try await errorCode { try await site.log.cancel(charge, key: "a") } == .notCancellable)
+            }
+        }
+
+        @Test(arguments: Store.allCases)
+        func aPurgeLeavesAWaitingJobAlone(store: Store) async throws {
+            try await store.withSite { site in
+                let credit = try DelayedJob("credit", in: site.account.barrier) { (job: JobContext<Int>, transaction) in
+                    try Account.add(job.payload, in: transaction)
+                }
+                let enqueued = Date()
+                try await site.log.enqueue(credit, key: "later", 1, at: tomorrow)
+                try await site.log.enqueue(credit, key: "soon", 7, at: enqueued + 5)
+                try await eventually { Date() > enqueued + 0.3 }
+                #expect(try await site.log.oldestOpenSaga(olderThan: .milliseconds(100)) == nil)
+                try await site.account.barrier.purge(olderThan: .milliseconds(100))
+                try await site.coordinate(credit)
+                #expect(try await site.log.result(of: credit, key: "soon") == .succeeded(7))
+            }
+        }
+
+        @Test
         func aFailedJobIsRetriedOrCancelledByAnOperator() async throws {
             try await Store.sqlite.withSite { site in
                 let (calls, isDown) = (Shared(0), Shared(true))
@@ -145,6 +176,8 @@
                 let id = try await site.log.enqueue(slow, key: "a", 1)
                 try await eventually { ids.value.count == 1 }
                 await first.stop()
+                // The attempt may have had its effect, although no coordinator is left.
+                #expect(try await errorCode { try await site.log.cancel(slow, key: "a") } == .notCancellable)
                 try await site.coordinate(slow, as: "second")
                 #expect(try await site.end(of: id) == .completed)
                 #expect(ids.value == [id, id])

@@ -7,6 +7,8 @@ public struct JobContext<Payload: Sendable>: Sendable {
     /// The value that was enqueued.
     public let payload: Payload
     /// The ID of the job, which is the same in every attempt; use it as an idempotency key for other services.
+    ///
+    /// Its time is the job's date, so that no purge takes a job that has waited for long as an old one.
     public let id: SagaID
 }
 
@@ -55,7 +57,7 @@ extension DelayedJob where Output: Codable {
     ///   - retryPolicy: The backoff, and the number of attempts after which the job has failed.
     ///   - timeout: The time after which an attempt is cancelled, from 1 ms to a day; an hour by default.
     ///   - body: The work. It runs again if its process dies or stops before the result is stored, so it must be
-    ///     idempotent. A permanent `RetryableError` fails the job, and ``SagaFailure/abort(reason:)`` cancels it.
+    ///     idempotent. A permanent `RetryableError` fails the job, and ``SagaFailure/abort(reason:)`` ends it as refused.
     /// - Throws: ``SagaError`` with `invalidArgument`.
     public init(
         _ name: String,
@@ -74,7 +76,7 @@ extension DelayedJob where Output: Codable {
         timeout: Duration = .seconds(3_600),
         _ body: @escaping @Sendable (JobContext<Payload>, any SQLTransaction) throws -> Output
     ) throws(SagaError) {
-        let action: SagaAction<Payload> = .transaction(in: barrier) { try body(JobContext($0), $1) }
+        let action: SagaAction<Payload> = .settledTransaction(in: barrier) { try SagaAnswer(body(JobContext($0), $1)) }
         try self.init(name, retryPolicy, timeout, action) { try $0.value() }
     }
 }
@@ -98,7 +100,10 @@ extension DelayedJob where Output == Void {
         timeout: Duration = .seconds(3_600),
         _ body: @escaping @Sendable (JobContext<Payload>, any SQLTransaction) throws -> Void
     ) throws(SagaError) {
-        let action: SagaAction<Payload> = .transaction(in: barrier) { try body(JobContext($0), $1) }
+        let action: SagaAction<Payload> = .settledTransaction(in: barrier) {
+            try body(JobContext($0), $1)
+            return .empty
+        }
         try self.init(name, retryPolicy, timeout, action) { _ in }
     }
 }

@@ -14,7 +14,9 @@ public import FoundationSubset
     case succeeded(Output)
     /// The job has used up its attempts, or thrown a permanent error; it stays until it is retried or cancelled.
     case failed(reason: String)
-    /// The job was cancelled, or has refused to run; its key can be enqueued again.
+    /// The job has thrown ``SagaFailure/abort(reason:)``, and does not run again.
+    case refused(reason: String)
+    /// The job was cancelled; its key can be enqueued again.
     case cancelled(reason: String)
 }
 
@@ -24,6 +26,8 @@ extension DelayedJob {
     func state(after result: SagaResult) throws -> JobState<Output> {
         switch result {
         case .completed(let answers): .succeeded(try decodeOutput(answers[JobStep.work] ?? .empty))
+        case .compensated(let reason) where result.abort?.cause == .refused:
+            .refused(reason: result.abort?.reason ?? reason)
         case .compensated(let reason): .cancelled(reason: result.abort?.reason ?? reason)
         case .stuck(_, let reason): .failed(reason: reason)
         }

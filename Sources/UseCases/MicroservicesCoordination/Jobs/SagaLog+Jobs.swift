@@ -7,7 +7,7 @@ import Redlock
 extension SagaLog {
     /// Enqueues a job, unless its key is taken.
     ///
-    /// A key is taken until its job is cancelled or purged, by default 30 days after its end. A repeat changes nothing,
+    /// A key is taken until its job is cancelled or purged, by default 30 days after its end and its date. A repeat changes nothing,
     /// not even the date; to move a job, cancel it and enqueue it again.
     ///
     /// - Parameters:
@@ -66,7 +66,7 @@ extension SagaLog {
         return try await job.state(of: status(of: id))
     }
 
-    /// Waits until a job has succeeded, has failed or is cancelled, whichever process runs it.
+    /// Waits until a job has ended or failed, whichever process runs it.
     ///
     /// - Throws: The errors of ``result(of:)``, with `unknownSaga` if the log has no job with this key.
     public func result<Payload, Output>(of job: DelayedJob<Payload, Output>, key: String) async throws -> JobState<
@@ -81,7 +81,7 @@ extension SagaLog {
     /// Cancels a job that waits for its date or a retry, or has failed.
     ///
     /// - Returns: False if the log has no job with this key.
-    /// - Throws: ``SagaError``, with `notCancellable` if the job is running or has succeeded.
+    /// - Throws: ``SagaError``, with `notCancellable` if the job has ended, or an attempt is running or was interrupted.
     @discardableResult
     public func cancel<Payload, Output>(_ job: DelayedJob<Payload, Output>, key: String, reason: String? = nil)
         async throws
@@ -110,7 +110,10 @@ extension DelayedJob {
         // The deadline aborts no job; it only marks one as overdue.
         var start: SagaStart = try SagaStart(
             definition,
-            SagaID(),
+            SagaID(
+                at: max(UnixTime(Date()), wakeTime ?? UnixTime(milliseconds: 0)),
+                randomBits: .random(in: 0...(.max))
+            ),
             key: key,
             payload,
             deadline: timeout + .seconds(3_600)

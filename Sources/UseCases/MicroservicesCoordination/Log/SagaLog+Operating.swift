@@ -166,15 +166,6 @@ extension SagaLog {
         by person: String,
         _ change: @escaping @Sendable (inout Saga, UnixTime) throws -> Void
     ) async throws -> SagaStatus {
-        try await changeRecord(of: id, by: person) { try change(&$0.saga, $1.time()) }
-    }
-
-    /// Changes a saga while its row is locked.
-    func changeRecord(
-        of id: SagaID,
-        by person: String,
-        _ change: @escaping @Sendable (inout SagaRecord, any SQLTransaction) throws -> Void
-    ) async throws -> SagaStatus {
         guard !person.allSatisfy(\.isWhitespace) else {
             throw SagaError(.invalidArgument, "a decision needs the name of the operator")
         }
@@ -187,7 +178,7 @@ extension SagaLog {
                 throw SagaError.unknownSaga(id)
             }
             var record = try SagaRecord(row, plan: Self.plan(of: row.get("version"), in: transaction))
-            try change(&record, transaction)
+            try change(&record.saga, transaction.time())
             if !record.saga.unloggedEvents.isEmpty {
                 try Self.writeLocked([record], by: person.forTimeline, in: transaction)
             }

@@ -61,15 +61,6 @@ extension SagaLog {
         }
     }
 
-    /// Returns whether a running coordinator has announced a call of the saga, and not logged its result.
-    static func hasCallInFlight(_ record: SagaRecord, in transaction: any SQLTransaction) throws -> Bool {
-        let now: UnixTime = try transaction.time()
-        guard let caller = record.caller, caller.end >= now else { return false }
-        return try transaction.row(
-            "SELECT 1 FROM saga_coordinators WHERE coordinator = \(caller.coordinator) AND until_ms > \(now)"
-        ) != nil
-    }
-
     /// Returns the SQL condition that a running coordinator has the version of the current row.
     static func hasCoordinator(at now: UnixTime) -> SQL {
         "(version IN (SELECT version FROM saga_coordinators WHERE until_ms > \(now)))"

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import FencedStorage
-import Redlock
-
 extension SagaLog {
     /// Delivers an event to a saga, which need not have reached it yet.
     ///
@@ -32,16 +29,12 @@ extension SagaLog {
     ///
     /// A repeat changes nothing. Stuck steps are compensated too, except after `barrierMissing` or `partialEffect`.
     ///
-    /// - Throws: ``SagaError``, with `notCancellable` if the saga has reached its pivot or has completed; for a ``DelayedJob``,
-    ///   if it is running or has succeeded.
+    /// - Throws: ``SagaError``, with `notCancellable` if the saga has reached its pivot or has completed; for a
+    ///   ``DelayedJob``, if it has ended, or an attempt has no stored outcome.
     @discardableResult
     public func cancel(_ id: SagaID, reason: String? = nil, by author: String = "application") async throws
         -> SagaStatus
     {
-        try await changeRecord(of: id, by: author) { record, transaction in
-            guard record.saga.plan.isJob == true else { return try record.saga.cancel(reason: reason) }
-            try record.saga.cancelJob(reason: reason, isRunning: Self.hasCallInFlight(record, in: transaction))
-            record.caller = nil
-        }
+        try await intervene(in: id, by: author) { saga, _ in try saga.cancel(reason: reason) }
     }
 }

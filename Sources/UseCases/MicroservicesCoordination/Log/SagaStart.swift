@@ -21,7 +21,7 @@ struct SagaStart: Sendable {
 
     /// The maximum time by which an ID's timestamp may be ahead of the log's clock.
     ///
-    /// An ID from the far future would never be purged.
+    /// An ID from the far future would never be purged. That of a job has its date, which is declared.
     private static let clockTolerance = Duration.seconds(300)
 
     init<Input>(
@@ -77,16 +77,19 @@ struct SagaStart: Sendable {
     private static func freeKeysOfCancelledJobs(for starts: [SagaStart], _ transaction: any SQLTransaction) throws {
         let keys: [String] = starts.filter { $0.plan.isJob == true }.compactMap(\.key)
         guard !keys.isEmpty else { return }
-        try transaction.run(
+        let aborted: [SQLRow] = try transaction.rows(
             """
-            UPDATE sagas SET business_key = NULL
+            SELECT id, progress FROM sagas
             WHERE \(sql: transaction.dialect.isOne("business_key", of: keys)) AND state IN ('compensating', 'compensated')
             """
         )
+        for row in aborted where try StoredJSON.value(Saga.Progress.self, of: row.get("progress")).isCancelledJob {
+            try transaction.run("UPDATE sagas SET business_key = NULL WHERE id = \(row.get("id", as: String.self))")
+        }
     }
 
     private func clockSkewError(at now: UnixTime) -> SagaError? {
-        guard id.time > now + Self.clockTolerance else { return nil }
+        guard id.time > now + Self.clockTolerance, id.time != wakeTime else { return nil }
         return SagaError(
             .clocksApart,
             "the ID \(id) is dated \(id.time), and the clock of the log shows \(now): synchronise the clocks"
@@ -139,8 +142,8 @@ struct SagaStart: Sendable {
             database.dialect
         ) { given in
             """
-            \(sql: given["created"]) BETWEEN (SELECT refuse_before_ms FROM saga_log WHERE identity = \(identity))
-                AND clock.now + \(clockTolerance.milliseconds)
+            \(sql: given["created"]) >= (SELECT refuse_before_ms FROM saga_log WHERE identity = \(identity))
+            AND (\(sql: given["created"]) <= clock.now + \(clockTolerance.milliseconds) OR \(sql: given["created"]) = \(sql: given["wake"]))
             AND \(sql: given["plan"]) = (SELECT plan FROM saga_definitions AS known WHERE known.version = \(sql: given["version"]))
             AND (SELECT 1 FROM sagas AS known WHERE known.id = \(sql: given["id"])) IS NULL
             """

@@ -3,6 +3,7 @@
 extension Saga {
     /// Aborts the saga, so that it is compensated; does nothing if it is already aborted.
     mutating func cancel(reason: String?) throws(SagaError) {
+        guard plan.isJob != true else { return try cancelJob(reason: reason) }
         guard !isCompensating else { return }
         guard canAbort else {
             throw SagaError(

@@ -17,14 +17,27 @@ extension Saga.Progress {
     }
 }
 
+extension Saga.Progress {
+    /// Whether a job was cancelled, as opposed to refused by its own code.
+    var isCancelledJob: Bool { abortReason.map { SagaAbort(description: $0).cause != .refused } ?? false }
+}
+
 extension Saga {
     /// Ends a job without further attempts; unlike another saga, it has nothing to compensate.
-    mutating func cancelJob(reason: String?, isRunning: Bool) throws(SagaError) {
-        guard !isCompensating else { return }
-        guard !isFinished, !isRunning else {
+    ///
+    /// Only a stored outcome closes an attempt. Until then it may succeed, whether or not its process is alive.
+    mutating func cancelJob(reason: String?) throws(SagaError) {
+        guard !progress.isCancelledJob else { return }
+        guard !isFinished, !isCompensating else {
             throw SagaError(
                 .notCancellable,
-                "\(id) cannot be cancelled: it \(isFinished ? "has succeeded" : "is running")"
+                "\(id) cannot be cancelled: it has \(isFinished ? "succeeded" : "refused")"
+            )
+        }
+        guard self[JobStep.work].openAttempts == 0 else {
+            throw SagaError(
+                .notCancellable,
+                "\(id) cannot be cancelled: an attempt is running, or was interrupted and will be repeated"
             )
         }
         self[JobStep.work].setback = nil

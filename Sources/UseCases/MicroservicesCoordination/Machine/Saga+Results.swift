@@ -28,6 +28,8 @@ extension Saga {
                 receiveMarkResult(result, of: call, retry)
                 continue
             }
+            // The outcome of a job's attempt also settles the interrupted attempts that it repeats.
+            if plan.isJob == true { self[call.step].openAttempts = 0 }
             unloggedEvents.append(SagaEvent(call, result))
             if isCompensating, call.operation != .compensation {
                 receiveAfterCancellation(result, of: call.step)
