@@ -7,6 +7,7 @@
     import Hummingbird
     import HummingbirdRedlock
     import InventoryManagement
+    import LeaderElection
     import RedlockTesting
     import ServiceSupport
     import Testing
@@ -24,7 +25,7 @@
                 let middleware = LockMiddleware<BasicRequestContext>(
                     client,
                     slots: slots,
-                    options: LockOptions(wait: .never)
+                    wait: .never
                 ) {
                     try $1.parameters.require("name")
                 }
@@ -35,6 +36,10 @@
             }
             router.group().add(middleware: RedlockErrorMiddleware())
                 .get("own") { _, _ in try await client.withLock("a", wait: .never) { _ in "done" } }
+                .get("leader") { _, _ in
+                    try await LeaderElector(client, name: "e", identity: "one").currentLeader()?.candidate.identity
+                        ?? ""
+                }
                 .get("wrong") { _, _ in try await client.withLock("") { _ in "done" } }
                 .get("buy") { _, _ in
                     let key = IdempotencyKey("out", created: Date())
@@ -74,7 +79,7 @@
         @Test
         func anOutageAsksForARetry() async throws {
             await locks.dropQuorum()
-            #expect(try await [get("/lock/a"), get("/own")] == ["503 1", "503 1"])
+            #expect(try await [get("/lock/a"), get("/own"), get("/leader")] == ["503 1", "503 1", "503 1"])
         }
     }
 #endif

@@ -27,17 +27,19 @@
         /// - Parameters:
         ///   - redlock: The lock client.
         ///   - slots: The number of concurrent requests for a name, beyond which they get 429; nil for one, and 409.
-        ///   - options: The options of the lock; by default, a request waits for 5 s.
+        ///   - ttl: The lifetime of the lease without a renewal; 10 s by default.
+        ///   - wait: How long a request waits for other holders; 5 s by default.
         ///   - name: Returns the lock's name. Build it from parsed parameters, so that `42` and `042` share a lock.
         public init(
             _ redlock: RedlockClient,
             slots: Int? = nil,
-            options: LockOptions = LockOptions(wait: .seconds(5)),
+            ttl: Duration = LockOptions().ttl,
+            wait: WaitPolicy = .seconds(5),
             name: @escaping @Sendable (Request, Context) throws -> String
         ) {
             self.redlock = redlock
             self.slots = slots
-            self.options = options
+            options = LockOptions(ttl: ttl, wait: wait)
             self.name = name
         }
 

@@ -56,3 +56,7 @@ public struct ElectionError: CodedError, Hashable {
         self.nodes = nodes
     }
 }
+
+extension ElectionError: ClassifiedError {
+    package var failureKind: FailureKind? { code == .outOfTouch ? .unavailable : isTransient ? .interrupted : nil }
+}

@@ -64,3 +64,7 @@ extension ScheduleError {
     /// One line: the column, if there is one, and the message.
     public var description: String { column.map { "column \($0): \(message)" } ?? message }
 }
+
+extension ScheduleError: ClassifiedError {
+    package var failureKind: FailureKind? { nil }
+}
