@@ -75,7 +75,8 @@
                 let result = try await running.result()
                 #expect(result.event("signal") == nil && result.exitCode == 0, "\(result)")
                 // The warning about the other user may come first.
-                #expect(result.errors.contains("TERM was not forwarded"), "\(result)")
+                let warnings = result.events.filter { $0["event"] as? String == "warning" }
+                #expect(warnings.contains { ($0["message"] as? String)?.contains("TERM was not forwarded") == true })
             }
         }
 
