@@ -31,7 +31,7 @@ extension PlantedBug {
 }
 
 extension SagaID {
-    init(age: Duration) { self.init(at: UnixTime(Date()) - age, randomBits: .random(in: 0...(.max))) }
+    init(age: Duration) { self.init(at: UnixTime(Date()) - age) }
 
     func call(
         _ operation: SagaCall.Operation = .action,

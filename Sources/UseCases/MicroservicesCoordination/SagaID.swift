@@ -22,8 +22,11 @@ public struct SagaID: Hashable, Sendable, LosslessStringConvertible {
 
     /// Creates a random ID with the current time.
     public init() {
-        self.init(at: UnixTime(Date()), randomBits: .random(in: 0...(.max)))
+        self.init(at: UnixTime(Date()))
     }
+
+    /// Creates a random ID with the given time.
+    package init(at time: UnixTime) { self.init(at: time, randomBits: .random(in: 0...(.max))) }
 
     /// Parses a UUID string, and returns nil unless it is a valid version 7 UUID.
     public init?(_ description: String) {

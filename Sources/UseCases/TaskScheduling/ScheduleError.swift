@@ -66,5 +66,6 @@ extension ScheduleError {
 }
 
 extension ScheduleError: ClassifiedError {
+    /// Always nil: the service is at fault, and the conformance has the middleware log that.
     package var failureKind: FailureKind? { nil }
 }

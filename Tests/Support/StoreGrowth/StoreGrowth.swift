@@ -137,7 +137,7 @@ struct StoreGrowth: Sendable {
         let coordinator: SagaCoordinator = try await SagaCoordinator(log, redlock: client, definitions: [order])
         async let running: Void = coordinator.run()
         try await repeating(width: 500) { _ in
-            let id: SagaID = SagaID(at: UnixTime(locks.date), randomBits: .random(in: 0...(.max)))
+            let id: SagaID = SagaID(at: UnixTime(locks.date))
             try await log.start(order, id: id, 1)
             _ = try await log.result(of: id)
         }

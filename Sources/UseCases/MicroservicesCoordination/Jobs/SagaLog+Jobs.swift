@@ -7,8 +7,8 @@ import Redlock
 extension SagaLog {
     /// Enqueues a job, unless its key is taken.
     ///
-    /// A key is taken until its job is cancelled or purged, by default 30 days after its end and its date. A repeat changes nothing,
-    /// not even the date; to move a job, cancel it and enqueue it again.
+    /// A key is taken until its job is cancelled or purged, by default 30 days after its end and its date. A repeat
+    /// changes nothing, not even the date; to move a job, cancel it and enqueue it again.
     ///
     /// - Parameters:
     ///   - job: The kind of job; each has its own keys.
@@ -107,13 +107,11 @@ extension DelayedJob {
             throw SagaError(.invalidArgument, "the date of a job must be before the year 10000")
         }
         let wakeTime: UnixTime? = date.map { max(UnixTime($0), UnixTime(milliseconds: 0)) }
+        let now: UnixTime = UnixTime(Date())
         // The deadline aborts no job; it only marks one as overdue.
         var start: SagaStart = try SagaStart(
             definition,
-            SagaID(
-                at: max(UnixTime(Date()), wakeTime ?? UnixTime(milliseconds: 0)),
-                randomBits: .random(in: 0...(.max))
-            ),
+            SagaID(at: wakeTime.map { max($0, now) } ?? now),
             key: key,
             payload,
             deadline: timeout + .seconds(3_600)

@@ -15,9 +15,7 @@ extension Saga.Progress {
         stage = wakeTime == nil ? 1 : 0
         steps[JobStep.timer] = Saga.Step(answer: wakeTime == nil ? .empty : nil, wakeTime: wakeTime)
     }
-}
 
-extension Saga.Progress {
     /// Whether a job was cancelled, as opposed to refused by its own code.
     var isCancelledJob: Bool { abortReason.map { SagaAbort(description: $0).cause != .refused } ?? false }
 }
