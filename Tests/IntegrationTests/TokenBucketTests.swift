@@ -20,9 +20,11 @@ struct TokenBucketTests {
     }
 
     /// The token that the first and the third node grant; the second can be read, but refuses the lock.
-    private func tokenWithoutSecondNode(_ client: RedlockClient, _ redis: LocalRedisSet) async throws -> FencingToken {
+    private func tokenWithoutSecondNode(_ client: RedlockClient, _ redis: LocalRedisSet, ttl: Duration = .seconds(2))
+        async throws -> FencingToken
+    {
         try await redis[1].send("SET", "a".lockKey, "another", "PX", "100000")
-        let options = LockOptions(ttl: .seconds(2), wait: .atMost(.seconds(30)))
+        let options = LockOptions(ttl: ttl, wait: .atMost(.seconds(30)))
         return try await client.withLock("a", options: options) { $0.fencingToken }
     }
 
@@ -104,13 +106,15 @@ struct TokenBucketTests {
     /// A page has 500 buckets.
     @Test(arguments: [500, 501, 1_201, TokenBuckets.count])
     func everyBucketAheadOfTheClockIsCopied(count: Int) async throws {
-        try await Layout.three.withClient { client, redis in
+        // Only one node has the buckets, so it must not be skipped as slow.
+        let configuration = RedlockConfiguration(nodeTimeout: .seconds(1))
+        try await Layout.three.withClient(configuration: configuration) { client, redis in
             let buckets = (TokenBuckets.count - count..<TokenBuckets.count).map {
                 ("\($0)", fence.rawValue + Int64($0))
             }
             try await redis[1].send(["HSET", .tokensKey] + buckets.flatMap { [$0, "\($1)"] })
             try await redis[0].send("DEL", .tokensKey)
-            _ = try await tokenWithoutSecondNode(client, redis)
+            _ = try await tokenWithoutSecondNode(client, redis, ttl: .seconds(10))
             let copies = try #require(try await redis[0].send(["HMGET", .tokensKey] + buckets.map(\.0)))
                 .split(separator: "\n").compactMap { Int64($0) }
             #expect(copies.count == count)

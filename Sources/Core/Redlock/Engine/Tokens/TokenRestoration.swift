@@ -61,11 +61,12 @@ final class TokenRestoration {
         sender.send([.readBuckets(command)], to: source, form: .whole) { [self] result in
             switch result.map({ $0[0] }) {
             case .success(.array(let page)) where page.count >= 2 && page.allSatisfy({ $0.integer != nil }):
-                if firstBucket == ReadBuckets.floor, page[0] != .integer(0) || page.count > 2 {
-                    missingSourceCount -= 1
-                }
                 if let next = bounds.merge(page: page.compactMap(\.integer)), next > firstBucket {
                     return read(source, from: next)
+                }
+                // A source counts only with its last page, because any page can hold a grant.
+                if firstBucket != ReadBuckets.floor || page[0] != .integer(0) || page.count > 2 {
+                    missingSourceCount -= 1
                 }
             case .success(let reply):
                 failuresAllowed -= 1
