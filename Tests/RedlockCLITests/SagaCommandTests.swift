@@ -94,6 +94,8 @@
                 let mail = try DelayedJob("mail") { (job: JobContext<Int>) in job.payload }
                 let id = try await log.enqueue(mail, key: "ann/42", 1, at: Date() + 3_600)
                 #expect(try await site.run("show mail/ann/42").output.contains("\(id)"))
+                #expect(try await site.run("list --state running").output.contains(/ann\/42 +waiting at/))
+                #expect(try await site.list("sagas", of: "list").compactMap { $0["key"] as? String } == ["ann/42"])
                 #expect(try await site.run("show mail/bob").errors.contains("no saga or job has the key"))
                 #expect(try await site.run("cancel mail/ann/42 --note paid").exitCode == 0)
                 #expect(try await log.state(of: mail, key: "ann/42") == .cancelled(reason: "paid"))

@@ -18,7 +18,8 @@ package struct SagaText {
     }
 
     package var columns: [String] {
-        ["\(saga.id)", "\(saga.version)", "\(saga.state)", saga.duration.briefText, Reporter.sanitized(summary)]
+        ["\(saga.id)", "\(saga.version)", "\(saga.state)", saga.duration.briefText]
+            + [saga.key ?? "", summary].map(Reporter.sanitized)
     }
 
     var orphanNotice: String? { saga.isOrphaned ? "no running coordinator has \(saga.version)" : nil }
@@ -55,6 +56,7 @@ package struct SagaText {
             "id": "\(saga.id)",
             "definition": saga.version.name,
             "version": saga.version.number,
+            "key": saga.key,
             "state": saga.state.rawValue,
             "orphaned": saga.isOrphaned,
             "abortReason": saga.abortReason,
@@ -86,7 +88,7 @@ package struct SagaListText {
             ]
         }
         return style.table(
-            ["SAGA", "DEFINITION", "STATE", "DURATION", "DETAIL"],
+            ["SAGA", "DEFINITION", "STATE", "DURATION", "KEY", "DETAIL"],
             sagas.map { ($0.columns, $0.colour) }
         )
             + (hasMore ? ["there are more: see --limit and --state"] : [])
@@ -121,7 +123,7 @@ package struct SagaTimelineText {
 
     private var detailLines: [String] {
         let facts: KeyValuePairs<String, String?> = [
-            "saga": "\(saga.id)", "definition": "\(saga.version)", "state": "\(saga.state)",
+            "saga": "\(saga.id)", "definition": "\(saga.version)", "key": saga.key, "state": "\(saga.state)",
             "aborted": saga.abortReason,
             "orphaned": SagaText(saga: saga).orphanNotice, "started": "\(UnixTime(saga.started))",
             "deadline": "\(UnixTime(saga.deadline))", "ended": saga.ended.map { "\(UnixTime($0))" }, "input": input,

@@ -89,12 +89,12 @@ struct SagasPanel: Panel {
     func markup(for viewer: ViewOptions) -> Markup {
         guard !statistics.definitions.isEmpty else { return .note("There are no sagas, and no coordinator runs.") }
         let selection = viewer.select(sagas.map(SagaText.init), "saga") { $0.columns }
-        let titles = ["Saga", "Definition", "State", "Duration", "Detail", "Action"]
+        let titles = ["Saga", "Definition", "State", "Duration", "Key", "Detail", "Action"]
         let list = Markup.table("Sagas", titles, selection.shown) { text in
             let saga = text.saga
             return [
                 .code("\(saga.id)"), .noWrap("\(saga.version)"), .state(saga.state.rawValue, Self.tone(of: saga.state)),
-                .noWrap(saga.duration.briefText), Markup(text.summary),
+                .noWrap(saga.duration.briefText), Markup(saga.key ?? ""), Markup(text.summary),
                 saga.state == .stuck ? viewer.link(to: Action(.retry, "\(saga.id)", in: store)) : "",
             ]
         }

@@ -66,4 +66,9 @@ extension SagaPlan {
         }
         return "\(name)/\(key)"
     }
+
+    /// Removes the prefix by its bytes, because a key can begin with a combining character.
+    func key(ofStored storedKey: String) -> String {
+        String(decoding: storedKey.utf8.dropFirst(name.utf8.count + 1), as: UTF8.self)
+    }
 }

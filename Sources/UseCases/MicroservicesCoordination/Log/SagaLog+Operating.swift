@@ -78,12 +78,13 @@ extension SagaLog {
         let now = try transaction.time()
         return try transaction.rows(
             """
-            SELECT \(sql: Saga.columns), plan, \(sql: hasCoordinator(at: now)) AS has_coordinator
+            SELECT \(sql: Saga.columns), business_key, plan, \(sql: hasCoordinator(at: now)) AS has_coordinator
             FROM sagas JOIN saga_definitions USING (version) WHERE \(sql: selection)
             """
         ).map { row in
             try SagaStatus(
                 Saga(row, plan: SagaPlan(row)),
+                storedKey: row.get("business_key"),
                 ended: row.get("closed_ms"),
                 now: now,
                 hasCoordinator: row.get("has_coordinator")

@@ -44,6 +44,8 @@ public struct SagaStatus: Hashable, Sendable {
     public let id: SagaID
     /// The name and version of the saga's definition.
     public let version: SagaVersion
+    /// The business key of the saga or the key of the job; nil if it has none.
+    public let key: String?
     /// The state of the saga.
     public let state: SagaState
     /// The result, or nil while the saga is running or compensating.
@@ -65,9 +67,10 @@ public struct SagaStatus: Hashable, Sendable {
     /// Whether the saga is open and no running coordinator has its version.
     public let isOrphaned: Bool
 
-    init(_ saga: Saga, ended: UnixTime?, now: UnixTime, hasCoordinator: Bool) {
+    init(_ saga: Saga, storedKey: String?, ended: UnixTime?, now: UnixTime, hasCoordinator: Bool) {
         id = saga.id
         version = saga.plan.version
+        key = storedKey.map(saga.plan.key(ofStored:))
         state = saga.state
         result = saga.result
         abortReason = saga.progress.abortReason

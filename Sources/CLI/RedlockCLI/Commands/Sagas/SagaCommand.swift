@@ -36,7 +36,7 @@ struct SagaListCommand: ParsableCommand {
         abstract: "List sagas: stuck, then open, then finished.",
         discussion: """
             With --json prints {"sagas": […], "more": whether --limit has cut the list}. A saga has "id", "definition", "version", \
-            "state", "orphaned", "abortReason", "startedMilliseconds", "deadlineMilliseconds", "endedMilliseconds" and "steps", each with "step", "stage", "state", \
+            "key", "state", "orphaned", "abortReason", "startedMilliseconds", "deadlineMilliseconds", "endedMilliseconds" and "steps", each with "step", "stage", "state", \
             "problem" and "nextAttemptMilliseconds".
             """
     )
