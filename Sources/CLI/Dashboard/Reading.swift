@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
 import Foundation
 
 /// The result of polling one part of the dashboard.
@@ -68,19 +69,5 @@ struct Reading: Sendable {
     /// Returns the panel with the given name and store, for example to carry its state into the next reading.
     func panel<Kind: Panel>(named name: String?, in store: String? = nil) -> Kind? {
         items.first { $0.store == store && $0.panel.name == name }?.panel as? Kind
-    }
-}
-
-extension Int {
-    /// Returns the number followed by the singular or plural noun, such as `1 lock` or `2 locks`.
-    func counting(_ singular: String, _ plural: String? = nil) -> String {
-        "\(withThousandsSeparators) " + (self == 1 ? singular : plural ?? singular + "s")
-    }
-
-    /// The number with thousands separators, such as `10,000`.
-    var withThousandsSeparators: String {
-        let digits = String(magnitude)
-        let text = digits.enumerated().map { $0 > 0 && (digits.count - $0) % 3 == 0 ? ",\($1)" : "\($1)" }.joined()
-        return self < 0 ? "-" + text : text
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CommandSupport
 import HTMLMarkup
 
 /// The filters and permissions of one dashboard request.

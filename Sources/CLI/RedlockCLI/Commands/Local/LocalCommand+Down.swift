@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import ArgumentParser
+import CommandSupport
 import LocalRedis
 
 extension LocalCommand {
@@ -33,11 +34,13 @@ extension LocalCommand {
                 if keepData {
                     await servers.stop()
                     LocalCommand.printMessage(
-                        "stopped \(servers.servers.count) servers; their files stay in \(set.path)"
+                        "stopped \(servers.servers.count.counting("server")); their files stay in \(set.path)"
                     )
                 } else {
                     try await servers.remove()
-                    LocalCommand.printMessage("stopped \(servers.servers.count) servers and removed \(set.path)")
+                    LocalCommand.printMessage(
+                        "stopped \(servers.servers.count.counting("server")) and removed \(set.path)"
+                    )
                 }
             }
         }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import ArgumentParser
+import CommandSupport
 import Foundation
 import LocalRedis
 import Redlock
@@ -118,7 +119,7 @@ extension LocalCommand {
                 try await servers.remove()
                 throw error
             }
-            LocalCommand.printMessage("started \(servers.servers.count) servers in \(set.path)")
+            LocalCommand.printMessage("started \(servers.servers.count.counting("server")) in \(set.path)")
         }
 
         private func reuseExisting() async throws {
@@ -143,7 +144,7 @@ extension LocalCommand {
                 await existing.stop()
                 throw error
             }
-            LocalCommand.printMessage("started the \(existing.servers.count) servers in \(set.path) again")
+            LocalCommand.printMessage("started \(existing.servers.count.counting("server")) in \(set.path) again")
         }
 
         /// Enrols new servers so that they can vote immediately.

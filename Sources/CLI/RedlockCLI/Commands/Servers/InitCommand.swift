@@ -188,7 +188,7 @@ struct InitCommand: ParsableCommand {
         var configuration: RedlockConfiguration = settings.configuration
         configuration.partitions = partitions ?? 1
         let count: Int = endpoints.count - Set(remove).count
-        let servers: String = count == 1 ? "1 server" : "\(count) servers"
+        let servers: String = count.counting("server")
         do {
             if awaitsQuarantine {
                 let isChanged: Bool = try await RedlockClient.enrolIfNeeded(
