@@ -5,6 +5,7 @@
     import Foundation
     import MicroservicesCoordination
     import Redlock
+    import RedlockTesting
     import TestSupport
     import Testing
 
@@ -84,6 +85,28 @@
                 try await site.log.enqueue(echo, key: "a", 2)
                 try await site.coordinate(echo)
                 #expect(try await site.log.result(of: echo, key: "a") == .succeeded(2))
+            }
+        }
+
+        /// With one attempt, a job that reported the lost response would have failed, and could be cancelled.
+        @Test(arguments: CrashPointStore.Fault.allCases)
+        func aJobLearnsWhetherItsTransactionCommitted(fault: CrashPointStore.Fault) async throws {
+            try await Store.sqlite.withSite { site in
+                let database = try await SQLiteDatabase.inMemory()
+                try await database.write(Account.prepare)
+                let account = try await Account(barrier: SagaBarrier(database))
+                let probe = CrashPointStore(database, failingAt: [])
+                _ = try await SagaBarrier(probe)
+                let point = CrashPointStore.CrashPoint(transaction: probe.transactionCount + 1, fault: fault)
+                let store = CrashPointStore(database, failingAt: [point])
+                let once = SagaRetryPolicy(attempts: 1)
+                let credit = try await DelayedJob("credit", in: SagaBarrier(store), retryPolicy: once) {
+                    (job: JobContext<Int>, transaction) in try Account.add(job.payload, in: transaction)
+                }
+                try await site.coordinate(credit)
+                try await site.log.enqueue(credit, key: "a", 7)
+                #expect(try await site.log.result(of: credit, key: "a") == .succeeded(7))
+                #expect(try await account.cents == 7 && store.transactionCount > point.transaction)
             }
         }
 
