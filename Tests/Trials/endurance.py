@@ -9,6 +9,7 @@ import collections
 import itertools
 import json
 import os
+import re
 import shutil
 import signal
 import socket
@@ -19,7 +20,7 @@ import time
 from pathlib import Path
 
 from clients import NEW_SERVERS
-from deployment import Deployment, get, recipe
+from deployment import ROOT, Deployment, get
 from namespaces import wait_until
 
 PERIOD = 5
@@ -27,6 +28,12 @@ PERIOD = 5
 GUARDED = "exec 9>{folder}/guard-{name}; flock -n 9 || echo {name} >>{folder}/overlaps; echo {entry} >>{folder}/{name}; {work}"
 # The growth that counts as level: a factor, and an amount.
 TOLERANCES = {"kB": (1.1, 1024), "descriptors": (1.1, 3), "count": (1.15, 5)}
+
+
+def upgrade_commands():
+    """The commands in the steps of the changelog's latest upgrade procedure."""
+    procedure = (ROOT / "CHANGELOG.md").read_text().split("\n### ")[1]
+    return re.findall(r"`(redlock [^`]*)`", procedure)
 
 
 class Endurance:
@@ -193,18 +200,20 @@ class Endurance:
     def upgrade(self):
         """Follows the changelog's procedure, while a buyer has an article in the cart."""
         site, store = self.site, self.site.store()
+        migrate, check = upgrade_commands()
         site.visit(self.shops["shop-a"], "loyal", "sign-in loyal", "click mug 1 1")
+        began = time.monotonic()
         for _ in range(2):
             self.claimants.acquire()
         self.shops = dict.fromkeys(self.shops)
         for name in [*self.shops, *self.services]:
             site.stop(name)
-        for marker in ("redlock init --update", "redlock store migrate"):
-            site.run(recipe("../CHANGELOG.md", marker), STORE=store)
+        site.run(migrate, STORE=store)
         self.command = site.redlock
         self.start_all()
         self.claimants.release(2)
-        site.run(recipe("../CHANGELOG.md", "--if-needed"), STORE=store)
+        self.counts["seconds of pause"] = round(time.monotonic() - began, 1)
+        site.run(check, STORE=store)
         site.visit(self.shops["shop-b"], "loyal", "order")
         self.counts["orders before the upgrade"] = self.counts["orders"]
         self.counts["orders"] += 1
