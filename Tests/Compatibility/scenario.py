@@ -100,6 +100,9 @@ class Site:
     def marks(self):
         self.call("StoreClient", f"marks {SAGA}")
 
+    def jobs(self):
+        self.call("StoreClient", "jobs")
+
     def stock(self):
         self.run("stock init")
         self.run("stock receive", "mug 10 --at berlin --key delivery")

@@ -23,7 +23,7 @@ from urllib.parse import urlsplit
 import deploys
 from scenario import site_of
 
-SQL_ONLY = ("waits", "marks", "stock", "pools")
+SQL_ONLY = ("waits", "marks", "jobs", "stock", "pools")
 
 
 def redis(url, *command):
@@ -92,13 +92,13 @@ def main(build, folder, postgresql):
             f"{node}#127.0.0.1:740{number}" for number, node in enumerate(site.nodes, 1)
         ]
         site.environment["REDLOCK_REDIS"] = ",".join(named)
-        site.run("init", "--max-ttl 1h")
+        site.run("init", "--new --max-ttl 1h")
         site.locks("--ttl 1h --max-ttl 1h")
         site.run("fence", "raised --at-least 4000000000000000")
         for number, node in enumerate(site.nodes, 1):
             (folder / f"node-{number}.redis.json").write_text(dump_redis(node))
             redis(node, "FLUSHALL")
-        site.run("init", f"--redis {named[0]} --max-ttl 1s --failover-bound 1s")
+        site.run("init", f"--new --redis {named[0]} --max-ttl 1s --failover-bound 1s")
         site.run("init", "--online --max-ttl 1s --failover-bound 1s")
         for number, node in enumerate(site.nodes, 1):
             (folder / f"grown-{number}.redis.json").write_text(dump_redis(node))
@@ -166,7 +166,7 @@ def pair(site):
 def lock(site, url, options="", is_new=False):
     site.environment["REDLOCK_REDIS"] = f"{url}#redlock"
     if is_new:
-        site.run("init", f"--max-ttl 1s {options}")
+        site.run("init", f"--new --max-ttl 1s {options}")
     site.run("run", f"report --max-ttl 1s {options} --wait-quarantine -c true")
 
 
@@ -177,7 +177,7 @@ def only_replica(site):
         wait_until(lambda: is_replicated(primary))
         redis(replica, "REPLICAOF", "NO", "ONE")
         lock(site, replica)
-        yield "promoted", replica, r" witnesses=none"
+        yield "promoted", replica, r"reason=promoted .* replicas=0 "
 
 
 def successor(site):
@@ -194,7 +194,7 @@ def successor(site):
         # Without a replica there is no vote, so this client only enrols the node.
         with site.background("run report --max-ttl 1s --wait-quarantine -c true"):
             wait_until(lambda: redis(url, "GET", "redlock:node") != record)
-        yield "successor", url, r"^(?!.* witnesses=).* previous-witnesses="
+        yield "successor", url, r" previous-replica-list="
 
 
 def bound(site):

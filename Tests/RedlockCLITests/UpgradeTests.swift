@@ -18,7 +18,7 @@
         enum Store: String, CaseIterable { case sqlite, postgresql, redis }
 
         /// The folders of fixtures: earlier commits, and the releases.
-        static let versions = versionsWithCounters + ["0.5.0"]
+        static let versions = versionsWithCounters + ["0.5.0", "0.6.0"]
         /// Their nodes need `redlock init --update`.
         static let versionsWithCounters = [".", "0.2.0", "0.3.0", "0.4.0"]
 
@@ -161,7 +161,7 @@
             }
         }
 
-        @Test(arguments: Store.allCases, ["0.4.0/rename", "0.4.0/rollout", "0.5.0/rollout"])
+        @Test(arguments: Store.allCases, ["0.4.0/rename", "0.4.0/rollout", "0.5.0/rollout", "0.6.0/rollout"])
         func ledger(in store: Store, during deploy: String) async throws {
             try await withStore(store, deploy) { url, folder in
                 try await withEnrolledRedis(nodes: 1) { (redis) async throws in
@@ -203,18 +203,22 @@
         }
 
         /// The record is that of the running primary, as it is when the first new client arrives.
-        @Test(arguments: [
-            ("replica", "", true), ("promoted", "", true), ("successor", "", true), ("bound", "", false),
-            ("best-effort", "--best-effort", false),
-        ])
-        func recordsOfReplicatedNodes(name: String, options: String, locksOutOlderClients: Bool) async throws {
+        @Test(
+            arguments: versions.dropFirst(4),
+            [
+                ("replica", "", true), ("promoted", "", true), ("successor", "", true), ("bound", "", false),
+                ("best-effort", "--best-effort", false),
+            ]
+        )
+        func recordsOfReplicatedNodes(of version: String, policy: (String, String, Bool)) async throws {
+            let (name, options, locksOutOlderClients) = policy
             try await withLocalRedis(nodes: 2) { redis in
                 try await redis[0].send("CONFIG", "SET", "repl-diskless-sync-delay", "0")
                 try await redis[1].send("REPLICAOF", "127.0.0.1", "\(redis[0].port)")
                 try await eventually {
                     try await redis[0].send("INFO", "replication")?.contains("state=online") == true
                 }
-                try Fixture("0.5.0/\(name).redis.json").load(into: redis[0])
+                try Fixture("\(version)/\(name).redis.json").load(into: redis[0])
                 let run = try #require(try await redis[0].send("INFO", "server")?.firstMatch(of: /run_id:(\w+)/)).1
                 let old = try #require(try await redis[0].send("GET", "redlock:node"))
                     .replacing(/\srun=\w+/, with: " run=\(run)").replacing(
@@ -250,6 +254,21 @@
                         environment: Executable.environment(redis.urls, ["REDLOCK_SAGAS": url])
                     ).result()
                     #expect(result.output == "1\npay\ncompleted\n0\n", "\(result)")
+                }
+            }
+        }
+
+        @Test(arguments: [Store.sqlite, .postgresql], versions.dropFirst(5))
+        func jobs(in store: Store, of version: String) async throws {
+            try await withStore(store, "\(version)/jobs") { url, _ in
+                try await withEnrolledRedis(nodes: 1) { redis in
+                    let result = try await Executable.Running(
+                        program: BuiltProgram.path("StoreClient"),
+                        ["jobs"],
+                        environment: Executable.environment(redis.urls, ["REDLOCK_SAGAS": url])
+                    ).result()
+                    let states = /succeeded\(2\)\nfailed.*no number.*\ncancelled.*paid.*\nsucceeded\(6\)\nwaiting\n/
+                    #expect(result.output.wholeMatch(of: states) != nil, "\(result)")
                 }
             }
         }

@@ -7,7 +7,7 @@ enum Version {
     /// The version number.
     ///
     /// This is its only definition: packages read it from the command, and the changelog is checked against it.
-    static let number: String = "0.5.0"
+    static let number: String = "0.6.0"
 
     /// The text `redlock NUMBER (COMMIT)`, which includes the commit only if `make` built it in a Git repository.
     static var text: String {

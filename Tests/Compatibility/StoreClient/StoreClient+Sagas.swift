@@ -89,7 +89,7 @@ extension StoreClient {
         if case .completed = try await log.result(of: id) { print("completed") }
     }
 
-    private static func coordinate(_ saga: SagaDefinition<Int>, in log: SagaLog) async throws {
+    static func coordinate(_ saga: some SagaDefining, in log: SagaLog) async throws {
         let nodes = (environment["REDLOCK_REDIS"] ?? "").split(separator: ",").map(String.init)
         try await SagaCoordinator(log, redlock: RedlockClient(nodes: nodes), definitions: [saga]).run()
     }

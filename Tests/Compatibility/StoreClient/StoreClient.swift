@@ -20,6 +20,7 @@ struct StoreClient {
         case "sessions": try await signIn(at: environment["REDLOCK_SESSIONS"] ?? "")
         case "file": try await FileGuard(path: arguments[2]).write(grant, Array("guarded\n".utf8))
         case "values": try await printCustomValues()
+        case "jobs": try await runJobs(in: openDatabase(environment["REDLOCK_SAGAS"] ?? ""))
         default:
             guard let id = SagaID(arguments[2]), let url = environment["REDLOCK_SAGAS"] else { exit(64) }
             switch arguments[1] {
