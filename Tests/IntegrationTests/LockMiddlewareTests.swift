@@ -40,6 +40,7 @@
                     try await LeaderElector(client, name: "e", identity: "one").currentLeader()?.candidate.identity
                         ?? ""
                 }
+                .get("ended") { _, _ -> String in throw CancellationError() }
                 .get("wrong") { _, _ in try await client.withLock("") { _ in "done" } }
                 .get("buy") { _, _ in
                     let key = IdempotencyKey("out", created: Date())
@@ -73,6 +74,7 @@
         @Test
         func otherFailuresAskForNone() async throws {
             #expect(try await [get("/lock/lost"), get("/buy"), get("/wrong")] == ["503", "409", "500"])
+            #expect(try await get("/ended") == "503")
             #expect(try await get("/lock/" + String(repeating: "a", count: 513)) == "400")
         }
 

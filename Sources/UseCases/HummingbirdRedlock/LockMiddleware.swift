@@ -59,9 +59,8 @@
                 }
             } catch RedlockError.timedOut where slots != nil && !hasBegun {
                 throw HTTPError(.overloaded)
-            } catch is CancellationError {
-                // A graceful shutdown has ended the wait or the handler.
-                throw HTTPError(hasBegun ? FailureKind.interrupted : .unavailable)
+            } catch is CancellationError where !hasBegun {
+                throw HTTPError(FailureKind.unavailable)
             } catch {
                 throw responseError(for: error, logger: context.logger)
             }

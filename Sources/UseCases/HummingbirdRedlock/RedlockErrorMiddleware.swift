@@ -14,7 +14,7 @@
     /// | a stale token, too little stock, or a reused key | 409 Conflict |
     /// | the client's queue is full, or a pool has no free unit | 429 Too Many Requests with `Retry-After` |
     /// | the lock servers or a store are down | 503 Service Unavailable with `Retry-After` |
-    /// | a lease was lost, or a commit has an unknown outcome | 503 Service Unavailable; the work may be partly done |
+    /// | a lost lease, an unknown commit, or a wait that a shutdown ended | 503 Service Unavailable; the work may be partly done |
     ///
     /// It logs the other errors of this package, such as a wrong password, and rethrows them. A response names no
     /// server, lock or holder.
@@ -40,6 +40,8 @@
 
     /// Logs an error of this package, and returns its `HTTPError`; returns an error without one unchanged.
     func responseError(for error: any Error, logger: Logger) -> any Error {
+        // A graceful shutdown ends waits and bodies with this error.
+        if error is CancellationError { return HTTPError(.interrupted) }
         guard let ours = error as? any ClassifiedError else { return error }
         let level: Logger.Level =
             switch ours.failureKind {
