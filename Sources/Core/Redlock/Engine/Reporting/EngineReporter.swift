@@ -110,8 +110,9 @@ final class EngineReporter: Sendable {
     func repaired(_ resource: String, on node: Int) {
         metrics.repaired()
         events.emit(.repaired(resource: resource, node: nodeNames[node]))
-        logger.info(
-            "lock restored on a node that had lost it",
+        // This is routine after a grant by a bare quorum.
+        logger.debug(
+            "lock set on a node that lacked it",
             metadata: nodeMetadata(node, ["resource": "\(resource)"])
         )
     }
