@@ -22,9 +22,15 @@ struct Starter {
     let jobs: SagaLog
     let reminder: DelayedJob<Invoice, String>
 
-    static func main() async throws {
+    static func main() async {
         let config: ConfigReader = ConfigReader(provider: EnvironmentVariablesProvider())
-        try await Starter(config.scoped(to: "redlock")).serve(on: config.int(forKey: "port", default: 8080))
+        do {
+            try await Starter(config.scoped(to: "redlock")).serve(on: config.int(forKey: "port", default: 8080))
+        } catch {
+            // Such as an outage of the lock servers at the start. An error that leaves main would be a crash.
+            Logger(label: "starter").critical("the service has failed", metadata: ["reason": "\(error)"])
+            exit(EXIT_FAILURE)
+        }
     }
 
     /// Reads `REDLOCK_REDIS` and `REDLOCK_STORE`; every step is safe at each start.
