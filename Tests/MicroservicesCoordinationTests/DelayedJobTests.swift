@@ -187,11 +187,67 @@
             }
         }
 
+        @Test(arguments: Store.allCases)
+        func aCrashUsesAnAttempt(store: Store) async throws {
+            try await store.withSite { site in
+                let starts = Shared(0)
+                let policy = SagaRetryPolicy(firstPause: .milliseconds(5), attempts: 2)
+                let poison = try DelayedJob("poison", retryPolicy: policy) { (_: JobContext<Int>) -> Int in
+                    starts.change { $0 += 1 }
+                    if starts.value <= 2 { try await Task.sleep(for: .seconds(3_600)) }
+                    return 1
+                }
+                let id = try await site.log.enqueue(poison, key: "a", 1)
+                for attempt in 1...2 {
+                    let process = try await site.coordinate(poison, as: "process-\(attempt)")
+                    try await eventually { starts.value == attempt }
+                    await process.stop()
+                    // A killed process leaves its call in the row.
+                    try await site.database.run("UPDATE sagas SET caller = 'killed', call_end_ms = 0")
+                }
+                try await site.coordinate(poison, as: "survivor")
+                #expect(try await site.end(of: id) == .stuck)
+                #expect(try await site.log.timeline(of: id).map(\.event.kind) == [.failed, .failed, .stuck])
+                #expect(try await errorCode { try await site.log.cancel(poison, key: "a") } == .notCancellable)
+                #expect(starts.value == 2)
+                try await site.log.retry(id, by: "operator")
+                #expect(try await site.log.result(of: poison, key: "a") == .succeeded(1))
+            }
+        }
+
+        @Test(arguments: [StepResolution.undone, .done(), .done(try SagaAnswer(7))])
+        func anOperatorEndsAnInterruptedJob(resolution: StepResolution) async throws {
+            try await Store.sqlite.withSite { site in
+                let starts = Shared(0)
+                let slow = try DelayedJob("slow") { (_: JobContext<Int>) -> Int in
+                    starts.change { $0 += 1 }
+                    try await Task.sleep(for: .seconds(3_600))
+                    return 1
+                }
+                let first = try await site.coordinate(slow)
+                let id = try await site.log.enqueue(slow, key: "a", 1)
+                try await eventually { starts.value == 1 }
+                await first.stop()
+                try await site.log.resolve(id, step: "run", as: resolution, by: "operator", note: "checked")
+                try await site.coordinate(slow, as: "second")
+                switch try await site.log.result(of: slow, key: "a") {
+                case .cancelled: #expect(resolution == .undone)
+                case .succeededWithoutResult: #expect(resolution == .done())
+                case let state: #expect(state == .succeeded(7) && resolution != .undone && resolution != .done())
+                }
+                #expect(starts.value == 1)
+                let later = try await site.log.enqueue(slow, key: "a", 1, at: tomorrow)
+                #expect((later != id) == (resolution == .undone))
+            }
+        }
+
         @Test
         func anotherProcessRepeatsAnInterruptedJobUnderItsID() async throws {
             try await Store.sqlite.withSite { site in
                 let ids = Shared<[SagaID]>([])
-                let slow = try DelayedJob("slow") { (job: JobContext<Int>) -> Void in
+                // A shutdown uses no attempt.
+                let slow = try DelayedJob("slow", retryPolicy: SagaRetryPolicy(attempts: 1)) {
+                    (job: JobContext<Int>) -> Void in
                     ids.change { $0.append(job.id) }
                     if ids.value.count == 1 { try await Task.sleep(for: .seconds(3_600)) }
                 }

@@ -2,6 +2,7 @@
 
 import Logging
 import Redlock
+import Synchronization
 
 extension SagaCoordinator {
     /// Repeatedly acquires the lock of a shard and drives its sagas, until the task is cancelled.
@@ -87,6 +88,7 @@ extension SagaCoordinator {
         } catch {
             logOutage.failed(error)
         }
+        if Task.isCancelled, record.saga.plan.isJob == true { interruptedJobs.withLock { $0.append(record.saga.id) } }
         return true
     }
 

@@ -72,6 +72,8 @@ public final class SagaCoordinator: Service {
     private let isDismissed: AtomicFlag = AtomicFlag()
     /// Whether a shutdown has told the calls in flight to stop.
     let isStopping: AtomicFlag = AtomicFlag()
+    /// The jobs that were being driven when this coordinator was cancelled.
+    let interruptedJobs: Mutex<[SagaID]> = Mutex([])
     private let drainRequest = AsyncStream.makeStream(of: Never.self)
     private let hasRun = Atomic(false)
 
@@ -171,7 +173,10 @@ public final class SagaCoordinator: Service {
         // A separate task deregisters even after cancellation, so that others need not wait for the interrupted calls.
         let deregistration: Task<Void, any Error> = Task(executorPreference: runtime.executor) {
             try await self.runtime.withTimeLimit(.seconds(2)) { [self] in
-                try await log.removeAbsentCoordinators(and: redlock.identifier.rawValue)
+                try await log.removeAbsentCoordinators(
+                    and: redlock.identifier.rawValue,
+                    interrupted: interruptedJobs.withLock { $0 }
+                )
             }
         }
         if case .failure(let error) = await deregistration.result { logOutage.failed(error) }

@@ -116,6 +116,10 @@ package struct SagaDriver: Sendable {
                     random: log.runtime.randomFraction(),
                     isStopping: isStopping?.isSet == true
                 )
+            } else if record.caller != nil, record.saga.hasOpenJobAttempt {
+                next.saga.recordLostJobAttempt(
+                    Saga.RetryContext(policy: definition.retryPolicy, now: now, jitter: log.runtime.randomFraction())
+                )
             }
             let calls: [PlannedCall] =
                 isHandOver

@@ -56,8 +56,9 @@ extension DelayedJob where Output: Codable {
     ///   - name: 1 to 100 ASCII letters, digits, `-`, `_` or `.`, which no saga of the log has.
     ///   - retryPolicy: The backoff, and the number of attempts after which the job has failed.
     ///   - timeout: The time after which an attempt is cancelled, from 1 ms to a day; an hour by default.
-    ///   - body: The work. It runs again if its process dies or stops before the result is stored, so it must be
-    ///     idempotent. A permanent `RetryableError` fails the job, and ``SagaFailure/abort(reason:)`` ends it as refused.
+    ///   - body: The work. It runs again if its process stops before the result is stored, so it must be idempotent;
+    ///     a crash uses an attempt, and a shutdown does not.
+    ///     A permanent `RetryableError` fails the job, and ``SagaFailure/abort(reason:)`` ends it as refused.
     /// - Throws: ``SagaError`` with `invalidArgument`.
     public init(
         _ name: String,

@@ -12,6 +12,8 @@ public import FoundationSubset
     case retrying(at: Date, reason: String)
     /// The job has returned this result.
     case succeeded(Output)
+    /// The job has succeeded, but an operator has resolved it without a result, or the result's type has changed.
+    case succeededWithoutResult(reason: String)
     /// The job has used up its attempts, or thrown a permanent error; it stays until it is retried or cancelled.
     case failed(reason: String)
     /// The job has thrown ``SagaFailure/abort(reason:)``, and does not run again.
@@ -23,9 +25,13 @@ public import FoundationSubset
 extension JobState: Equatable where Output: Equatable {}
 
 extension DelayedJob {
-    func state(after result: SagaResult) throws -> JobState<Output> {
+    private func state(afterSuccessWith answer: SagaAnswer) -> JobState<Output> {
+        do { return .succeeded(try decodeOutput(answer)) } catch { return .succeededWithoutResult(reason: "\(error)") }
+    }
+
+    func state(after result: SagaResult) -> JobState<Output> {
         switch result {
-        case .completed(let answers): .succeeded(try decodeOutput(answers[JobStep.work] ?? .empty))
+        case .completed(let answers): state(afterSuccessWith: answers[JobStep.work] ?? .empty)
         case .compensated(let reason) where result.abort?.cause == .refused:
             .refused(reason: result.abort?.reason ?? reason)
         case .compensated(let reason): .cancelled(reason: result.abort?.reason ?? reason)
@@ -33,9 +39,9 @@ extension DelayedJob {
         }
     }
 
-    func state(of status: SagaStatus) throws -> JobState<Output> {
-        if let result = status.result { return try state(after: result) }
-        if let reason = status.abortReason { return try state(after: .compensated(reason: reason)) }
+    func state(of status: SagaStatus) -> JobState<Output> {
+        if let result = status.result { return state(after: result) }
+        if let reason = status.abortReason { return state(after: .compensated(reason: reason)) }
         let now: Date = status.started + status.duration / .seconds(1)
         guard let step = status.steps.first(where: { $0.nextAttempt != nil }), let next = step.nextAttempt, next > now
         else { return .running }

@@ -115,7 +115,7 @@ extension SagaLog {
         try await intervene(in: id, by: person) { saga, _ in try saga.retry(step, note: note) }
     }
 
-    /// Records an operator's decision on the outcome of a stuck step.
+    /// Records an operator's decision on the outcome of a stuck step, or of a job's attempt that has none stored.
     ///
     /// The decision is not verified with the participant, so make sure that no call is in flight. Prefer
     /// ``retry(_:step:by:note:)``, which is safe behind a barrier.

@@ -31,8 +31,16 @@ extension SagaLog {
     }
 
     /// Deletes the coordinators whose heartbeat has expired, and the one given as `leaving`.
-    func removeAbsentCoordinators(and leaving: String? = nil) async throws {
+    ///
+    /// - Parameter interrupted: The jobs whose attempts the leaving one has cancelled, so that they do not count as lost.
+    func removeAbsentCoordinators(and leaving: String? = nil, interrupted: [SagaID] = []) async throws {
         try await database.writeSagas { transaction in
+            if !interrupted.isEmpty {
+                let isInterrupted: SQL = try transaction.dialect.isOne("id", of: interrupted.map(\.description))
+                try transaction.run(
+                    "UPDATE sagas SET caller = NULL, call_end_ms = NULL WHERE \(sql: isInterrupted) AND caller = \(leaving)"
+                )
+            }
             try transaction.run(
                 "DELETE FROM saga_coordinators WHERE coordinator = \(leaving) OR until_ms < \(sql: transaction.dialect.clock)"
             )

@@ -36,8 +36,10 @@ extension Saga {
         note: String,
         at now: UnixTime
     ) throws(SagaError) {
-        try requireStuck(step)
-        let isAboutMarks: Bool = !self[step].isStuck
+        // Such a job cannot be cancelled, so an operator need not wait until it has used up its attempts.
+        let isOpenJob: Bool = hasOpenJobAttempt && step == JobStep.work
+        if !isOpenJob { try requireStuck(step) }
+        let isAboutMarks: Bool = !isOpenJob && !self[step].isStuck
         if hasMarks, !isAboutMarks, plan.wait(of: step) != nil || !isCompensating && !role.isRepeatable {
             throw SagaError(
                 .invalidArgument,

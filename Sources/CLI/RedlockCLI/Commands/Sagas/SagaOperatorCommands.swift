@@ -95,6 +95,7 @@ struct SagaResolveCommand: ParsableCommand {
         discussion: """
             done: the step took effect, and the saga continues. undone: it did not and will not, and the other \
             steps are compensated. The decision is not verified, is not sent to the participant, and is final.
+            A delayed job whose attempt was interrupted can be resolved before it is stuck.
             If the step sets marks, add --has-marks, or they may end before or long after the saga.
 
             With --json prints the saga as `list` does.
