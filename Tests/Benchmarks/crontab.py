@@ -40,7 +40,8 @@ def write_crontab(tasks):
 @contextlib.contextmanager
 def worker(name, *options):
     os.environ["REDLOCK_LEDGER"] = f"sqlite:{name}.db"
-    command = [REDLOCK, "schedule", "run", "tab", *options]
+    # The lock servers allow a scheduler only one ledger.
+    command = [REDLOCK, "schedule", "run", "tab", f"--name={name}", *options]
     with open("log", "w") as log, subprocess.Popen(command, stderr=log) as process:
         try:
             yield process, wait_for(lambda: "is ready" in Path("log").read_text())
@@ -78,12 +79,13 @@ def burst():
                 time.sleep(12)
                 process.send_signal(signal.SIGCONT)
                 start = time.monotonic()
-                redlock("schedule", "trigger", "t0", "--wait")
+                redlock("schedule", "trigger", "t0", "--wait", f"--name={name}")
                 print(f"recovered {time.monotonic() - start:.1f} s after a pause")
         if not count == len(lines(name)) == len(set(lines(name))):
             sys.exit("a task ran twice")
-        if name == "burst" and "no run has" not in redlock("schedule", "failures"):
-            sys.exit(redlock("schedule", "failures"))
+        failures = redlock("schedule", "failures", f"--name={name}")
+        if name == "burst" and "no run has" not in failures:
+            sys.exit(failures)
 
 
 def supervision_kilobytes(process):
