@@ -113,7 +113,8 @@ with tempfile.TemporaryDirectory() as folder, contextlib.chdir(folder):
     nodes = redlock("local", "up", "--nodes", "3", "--directory", f"{folder}/nodes")
     os.environ.update(REDLOCK_REDIS=nodes.split("=", 1)[1].strip("'\n"), HOME=folder)
     try:
-        for part in (scale, burst, jobs):
+        # The burst comes last, because it lowers the limit of open files for good.
+        for part in (scale, jobs, burst):
             if part.__name__ in sys.argv[2:] or len(sys.argv) == 2:
                 part()
     finally:
