@@ -246,31 +246,15 @@
 
         @Test(arguments: [Store.sqlite, .postgresql], versions.dropFirst(3))
         func heldMarks(in store: Store, of version: String) async throws {
-            try await withStore(store, "\(version)/marks") { url, _ in
-                try await withEnrolledRedis(nodes: 1) { redis in
-                    let result = try await Executable.Running(
-                        program: BuiltProgram.path("StoreClient"),
-                        ["marks", "01a2aefc-bf7f-7bf0-b6d5-85e58205d9cc"],
-                        environment: Executable.environment(redis.urls, ["REDLOCK_SAGAS": url])
-                    ).result()
-                    #expect(result.output == "1\npay\ncompleted\n0\n", "\(result)")
-                }
-            }
+            let result = try await continueWork("marks", of: version, in: store)
+            #expect(result.output == "1\npay\ncompleted\n0\n", "\(result)")
         }
 
         @Test(arguments: [Store.sqlite, .postgresql], versions.dropFirst(5))
         func jobs(in store: Store, of version: String) async throws {
-            try await withStore(store, "\(version)/jobs") { url, _ in
-                try await withEnrolledRedis(nodes: 1) { redis in
-                    let result = try await Executable.Running(
-                        program: BuiltProgram.path("StoreClient"),
-                        ["jobs"],
-                        environment: Executable.environment(redis.urls, ["REDLOCK_SAGAS": url])
-                    ).result()
-                    let states = /succeeded\(2\)\nfailed.*no number.*\ncancelled.*paid.*\nsucceeded\(6\)\nwaiting\n/
-                    #expect(result.output.wholeMatch(of: states) != nil, "\(result)")
-                }
-            }
+            let result = try await continueWork("jobs", of: version, in: store)
+            let states = /succeeded\(2\)\nfailed.*no number.*\ncancelled.*paid.*\nsucceeded\(6\)\nwaiting\n/
+            #expect(result.output.wholeMatch(of: states) != nil, "\(result)")
         }
 
         @Test
@@ -285,33 +269,17 @@
 
         @Test(arguments: [Store.sqlite, .postgresql], versions.dropFirst(2))
         func waitingSaga(in store: Store, of version: String) async throws {
-            try await withStore(store, "\(version)/waits") { url, _ in
-                try await withEnrolledRedis(nodes: 1) { redis in
-                    let result = try await Executable.Running(
-                        program: BuiltProgram.path("StoreClient"),
-                        ["waits", "01a2aefc-bf7f-7bf0-b6d5-85e58205d9cc"],
-                        environment: Executable.environment(redis.urls, ["REDLOCK_SAGAS": url])
-                    ).result()
-                    #expect(result.output == "pay\ncompleted\n", "\(result)")
-                }
-            }
+            let result = try await continueWork("waits", of: version, in: store)
+            #expect(result.output == "pay\ncompleted\n", "\(result)")
         }
 
         @Test(arguments: Store.allCases, versions.dropFirst())
         func guardBarrierAndUnfinishedSaga(in store: Store, of version: String) async throws {
-            try await withStore(store, "\(version)/sagas") { url, _ in
-                try await withEnrolledRedis(nodes: 1) { redis in
-                    let result = try await Executable.Running(
-                        program: BuiltProgram.path("StoreClient"),
-                        ["sagas", "01a2aefc-bf7f-7bf0-b6d5-85e58205d9cc"],
-                        environment: Executable.environment(redis.urls, ["REDLOCK_SAGAS": url])
-                    ).result()
-                    #expect(
-                        result.output == "41\nduplicate\n" + (store == .redis ? "" : "known\nship\ncompleted\n"),
-                        "\(result)"
-                    )
-                }
-            }
+            let result = try await continueWork("sagas", of: version, in: store)
+            #expect(
+                result.output == "41\nduplicate\n" + (store == .redis ? "" : "known\nship\ncompleted\n"),
+                "\(result)"
+            )
         }
 
         @Test(arguments: versions.dropFirst())
@@ -412,11 +380,25 @@
             try await Executable.run(words.split(separator: " ").map(String.init), environment: environment)
         }
 
-        private func withStore(
+        /// Runs the command of `StoreClient` that continues the work in the fixture of the same name.
+        private func continueWork(_ name: String, of version: String, in store: Store) async throws -> Executable.Result
+        {
+            try await withStore(store, "\(version)/\(name)") { url, _ in
+                try await withEnrolledRedis(nodes: 1) { redis in
+                    try await Executable.Running(
+                        program: BuiltProgram.path("StoreClient"),
+                        [name, "01a2aefc-bf7f-7bf0-b6d5-85e58205d9cc"],
+                        environment: Executable.environment(redis.urls, ["REDLOCK_SAGAS": url])
+                    ).result()
+                }
+            }
+        }
+
+        private func withStore<Value: Sendable>(
             _ store: Store,
             _ name: String,
-            _ body: (_ url: String, _ folder: URL) async throws -> Void
-        ) async throws {
+            _ body: (_ url: String, _ folder: URL) async throws -> Value
+        ) async throws -> Value {
             try await withFolder { folder in
                 // The upgrade step for ledgers, pools and stock, and for the other stores of releases before 0.3.0.
                 func migrated(_ url: String) async throws -> String {
@@ -428,18 +410,21 @@
                 switch store {
                 case .sqlite:
                     try await Fixture("\(name).sqlite.sql").load(intoFile: folder.path + "/store.db")
-                    try await body(migrated("sqlite:\(folder.path)/store.db"), folder)
+                    return try await body(migrated("sqlite:\(folder.path)/store.db"), folder)
                 case .postgresql:
-                    try await withPostgreSQL { server in
+                    return try await withPostgreSQL { server in
                         try Data(Fixture("\(name).postgresql.sql").text.utf8).write(to: folder.appending(path: "dump"))
                         try server.run(file: folder.path + "/dump")
-                        try await body(migrated(server.address), folder)
+                        return try await body(migrated(server.address), folder)
                     }
                 case .redis:
-                    try await withLocalRedis(nodes: 1, options: LocalRedisOptions(persistence: .appendOnlyAlways)) {
+                    return try await withLocalRedis(
+                        nodes: 1,
+                        options: LocalRedisOptions(persistence: .appendOnlyAlways)
+                    ) {
                         redis in
                         try Fixture("\(name).redis.json").load(into: redis[0])
-                        try await body(migrated(redis[0].url), folder)
+                        return try await body(migrated(redis[0].url), folder)
                     }
                 }
             }
