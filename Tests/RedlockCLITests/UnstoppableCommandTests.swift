@@ -44,14 +44,14 @@
             }
         }
 
-        @Test(arguments: 1...6)
+        @Test(arguments: 1...8)
         func aShortageOfThreadsIsAnError(limit: Int) async throws {
             try await withOtherUser { user, redis in
                 // The limit counts all processes of a user, so this one has no others.
                 let line =
                     "setpriv --reuid \(61_000 + limit) prlimit --nproc=\(limit) \(user.folder)/redlock run x -- true"
                 let result = try await Executable.shell(line, redis: redis.urls)
-                #expect(result.exitCode == 71)
+                #expect(result.exitCode == 71 && result.errors.contains("ulimit -u"), "\(result)")
             }
         }
 

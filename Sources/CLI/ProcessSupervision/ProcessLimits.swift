@@ -44,7 +44,8 @@ package enum ProcessLimits {
 
     /// Checks that the threads of a client can be started, because Dispatch would wait for them and NIO would crash.
     package static func requireThreads() throws {
-        let error: Int32 = cprocess_probe_threads(5)
+        // The event loop, the signal watcher, Dispatch's manager and three of its workers, the guardian and the command.
+        let error: Int32 = cprocess_probe_threads(8)
         guard error != 0 else { return }
         throw CommandFailure(
             exitCode: ExitStatus.systemError,
