@@ -55,7 +55,7 @@
         /// How many times are found in a second, each behind the one before.
         private func measure(_ expression: String) throws -> Double {
             let timetable = try Timetable(.cron(expression, timeZone: Self.timeZone), task: "benchmark")
-            let start = timetable.place(at: UnixTime(Date(timeIntervalSince1970: 1_767_225_600)))
+            let start = timetable.position(at: UnixTime(Date(timeIntervalSince1970: 1_767_225_600)))
             let (begin, end) = (ProcessUsage.now.processorSeconds, MonotonicClock.now + Int64(seconds * 1e9))
             var (place, count) = (start, 0)
             while MonotonicClock.now < end {

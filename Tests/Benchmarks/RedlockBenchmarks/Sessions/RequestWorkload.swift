@@ -109,12 +109,12 @@
         ) async throws -> Request {
             let server = try RedisDataServer(store.url, for: "values", configuration: .init(name: "benchmark"))
             for number in 0..<VisitorSessions.usualCount {
-                _ = try await server.ask(["SET", "benchmark/\(number)", first])
+                _ = try await server.sendCommand(["SET", "benchmark/\(number)", first])
             }
             return { number in
                 let key = "benchmark/\(number)"
-                let text = try await server.ask(["GET", key], isRead: true).text ?? ""
-                _ = try await server.ask(["SET", key, try change(text), "EX", "1800"])
+                let text = try await server.sendCommand(["GET", key], isRead: true).text ?? ""
+                _ = try await server.sendCommand(["SET", key, try change(text), "EX", "1800"])
             }
         }
     }
