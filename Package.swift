@@ -3,9 +3,9 @@ import PackageDescription
 
 // MARK: Build modes
 
-/// The build of `make test`: warnings are errors, and the simulator and the tests of the command are included.
+/// The build of `make test`: warnings are errors, and all tests and tools are included.
 let isTestBuild: Bool = Context.environment["REDLOCK_TEST_BUILD"] == "1"
-/// Includes the benchmarks, and makes a test build optimise the code that the simulator runs.
+/// Includes all tests and tools, and makes a test build optimise the code that the simulator runs.
 let hasTools: Bool = Context.environment["REDLOCK_TOOLS"] == "1"
 /// The commit that `redlock --version` prints.
 let commit: String? = Context.environment["REDLOCK_COMMIT"]
@@ -579,9 +579,8 @@ let package = Package(
     )
 )
 
-if isTestBuild || hasTools { package.targets += simulator + toolTests + manualPrograms }
-if hasTools {
-    package.targets += benchmarks
+if isTestBuild || hasTools {
+    package.targets += simulator + toolTests + manualPrograms + benchmarks
     package.dependencies.append(
         .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift", .upToNextMinor(from: "0.2.0"))
     )
