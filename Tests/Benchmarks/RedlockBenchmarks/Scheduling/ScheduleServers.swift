@@ -20,10 +20,10 @@
             let folder = try TemporaryFolder()
             defer { folder.remove() }
             try await BenchmarkServers.with(nodes: 3, isDurable: false) { nodes in
-                // A ledger has to survive what may happen to its server.
-                try await withLocalRedis(nodes: 1, options: LocalRedisOptions(persistence: .appendOnlyAlways)) {
-                    redis in
-                    try await LocalPostgreSQL.with { postgreSQL in
+                try await LocalPostgreSQL.with { postgreSQL in
+                    // A ledger has to survive what may happen to its server.
+                    try await withLocalRedis(nodes: 1, options: LocalRedisOptions(persistence: .appendOnlyAlways)) {
+                        redis in
                         let servers = ScheduleServers(
                             nodes: nodes,
                             postgreSQL: postgreSQL,
