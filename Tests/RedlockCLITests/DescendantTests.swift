@@ -306,7 +306,11 @@
             try await withEnrolledRedis(nodes: 1) { redis in
                 let step = "trap '\(cleanup); echo cleanup $?; exit' INT; echo $$; while :; do sleep 0.1; done"
                 // It exits a quarter of a second after the interrupt, while the cleanup runs.
-                let wrapper = "import subprocess, sys; subprocess.Popen(sys.argv[1:]).wait()"
+                let wrapper = """
+                    import signal, subprocess, sys, time
+                    signal.signal(signal.SIGINT, lambda *_: (time.sleep(0.25), sys.exit(130)))
+                    subprocess.Popen(sys.argv[1:]).wait()
+                    """
                 let running = try Executable.Running(
                     ["run", "a", "--", "python3", "-c", wrapper, "sh", "-c", step],
                     redis: redis.urls
