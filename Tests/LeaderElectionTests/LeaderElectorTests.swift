@@ -76,6 +76,16 @@ struct LeaderElectorTests {
         }
     }
 
+    @Test
+    func aBodyStaysOnTheCallersActor() async throws {
+        nonisolated(nonsending) func work(_ elector: LeaderElector) async throws {
+            try await elector.withLeadership { _ in MainActor.assertIsolated() }
+        }
+        try await withCandidates(1) { electors, _ in
+            try await Task { @MainActor in try await work(electors[0]) }.value
+        }
+    }
+
     @Test("A leader that is cut off stops before its term ends")
     func leaderThatIsCutOffStops() async throws {
         try await withCandidates(1) { electors, redis in

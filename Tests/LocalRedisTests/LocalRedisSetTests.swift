@@ -53,6 +53,11 @@ import Testing
 
     @MainActor @Test func bodyInheritsTheIsolationOfTheCaller() async throws {
         try await withLocalRedis(nodes: 1) { _ in MainActor.assertIsolated() }
+        // Unlike the closure above, this one does not switch to the actor by itself.
+        nonisolated(nonsending) func work() async throws {
+            try await withLocalRedis(nodes: 1) { _ in MainActor.assertIsolated() }
+        }
+        try await work()
     }
 
     @Test func manySetsAtOnceDoNotDisturbEachOther() async throws {
