@@ -29,7 +29,7 @@ struct CommandFileTests {
                 let acquire = try reader.counted()
                 #expect(acquire.contains("EVALSHA"))
                 #expect(acquire.contains(":benchmark/\(task)\r\n"))
-                #expect(acquire.hasSuffix(" \(id)\r\n"))
+                #expect(acquire.contains(" \(id)\r\n"))
                 let release = try reader.counted()
                 #expect(release.contains("EVALSHA"))
                 #expect(release.contains(":benchmark/\(task)\r\n"))

@@ -48,8 +48,8 @@ struct ScheduleReportTests {
     func idleWorker() {
         for (queries, isMet) in [(9.0, true), (11, false)] {
             var idle = ScheduleRow(workload: .idle, ledger: .redis, taskCount: 10)
-            idle.rounds = [ScheduleMeasurement(seconds: 10, runs: 0, queries: queries)]
-            #expect(ScheduleReport(rows: [idle]).targets.map(\.isMet) == [isMet])
+            idle.rounds = [ScheduleMeasurement(seconds: 10, runs: 0, processorSeconds: 0.01, queries: queries)]
+            #expect(ScheduleReport(rows: [idle]).targets.map(\.isMet) == [isMet, true])
         }
     }
 }
