@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 /// What `make install` installs, made from the command that was built with the tests.
-@Suite(.timeLimit(.minutes(5)))
+@Suite(.tags(.load), .timeLimit(.minutes(5)))
 struct InstallationTests {
     private static let script = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
         .deletingLastPathComponent().appending(path: ".scripts/install").path
