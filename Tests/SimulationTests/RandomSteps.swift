@@ -12,6 +12,8 @@ struct RandomSteps {
     var random: SeededRandom
     /// The record that was written last.
     private var record = ""
+    /// The latest acquisitions. Later steps often return to them, or few would meet a lock that is held.
+    private var attempts: [Acquire] = []
 
     static let recordIDs = [0x89ab_cdef_0123_4567, 0x1234_5678_9012_3456].map { RecordID(bits: $0) }
 
@@ -33,6 +35,10 @@ struct RandomSteps {
 
     private mutating func chance(_ percent: Int) -> Bool {
         Int.random(in: 0..<100, using: &random) < percent
+    }
+
+    private mutating func earlierAttempt() -> Acquire? {
+        chance(60) ? attempts.suffix(2).randomElement(using: &random) : nil
     }
 
     private mutating func resource() -> String { one(of: "a", "b", "c") }
@@ -135,11 +141,9 @@ struct RandomSteps {
         switch Int.random(in: 0..<100, using: &random) {
         case 0..<35:
             let recordID = chance(85) ? Self.recordIDs[0] : one(of: Self.recordIDs[1], RecordID(bits: 0))
-            return try .command(
-                acquisition(of: Driven.keys(lock()), at: microseconds),
-                isWhole: isWhole,
-                recordID: recordID
-            )
+            let command = acquisition(of: earlierAttempt()?.keys ?? Driven.keys(lock()), at: microseconds)
+            if case .acquire(let attempt) = command { attempts.append(attempt) }
+            return try .command(command, isWhole: isWhole, recordID: recordID)
         case 35..<41:
             return try .command(
                 batch(at: microseconds),
@@ -184,7 +188,9 @@ struct RandomSteps {
 
     /// What a holder sends, a client that believes it is one, or a waiter.
     private mutating func stepOfHolder(at microseconds: Int64) -> NodeCommand {
-        let (keys, token, ttl) = (Driven.keys(lock()), ownerToken(), ttlMilliseconds())
+        let attempt = earlierAttempt()
+        let keys = attempt?.keys ?? Driven.keys(lock())
+        let (token, ttl) = (attempt?.ownerToken ?? ownerToken(), ttlMilliseconds())
         // The same, or the one key of the compatible profile.
         let anyKeys = chance(80) ? keys : plainKeys()
         let (counter, life) = (counter(around: microseconds), ttlMilliseconds())
@@ -356,7 +362,7 @@ struct RandomSteps {
     /// What operators and other programs do.
     mutating func outsideStep(at microseconds: Int64) throws -> Step {
         let name = resource()
-        let queue = one(of: "queue:\(name)", "queue-expiry:\(name)", "queueOptions:\(name)", "readers:\(name)")
+        let queue = one(of: "queue:\(name)", "queue-expiry:\(name)", "turn:\(name)", "readers:\(name)")
         let slot = one(
             of: "slots:\(name)",
             "slots:\(name)",
