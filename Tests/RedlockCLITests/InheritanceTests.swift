@@ -115,7 +115,9 @@ struct InheritanceTests {
         }
     }
 
-    /// Every command that owes a result. A debug build computes its completion script for many seconds.
+    /// Every command that owes a result.
+    ///
+    /// A debug build computes its completion script for many seconds.
     @Test(.tags(.load), arguments: [">&-", ">/dev/full", "<&- >&-"])
     func aResultThatCannotBeWrittenIsAnError(_ redirection: String) async throws {
         try await withEnrolledRedis(nodes: 1) { redis in

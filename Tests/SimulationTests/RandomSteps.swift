@@ -12,7 +12,7 @@ struct RandomSteps {
     var random: SeededRandom
     /// The record that was written last.
     private var record = ""
-    /// The latest acquisitions. Later steps often return to them, or few would meet a lock that is held.
+    /// The latest acquisitions, to which later steps often return; otherwise few would meet a lock that is held.
     private var attempts: [Acquire] = []
 
     static let recordIDs = [0x89ab_cdef_0123_4567, 0x1234_5678_9012_3456].map { RecordID(bits: $0) }
