@@ -34,7 +34,8 @@
             try self.init(endpoints: endpoints, configuration: configuration, logger: logger)
         }
 
-        /// Creates a client as ``init(config:logger:)`` does, and waits as ``setUp(nodes:configuration:logger:)`` does.
+        /// Creates a client as ``init(config:logger:)`` does, and waits as
+        /// ``setUp(nodes:configuration:logger:)-(String,_,_)`` does.
         public static func setUp(config: ConfigReader, logger: Logger = Logger(label: "redlock")) async throws
             -> RedlockClient
         {
