@@ -144,7 +144,7 @@ clean: ## Removes everything that was built
 test: requirements-for-tests lint check ## Runs the linters, the tests, the demo and a short simulation
 	@.scripts/test $(TEST_OPTIONS)
 
-test-full: requirements-for-tests lint check ## Also runs the long simulations, the mutants and the benchmarks (two hours)
+test-full: requirements-for-tests lint check ## Also runs the long simulations, the mutants and the benchmarks (several hours)
 	@$(FULL) REDLOCK_TEST_FULL=1 .scripts/test $(FULL_OPTIONS)
 
 # make test-only FILTER=IntegrationTests.LockTests
