@@ -157,13 +157,14 @@ struct AdmissionTests {
         }
     }
 
-    /// AOF with fsync every second loses nothing if the process is killed, but clients cannot know that this was all.
+    /// With an fsync every second, clients cannot know whether a restarted server has lost writes.
     @Test
     func nodeThatIsNotProvablyDurableServesTheQuarantine() async throws {
         var options = LocalRedisOptions(persistence: .appendOnlyAlways)
         options.extraConfiguration = ["appendfsync everysec"]
         try await withLocalRedis(nodes: 3, options: options) { redis in
             let client = try await RedlockClient.enrolled(redis, configuration: .briefQuarantine)
+            try await redis[2].waitForAppendOnlyFile()
             let lease = try await client.acquire("kept", options: .brief, renewal: .manual)
             await redis[2].kill()
             try await redis[2].restart()
@@ -259,6 +260,7 @@ struct AdmissionTests {
             var longer = RedlockConfiguration.patient
             longer.maximumTTL = .seconds(60)
             try await RedlockClient.enrolNewSet(nodes: redis.urls, configuration: longer)
+            try await redis[0].waitForAppendOnlyFile()
             await redis[0].kill()
             try await redis[0].restart()
             let client = try RedlockClient(nodes: redis.urls, configuration: .patient, logger: .tracing)

@@ -3,6 +3,7 @@
 import LocalRedis
 import Logging
 import Redlock
+import TestSupport
 
 /// How many servers there are, and how many of them are dead.
 enum Layout: CaseIterable {
@@ -132,6 +133,14 @@ extension LocalRedisServer {
     /// The value in the bucket of a name; 0 if there is none.
     func bucket(of name: String) async throws -> Int64 {
         Int64(try await send("HGET", .tokensKey, name.bucketField) ?? "") ?? 0
+    }
+
+    /// Waits until the AOF has every write; `appendfsync everysec` postpones writes while an fsync is in progress.
+    func waitForAppendOnlyFile() async throws {
+        try await eventually("the AOF buffer is empty") {
+            try await send("INFO", "persistence")?.split(whereSeparator: \.isNewline).contains("aof_buffer_length:0")
+                == true
+        }
     }
 
     /// How often each command was called, scripts and what they call included.
