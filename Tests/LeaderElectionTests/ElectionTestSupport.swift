@@ -73,6 +73,17 @@ func campaign(
     }
 }
 
+/// Has a candidate lead for one term, so that it cannot win again before its successor has rejoined the queue.
+func leadOnce(_ elector: LeaderElector, noting book: TermBook, in group: inout ThrowingTaskGroup<Void, any Error>) {
+    group.addTask {
+        try await elector.withLeadership { term in
+            book.begin(term)
+            defer { book.end() }
+            try await Task.sleep(for: .seconds(60))
+        }
+    }
+}
+
 extension LeaderElector {
     var isLeading: Bool { if case .leading = status { true } else { false } }
     var isFollowing: Bool { if case .following = status { true } else { false } }

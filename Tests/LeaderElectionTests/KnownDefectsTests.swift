@@ -76,7 +76,7 @@ struct KnownDefectsTests {
         try await withCandidates(2) { electors, redis in
             let book = TermBook()
             try await withThrowingTaskGroup(of: Void.self) { group in
-                campaign([electors[0]], noting: book, in: &group)
+                leadOnce(electors[0], noting: book, in: &group)
                 try await eventually { electors[0].isLeading }
                 campaign([electors[1]], noting: book, in: &group)
                 try await eventually { try await electors[0].candidates().count == 2 }
@@ -90,6 +90,7 @@ struct KnownDefectsTests {
                 electors[0].resign()
                 try await eventually("the other leads") { book.terms.last?.identity == "candidate 1" }
                 #expect(try await electors[0].currentLeader()?.candidate.identity == "candidate 1")
+                campaign([electors[0]], noting: book, in: &group)
                 try await eventually("it is seen again") { try await electors[0].candidates().count == 2 }
                 group.cancelAll()
             }
@@ -115,7 +116,7 @@ struct KnownDefectsTests {
                 try await withThrowingTaskGroup(of: Void.self) { group in
                     campaign([electors[0]], noting: book, in: &group)
                     try await eventually { electors[0].isLeading }
-                    campaign([electors[1]], noting: book, in: &group)
+                    leadOnce(electors[1], noting: book, in: &group)
                     for proxy in proxies { try await proxy.cut() }
                     try await eventually("the other leads") { electors[1].isLeading }
                     #expect(!electors[0].isLeading)
@@ -126,8 +127,6 @@ struct KnownDefectsTests {
                         try await Task.sleep(for: .milliseconds(20))
                     }
                     try await eventually("it is seen again") { try await electors[1].candidates().count == 2 }
-                    // Until it has its place in the queues, by connections that are made anew.
-                    try await Task.sleep(for: .seconds(1))
                     electors[1].resign()
                     try await eventually("it leads again") { electors[0].isLeading }
                     group.cancelAll()
