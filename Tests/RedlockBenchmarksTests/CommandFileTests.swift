@@ -29,7 +29,8 @@ struct CommandFileTests {
                 let acquire = try reader.counted()
                 #expect(acquire.contains("EVALSHA"))
                 #expect(acquire.contains(":benchmark/\(task)\r\n"))
-                #expect(acquire.contains(" \(id)\r\n"))
+                // The token bucket follows the admission argument.
+                #expect(Self.arguments(acquire).dropLast().last?.hasSuffix(" \(id)") == true)
                 let release = try reader.counted()
                 #expect(release.contains("EVALSHA"))
                 #expect(release.contains(":benchmark/\(task)\r\n"))
