@@ -580,7 +580,7 @@ let package = Package(
 )
 
 // Swift 6.3 deletes the switch to an actor before a direct call of a `nonisolated(nonsending)` closure, so a body would
-// run off its caller's actor. The extra switches would slow the client, which asserts its isolation there instead.
+// run off its caller's actor. The extra switches would slow the client, which calls `stay(on:)` there instead.
 for target in useCases + testing + core.filter({ $0.name == "FencedStorage" }) {
     target.swiftSettings?.append(.unsafeFlags(["-Xllvm", "-sil-disable-pass=optimize-hop-to-executor"]))
 }

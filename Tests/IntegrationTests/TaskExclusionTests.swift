@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import NIOCore
+import NIOPosix
 import Redlock
 import RedlockTesting
 import TestSupport
@@ -167,6 +169,23 @@ struct TaskExclusionTests {
             #expect(try await client.withLockIfAvailable("a") { _ in MainActor.assertIsolated() } != nil)
         }
         try await work(InMemoryLocks().makeClient())
+    }
+
+    @Test
+    func anActorWhoseExecutorForwardsItsJobsCanLock() async throws {
+        final class Forwarder: SerialExecutor {
+            let target = MultiThreadedEventLoopGroup.singleton.next().executor
+            func enqueue(_ job: consuming ExecutorJob) { target.enqueue(job) }
+        }
+        actor Ledger {
+            private let executor = Forwarder()
+            private(set) var entries = 0
+            nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
+            func post(_ client: RedlockClient) async throws { try await client.withLock("a") { _ in entries += 1 } }
+        }
+        let ledger = Ledger()
+        try await ledger.post(InMemoryLocks().makeClient())
+        #expect(await ledger.entries == 1)
     }
 
     @Test

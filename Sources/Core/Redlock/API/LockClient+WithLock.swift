@@ -50,9 +50,8 @@ extension LockClient {
         let source: LeaseSource = LeaseSource(operation: operation, type: Lease<Kind>.self)
         var result: Result?
         try await core.trace(source) { lease in
-            // The capture isolates this closure, which a child task calls, to the caller's actor. Without the check,
-            // Swift 6.3 would delete the switch to that actor.
-            isolation?.preconditionIsolated()
+            // The capture isolates this closure, which a child task calls, to the caller's actor.
+            stay(on: isolation)
             result = try await body(unsafeDowncast(lease, to: Lease<Kind>.self))
         }
         guard let result else { preconditionFailure("a body that did not throw has returned a result") }

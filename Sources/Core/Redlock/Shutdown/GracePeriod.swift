@@ -55,9 +55,8 @@ final class GracePeriod: Sendable {
         defer { state.withLock { $0.timer }?.cancel() }
         var result: Value?
         try await BorrowedBody<Void>.lend { _ in
-            // The capture isolates this closure, which a child task calls, to the caller's actor. Without the check,
-            // Swift 6.3 would delete the switch to that actor.
-            isolation?.preconditionIsolated()
+            // The capture isolates this closure, which a child task calls, to the caller's actor.
+            stay(on: isolation)
             result = try await operation()
         } to: { body in
             try await withGracefulShutdownHandler {
