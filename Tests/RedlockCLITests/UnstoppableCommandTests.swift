@@ -55,6 +55,15 @@
             }
         }
 
+        @Test
+        func theLowestAcceptedProcessLimitSuffices() async throws {
+            try await withOtherUser { user, redis in
+                let line = "setpriv --reuid 61009 prlimit --nproc=9 \(user.folder)/redlock run x -- true"
+                let result = try await Executable.shell(line, redis: redis.urls)
+                #expect(result.exitCode == 0, "\(result)")
+            }
+        }
+
         /// The control of all tests here: a command of the same user is stopped, and told to be.
         @Test
         func aCommandOfTheSameUserIsStopped() async throws {

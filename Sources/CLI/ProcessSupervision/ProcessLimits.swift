@@ -45,11 +45,12 @@ package enum ProcessLimits {
     /// Checks that the threads of a client can be started, because Dispatch would wait for them and NIO would crash.
     package static func requireThreads() throws {
         // The event loop, the signal watcher, Dispatch's manager and three of its workers, the guardian and the command.
-        let error: Int32 = cprocess_probe_threads(8)
+        let count: Int32 = 8
+        let error: Int32 = cprocess_probe_threads(count)
         guard error != 0 else { return }
         throw CommandFailure(
             exitCode: ExitStatus.systemError,
-            "no thread can be started: \(SystemError.text(of: error)); raise the limit of processes (ulimit -u)"
+            "cannot start \(count) threads: \(SystemError.text(of: error)); raise the limit of processes (ulimit -u)"
         )
     }
 
