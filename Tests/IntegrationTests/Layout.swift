@@ -4,6 +4,7 @@ import LocalRedis
 import Logging
 import Redlock
 import TestSupport
+import Testing
 
 /// How many servers there are, and how many of them are dead.
 enum Layout: CaseIterable {
