@@ -13,7 +13,7 @@
     import Testing
 
     /// What has gone wrong in other programs for sagas and workflows.
-    @Suite(.timeLimit(.minutes(3)))
+    @Suite(.timeLimit(.minutes(Repetition.limit(3))))
     struct KnownSagaDefectsTests {
         @Test(
             "A step that cannot get its lock is not carried out without it",

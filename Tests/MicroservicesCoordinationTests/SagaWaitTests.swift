@@ -9,7 +9,7 @@
     import TestSupport
     import Testing
 
-    @Suite(.timeLimit(.minutes(5)))
+    @Suite(.timeLimit(.minutes(Repetition.limit(5))))
     struct SagaWaitTests {
         private let day = Duration.seconds(86_400)
 

@@ -169,9 +169,18 @@
                         .replacing(/files=\w+/, with: "files=\(digest)")
                         .replacing(/maximum-ttl=\d+/, with: "maximum-ttl=2000")
                     try await server.send("SET", "redlock:node", record)
+                    if version == "." { try await renewHolders(on: server) }
                 }
                 try await body(OldSet(redis: redis))
             }
+        }
+
+        /// Gives the holders of the first fixture an hour, as the later ones have; a slow test outlasts their 30 s.
+        private static func renewHolders(on server: LocalRedisServer) async throws {
+            let readers = "redlock:readers:archive"
+            let reader = try #require(try await server.send("ZRANGE", readers, "0", "0"))
+            try await server.send("ZINCRBY", readers, "3600000", reader)
+            for key in [readers, "redlock:lock:deploy"] { try await server.send("PEXPIRE", key, "3600000") }
         }
 
         func run(_ words: String) async throws -> Executable.Result {

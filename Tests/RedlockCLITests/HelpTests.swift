@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import TestSupport
 import Testing
 
 @testable import RedlockCLI
 
-@Suite(.timeLimit(.minutes(6)))
+@Suite(.timeLimit(.minutes(Repetition.limit(6))))
 struct HelpTests {
     private func paths(_ command: CommandHelp) -> [[String]] {
         [[]]

@@ -13,7 +13,7 @@
     import Testing
 
     /// What the first versions have written is read, and work goes on with it; see `Tests/Support/Fixtures/README.md`.
-    @Suite(.serialized, .timeLimit(.minutes(2)))
+    @Suite(.serialized, .timeLimit(.minutes(Repetition.limit(2))))
     struct UpgradeTests {
         enum Store: String, CaseIterable { case sqlite, postgresql, redis }
 

@@ -12,7 +12,7 @@
     @testable import ResourceAllocation
 
     /// A pool whose transactions fail in every way, at every point, and in pairs.
-    @Suite(.tags(.load), .timeLimit(.minutes(3)), .serialized)
+    @Suite(.tags(.load), .timeLimit(.minutes(Repetition.limit(3))), .serialized)
     struct PoolCrashPointTests {
         /// A board that stays as its last user left it; and the locks on it, each with a higher token.
         private final class Board: Sendable {

@@ -13,4 +13,11 @@ package enum Repetition {
     package static func count(_ full: Int) -> Int {
         isFull ? full : max(1, full / 10)
     }
+
+    /// Returns a time limit for this run; a full run repeats more, with a slower build of the command.
+    ///
+    /// - Parameter everyday: the limit of an everyday run.
+    package static func limit(_ everyday: Int) -> Int {
+        isFull ? everyday * 10 : everyday
+    }
 }
