@@ -63,25 +63,13 @@ func campaign(
     in group: inout ThrowingTaskGroup<Void, any Error>
 ) {
     for elector in electors {
-        group.addTask {
-            try await elector.run { term in
-                book.begin(term)
-                defer { book.end() }
-                try await Task.sleep(for: duration)
-            }
-        }
+        group.addTask { try await elector.run { try await book.hold($0, for: duration) } }
     }
 }
 
 /// Has a candidate lead for one term, so that it cannot win again before its successor has rejoined the queue.
 func leadOnce(_ elector: LeaderElector, noting book: TermBook, in group: inout ThrowingTaskGroup<Void, any Error>) {
-    group.addTask {
-        try await elector.withLeadership { term in
-            book.begin(term)
-            defer { book.end() }
-            try await Task.sleep(for: .seconds(60))
-        }
-    }
+    group.addTask { try await elector.withLeadership { try await book.hold($0, for: .seconds(60)) } }
 }
 
 extension LeaderElector {
@@ -112,6 +100,13 @@ final class TermBook: Sendable {
 
     func end() {
         state.withLock { $0.leadingCount -= 1 }
+    }
+
+    /// Records a term whose leader does nothing for the duration.
+    func hold(_ term: Term, for duration: Duration) async throws {
+        begin(term)
+        defer { end() }
+        try await Task.sleep(for: duration)
     }
 }
 
