@@ -6,6 +6,8 @@ import Redlock
 import TestSupport
 import Testing
 
+@testable import CommandSupport
+@testable import ProcessSupervision
 @testable import RedlockCLI
 
 /// The command finds what it would find without `redlock` in between.
@@ -159,6 +161,12 @@ let isAllowedToUnshare: Bool = {
 /// What is told of a command that could not be started.
 @Suite(.timeLimit(.minutes(1)))
 struct StartFailureTests {
+    @Test
+    func aShortageOfProcessesNamesTheLimit() {
+        let failure = StartFailure(EAGAIN, program: Array("true".utf8), environment: []).failure
+        #expect(failure.exitCode == 71 && failure.description.contains("ulimit -u"))
+    }
+
     @Test(arguments: [
         ("#!/nonexistent/interpreter\n", "its interpreter \"/nonexistent/interpreter\" is missing"),
         ("#!/bin/sh\r\necho\r\n", "CR LF"), ("#! /nonexistent/env python3\n", "\"/nonexistent/env\" is missing"),

@@ -44,7 +44,7 @@
             }
         }
 
-        @Test(arguments: 1...8)
+        @Test(arguments: 1...9)
         func aShortageOfThreadsIsAnError(limit: Int) async throws {
             try await withOtherUser { user, redis in
                 // The limit counts all processes of a user, so this one has no others.
@@ -58,7 +58,9 @@
         @Test
         func theLowestAcceptedProcessLimitSuffices() async throws {
             try await withOtherUser { user, redis in
-                let line = "setpriv --reuid 61009 prlimit --nproc=9 \(user.folder)/redlock run x -- true"
+                // The check counts two workers in Dispatch's default pool, which has up to one for each processor.
+                let limit = 10 + max(0, ProcessInfo.processInfo.activeProcessorCount - 2)
+                let line = "setpriv --reuid 61010 prlimit --nproc=\(limit) \(user.folder)/redlock run x -- true"
                 let result = try await Executable.shell(line, redis: redis.urls)
                 #expect(result.exitCode == 0, "\(result)")
             }

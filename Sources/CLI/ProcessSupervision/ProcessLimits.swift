@@ -6,6 +6,9 @@ import Foundation
 
 /// The resource limits of this process.
 package enum ProcessLimits {
+    /// The remedy when a thread or a process cannot be created.
+    static let processLimitAdvice: String = "raise the limit of processes (ulimit -u)"
+
     #if os(Linux)
         // Glibc declares these constants with a type that differs from the parameter type of its functions.
         private static let openFiles = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
@@ -44,13 +47,13 @@ package enum ProcessLimits {
 
     /// Checks that the threads of a client can be started, because Dispatch would wait for them and NIO would crash.
     package static func requireThreads() throws {
-        // The event loop, the signal watcher, Dispatch's manager and three of its workers, the guardian and the command.
-        let count: Int32 = 8
+        // The event loop, the signal watcher, Dispatch's manager and four of its workers, the guardian and the command.
+        let count: Int32 = 9
         let error: Int32 = cprocess_probe_threads(count)
         guard error != 0 else { return }
         throw CommandFailure(
             exitCode: ExitStatus.systemError,
-            "cannot start \(count) threads: \(SystemError.text(of: error)); raise the limit of processes (ulimit -u)"
+            "cannot start \(count) threads: \(SystemError.text(of: error)); \(processLimitAdvice)"
         )
     }
 

@@ -27,7 +27,12 @@ struct StartFailure {
                 exitCode: ExitStatus.notExecutable,
                 "\(program) cannot be executed: \(Self.describeMissingInterpreter(Self.firstLine(of: file)))"
             )
-        case EAGAIN, ENOMEM, EMFILE, ENFILE:
+        case EAGAIN:
+            return CommandFailure(
+                exitCode: ExitStatus.systemError,
+                "\(program) cannot be started: \(SystemError.text(of: error)); \(ProcessLimits.processLimitAdvice)"
+            )
+        case ENOMEM, EMFILE, ENFILE:
             return CommandFailure(systemError: error, "\(program) cannot be started")
         case ECHILD:
             return CommandFailure(

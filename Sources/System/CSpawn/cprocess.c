@@ -118,11 +118,11 @@ static void *pass_gate(void *gate) {
 }
 
 int cprocess_probe_threads(int count) {
-    pthread_t threads[8];
+    pthread_t threads[count];
     pthread_mutex_t gate = PTHREAD_MUTEX_INITIALIZER;
     int started = 0, error = 0;
     pthread_mutex_lock(&gate);
-    while (started < count && started < 8 && (error = pthread_create(&threads[started], NULL, pass_gate, &gate)) == 0) started++;
+    while (started < count && (error = pthread_create(&threads[started], NULL, pass_gate, &gate)) == 0) started++;
     pthread_mutex_unlock(&gate);
     while (started > 0) pthread_join(threads[--started], NULL);
     return error;

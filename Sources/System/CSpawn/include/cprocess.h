@@ -32,7 +32,7 @@ pid_t cprocess_parent(pid_t process);
 /// Whether the program that `process` runs has this name; the system keeps 15 characters of it.
 bool cprocess_is_named(pid_t process, const char *name);
 
-/// Returns 0 if this many more threads, up to 8, can run at the same time; otherwise the errno.
+/// Returns 0 if this many more threads (at least one) can run at the same time; otherwise the errno.
 int cprocess_probe_threads(int count);
 
 /// Stops glibc's allocator from creating more arenas; does nothing with another C library.
