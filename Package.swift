@@ -483,8 +483,8 @@ let toolTests: [Target] = [
     tests(
         "SimulationTests",
         [
-            "Hiredis", "LocalRedis", "LockCore", "MutationSwitch", "Redlock", "RedlockSimulation", "RedlockSimulator",
-            "RedlockTesting", "TaskScheduling", "TestSupport",
+            "Hiredis", "LocalRedis", "LockCore", "MutationSwitch", "RedisTransport", "Redlock", "RedlockSimulation",
+            "RedlockSimulator", "RedlockTesting", "TaskScheduling", "TestSupport",
         ]
     ),
 ]

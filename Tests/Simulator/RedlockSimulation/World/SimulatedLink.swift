@@ -358,7 +358,7 @@ final class SimulatedConnection {
 
     private func resumeIfPushed() {
         guard case .plain(let words) = blocking?.commands[0].command,
-            link.node.server.lifeMilliseconds(at: words[1]) != nil
+            link.node.server(connectedAt: primary).lifeMilliseconds(at: words[1]) != nil
         else { return }
         resume(isTimedOut: false)
     }

@@ -134,6 +134,9 @@ package final class SimulatedNode {
 
     func server(at index: Int) -> SimulatedServer { index < primaries.count ? primaries[index] : server }
 
+    /// The server that executes the commands of a connection that was opened to the primary with this index.
+    func server(connectedAt index: Int) -> SimulatedServer { server(at: max(index, oldestConnected)) }
+
     /// Where a cluster reports the primary with this index.
     func address(ofPrimary index: Int) -> String {
         let primary = server(at: index)
@@ -177,7 +180,7 @@ package final class SimulatedNode {
 
     func execute(_ command: SimulatedCommand, from process: Int, primary: Int) -> RESPValue {
         let primary: Int = max(primary, oldestConnected)
-        let server: SimulatedServer = server(at: primary)
+        let server: SimulatedServer = server(connectedAt: primary)
         let observer = server === self.server ? self.observer : nil
         if syncNanoseconds > 0, !command.command.isRoutine { syncEnd = world.now + syncNanoseconds }
         let parts = command.command.parts
