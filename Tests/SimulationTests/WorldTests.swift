@@ -24,6 +24,13 @@ struct WorldTests {
         #expect(result.eventsBesidesHeartbeats > Repetition.count(750_000))
     }
 
+    /// In this world, a ledger with a short round trip declines to reserve a due task.
+    @Test
+    func aWorkerBacksOffFromATaskThatItCannotReserve() {
+        let outcome = Simulation(Scenario(seed: 11_934)).run()
+        #expect(outcome.violation == nil && outcome.runs > 0)
+    }
+
     @Test
     func neighbouringSeedsShareNoRandomValues() {
         let values = (0..<1_000).flatMap { Scenario(seed: $0).faults.map(\.chance) }

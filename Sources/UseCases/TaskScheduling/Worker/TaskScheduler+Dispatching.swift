@@ -79,8 +79,11 @@ extension TaskScheduler {
         // Each heartbeat wakes the dispatcher too.
         guard let next = reservations.next else { return .seconds(3_600) }
         let tasks: LedgerTasks = reservations.tasks
-        // A due task that was not reserved is either locked or blocked for a reason that the next heartbeat finds.
-        if next <= tasks.now, tasks.records.isEmpty, tasks.now - next > .milliseconds(20) { return .milliseconds(100) }
+        // A due task that was not reserved has just become due, is locked, or is blocked for a reason that the next
+        // heartbeat finds. Waiting for as long as it is overdue doubles the interval between requests.
+        if next <= tasks.now, tasks.records.isEmpty {
+            return min(max(tasks.now - next, .milliseconds(1)), .milliseconds(100))
+        }
         let delay: Duration = view.delay(until: next, from: runtime.now())
         // A task that another worker has reserved can be due again sooner, and that worker may then be full or gone.
         return delay <= configuration.lockTTL ? min(delay, .seconds(1)) : delay
