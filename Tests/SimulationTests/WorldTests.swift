@@ -31,6 +31,13 @@ struct WorldTests {
         #expect(outcome.violation == nil && outcome.runs > 0)
     }
 
+    /// In this world, the only node is promoted and flushed, and a deploy then replaces every client.
+    @Test
+    func tasksRunOnceAnOperatorUpdatesAStrandedSet() {
+        let outcome = Simulation(Scenario(seed: 10_505, useCase: .scheduledTasks)).run()
+        #expect(outcome.violation == nil && outcome.runs > 1)
+    }
+
     @Test
     func neighbouringSeedsShareNoRandomValues() {
         let values = (0..<1_000).flatMap { Scenario(seed: $0).faults.map(\.chance) }

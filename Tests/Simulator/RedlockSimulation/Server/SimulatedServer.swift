@@ -52,6 +52,7 @@ package final class SimulatedServer {
     package internal(set) var isReplica = false { didSet { disturbanceChanged() } }
     /// The history that the server had copied before it became a master; zeros if it had copied none.
     package internal(set) var formerReplicationID = noReplicationID { didSet { information = nil } }
+    package var wasPromoted: Bool { formerReplicationID != Self.noReplicationID }
     package internal(set) var evictedKeys: Int64 = 0 { didSet { information = nil } }
     /// How often all keys were deleted since the start.
     package internal(set) var flushes: Int64 = 0

@@ -180,7 +180,7 @@ package final class SimulatedNode {
 
     func execute(_ command: SimulatedCommand, from process: Int, primary: Int) -> RESPValue {
         let primary: Int = max(primary, oldestConnected)
-        let server: SimulatedServer = server(connectedAt: primary)
+        let server: SimulatedServer = server(at: primary)
         let observer = server === self.server ? self.observer : nil
         if syncNanoseconds > 0, !command.command.isRoutine { syncEnd = world.now + syncNanoseconds }
         let parts = command.command.parts

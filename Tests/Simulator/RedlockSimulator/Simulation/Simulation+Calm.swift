@@ -8,6 +8,22 @@ extension Simulation {
     /// By then the quarantines are over, and clients that were told not to try again soon have tried again.
     var longestRecovery: Int64 { 4 * (scenario.maximumTTL * 2 + .second) + 120 * .second + clockSetBack }
 
+    /// Whether a server was promoted and no node has a record; only clients that have had a quorum enrol such a set.
+    private var isSetStranded: Bool {
+        nodes.allSatisfy { $0.server.record == nil } && nodes.contains { $0.server.wasPromoted }
+    }
+
+    /// Runs `redlock init --update`, as the refusal of new clients advises, if no client enrols a stranded set.
+    func updateSetIfStranded() {
+        // Worlds with operators or topologies repair their sets themselves.
+        guard operatorState == nil, scenario.topology == nil, !isDone, isSetStranded else { return }
+        world.schedule(after: 60 * .second) { [unowned self] in
+            guard !isDone, isSetStranded else { return }
+            let client: SimulatedClient = makeClient(of: nil, in: makeProcess(), purpose: .enrolment)
+            begin(client) { try? await client.updateSet() }
+        }
+    }
+
     /// Expects that every client gets every lock.
     func expectEveryLockForEveryClient() {
         var missing = 0

@@ -249,5 +249,6 @@ extension Simulation {
         for host in storeHosts { host.calmDown() }
         sessions?.judge.storeClockIsSet()
         setClocksRight()
+        updateSetIfStranded()
     }
 }
