@@ -344,7 +344,7 @@ extension LockClientCore {
     nonisolated(nonsending) func grant<Result: LeaseProtocol>(of operation: AcquireOperation) async throws -> Result {
         let engine: LockEngine = if let partitions { try await partitions.engine(for: operation) } else { engine }
         operation.assign(to: engine)
-        // The closures capture little, so that the frames of a waiter fit into its task's first allocation.
+        // The closures capture little, because their frames stay allocated for as long as the task waits.
         await withTaskCancellationHandler {
             await withGracefulShutdownHandler {
                 await SuspendedCaller.suspend(on: engine.context.inbox) { operation.start(resuming: $0) }
