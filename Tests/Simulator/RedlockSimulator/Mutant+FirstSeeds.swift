@@ -17,7 +17,7 @@ extension Mutant {
         "handedOverBeyondBlock": 532,
         "lateGrantReturned": 8_509,
         "lateVoteNotTakenBack": 5_050,
-        "logIgnoresToken": 1_606,
+        "logIgnoresToken": 1_658,
         "lostPlaceCountedOn": 683,
         "maximumTTLIgnored": 8_657,
         "missingKeyCountsAsExtended": 733,
