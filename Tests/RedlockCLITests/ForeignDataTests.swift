@@ -23,6 +23,8 @@ struct ForeignDataTests {
             try await run("redis.call('SET', 'redlock:readers:rz', 'x')", on: redis)
             let held = try await Executable.run(["acquire", "--ttl", "30s", "real"], redis: redis.urls)
             #expect(held.exitCode == 0, "\(held.errors)")
+            // The lock must last until the suite's time limit, which exceeds the maximum TTL.
+            try await run("redis.call('EXPIRE', 'redlock:lock:real', 180)", on: redis)
             try await body(redis)
         }
     }
