@@ -205,14 +205,14 @@ mutant-controls: requirements-for-tests ## Runs the tests on real servers whose 
 necessity: mutated-simulator ## Breaks every assumption, with the guard against it and without
 	@$(MUTATED_SIMULATOR) necessity --worlds $(WORLDS)
 
-model: mutated-simulator ## Tries everything that can happen to a small set of nodes (twenty minutes once built)
+model: mutated-simulator ## Tries everything that can happen to a small set of nodes (an hour once built)
 	@$(MUTATED_SIMULATOR) model
 
 deploys: mutated-simulator ## Checks 2,000 sequences of crontab deploys against a model, and its mutants
 	@$(MUTATED_SIMULATOR) deploys
 
 # make report STAGES='worlds model'    make report QUOTE=1
-report: ## Proves and measures all, and shows it on one page (an hour); with QUOTE=1 the documentation gets the figures
+report: ## Proves and measures all, and shows it on one page (several hours); with QUOTE=1 the documentation gets the figures
 	@.scripts/report $(if $(QUOTE),--quote) $(STAGES)
 
 ##@ Measure on real servers
